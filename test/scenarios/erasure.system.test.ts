@@ -98,3 +98,55 @@ test('expired messages, on a server without neighbours or clients', async (t) =>
   await until('no file has them', () => holders('SECRET').length === 0)
   t.deepEqual(await chat.read('a'), { numbers: numbers(0, 10) })
 })
+
+test('a backup and `jwp log` have no purged payload, although the log still holds it', async (t) => {
+  const network = new RealNetwork(t)
+  const chat = new ChatHistory(network)
+  await network.startClock()
+  const { port } = await network.startOnDisk('a')
+  const writer = await connect({ servers: [`localhost:${port}`] })
+  for (const n of numbers(0, 20))
+    await writer.send({ n, text: 'SECRET' }, { topic: 'chat/private', retain: true })
+  await writer.send({ n: 20, text: 'PUBLIC' }, { topic: 'chat/room' })
+  await writer.close()
+  await chat.operate('a', 'purge', 'chat/private', '--yes')
+  const log = network.start('log', 0, ['log', '-rp', String(port)])
+  t.is(await log.ended, 0)
+  t.regex(log.printed(), /PUBLIC/)
+  t.notRegex(log.printed(), /SECRET/)
+  const file = join(network.folder, 'backup')
+  await chat.operate('a', 'backup', file)
+  t.false(holds(file, 'SECRET'))
+  t.is(
+    await network.start('restore', 0, ['restore', file, '--data', join(network.folder, 'data-b')]).ended,
+    0,
+  )
+  await network.startOnDisk('b')
+  t.deepEqual(await chat.read('b'), { numbers: [20] })
+})
+
+test('a new server shows no expired message, before or after the policy is removed', async (t) => {
+  const network = new RealNetwork(t)
+  const chat = new ChatHistory(network)
+  await network.startClock()
+  await network.startOnDisk('a')
+  await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '8s')
+  await chat.publish('a', numbers(0, 5))
+  await until('they have expired', async () => (await chat.read('a')).numbers.length === 0)
+  await network.startOnDisk('b', 'a')
+  await chat.publish('b', [5])
+  t.deepEqual(
+    (await chat.read('b')).numbers.filter((n) => n < 5),
+    [],
+  )
+  await chat.operate('b', 'retention', 'remove', 'chat/#')
+  await network.startOnDisk('c', 'a')
+  for (const letter of ['a', 'b', 'c']) {
+    await chat.publish(letter, [6])
+    t.deepEqual(
+      (await chat.read(letter)).numbers.filter((n) => n < 5),
+      [],
+      letter,
+    )
+  }
+})

@@ -46,7 +46,12 @@ type Intervals = readonly (readonly [from: LogIndex, to: LogIndex])[]
 
 export type HistoryMessage =
   /** Flooded: there may be new sources. `foreign`: ranges that a merge has left outside the log's lineage. */
-  | { readonly type: 'HISTORY_NEWS'; readonly foreign: readonly Range[] }
+  | {
+      readonly type: 'HISTORY_NEWS'
+      readonly foreign: readonly Range[]
+      /** From a parent to its new child only. Older servers ignore it. */
+      readonly ages?: readonly (readonly [upTo: Timestamp, ageMs: number])[] | undefined
+    }
   /** Flooded: which ranges does your branch have? Every hop has its own nonces. */
   | { readonly type: 'HISTORY_QUERY'; readonly nonce: number }
   | {
@@ -115,7 +120,7 @@ const part = record({
 })
 
 export const historyChecks = {
-  HISTORY_NEWS: record({ foreign: ranges }),
+  HISTORY_NEWS: record({ foreign: ranges, ages: maybe(list(pair(count, count), maxRows)) }),
   HISTORY_QUERY: record({ nonce: count }),
   HISTORY_RANGES: record({ nonce: count, disk: ranges, memory: ranges }),
   HISTORY_FETCH: record({ nonce: count, range, disk: flag, omit: list(topic, maxRows) }),

@@ -159,7 +159,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** A backup of the current log. Read it to its end, or call `return`. */
   backup(): IterableIterator<BackupMessage> {
-    return backupMessages(this.#components)
+    return backupMessages(this.#components, this.inspect().redaction())
   }
 
   /** For a backup: the history of a server without a disk, as of now. Undefined if it has no messages. */

@@ -21,6 +21,7 @@ import type { RetentionPolicy } from './broker/retention/policies.js'
 import { limitedIn } from './broker/quotas/quotas.js'
 import type { Timed } from './turn.js'
 import type { Parts } from './parts.js'
+import { Redaction } from './broker/history/redaction.js'
 
 /** A read-only view of the state for checkers. */
 export interface Inspection {
@@ -62,6 +63,8 @@ export interface Inspection {
   /** Clients logged in here. */
   readonly members: () => readonly Member[]
   readonly entryAt: (index: LogIndex) => LogEntry | undefined
+  /** @internal Removes purged payloads from what operators read. */
+  readonly redaction: () => Redaction
   /** Where users are connected, as of the applied index. */
   readonly presence: () => PresenceTable
   /** The number that identifies this client's connection in the log. */
@@ -112,6 +115,7 @@ export function inspectionOf(needs: Parts, timed: readonly Timed[]): Inspection 
     retained: (topic) => needs.retained.of(topic)?.line,
     knowsUser: (username) => directory.find(username) !== undefined,
     entryAt: (index) => log.at(index),
+    redaction: () => new Redaction(needs),
     presence: () => presence.tableAt(commit.applied),
     numberOf: (client) => needs.tracker.numberOf(client),
     access: () => needs.permissions.rowsAt(commit.applied),

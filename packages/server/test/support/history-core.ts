@@ -1,8 +1,22 @@
 /** A lone core with a short log and a disk of limited size, and clients that leave work behind. */
-import { asClientId, asSessionToken } from '@jwp/protocol'
-import { MemoryHistoryStore, type HistoryStore, type mqtt, type ServerInput } from '@jwp/server/core'
+import { writeFile } from 'node:fs/promises'
+import { asClientId, asSessionToken, type Verdict } from '@jwp/protocol'
+import {
+  applyChange,
+  MemoryHistoryStore,
+  nothingStored,
+  restoredState,
+  type HistoryStore,
+  type mqtt,
+  type ServerInput,
+  type StoreChange,
+  type StoredState,
+} from '@jwp/server/core'
+import { aboutBackupOf, backupBytes, openBackup } from '#dist/shell/backup/backup-file.js'
+import { redactedHistory } from '#dist/shell/backup/history-section.js'
+import { partsInMemory } from '#dist/shell/disk/history/history-copy.js'
 import { LoneCore } from './lone-core.js'
-import type { CoreOptions } from './make-core.js'
+import { platform, type CoreOptions } from './make-core.js'
 import type { Line } from './server-under-test.js'
 
 export const mebibyte = 1_048_576
@@ -29,13 +43,16 @@ export class HistoryCore {
   readonly lone: LoneCore
   readonly #say: (...commands: object[]) => Line[]
   readonly #packets = new Map<number, mqtt.ServerPacket[]>()
+  readonly #changes: StoreChange[] = []
   #published = 0
   #id = 0
 
   constructor(
-    limits: CoreOptions['limits'] = {},
+    private readonly limits: CoreOptions['limits'] = {},
     medium: 'disk' | 'memory' = 'disk',
     readonly store = new MemoryHistoryStore(),
+    private readonly restored?: StoredState,
+    private readonly starts = 1,
   ) {
     const history: HistoryStore = Object.defineProperties(this.store, {
       spareBytes: { get: () => Math.max(0, this.disk.roomBytes - this.storedBytes), configurable: true },
@@ -45,9 +62,11 @@ export class HistoryCore {
       {
         limits: { retentionBytes: 20_000, ...limits },
         timing: { clientSilenceMs: 8_640_000_000 },
-        ...(medium === 'disk' && { disk: { history } }),
+        ...(medium === 'disk' && { disk: { history, ...(restored && { restored }) } }),
+        incarnation: String(starts),
       },
       (effect) => {
+        if (effect.type === 'store') this.#changes.push(effect.change)
         if (effect.type === 'mqtt-send') this.#packets.get(effect.client)?.push(...effect.packets)
         if (effect.type === 'report' && effect.event.event === 'warning')
           this.warnings.push(effect.event.info)
@@ -59,6 +78,8 @@ export class HistoryCore {
         return [{ type: 'history-stored' }]
       },
     )
+    // A restarted server waits for others during the grace period.
+    if (restored !== undefined) this.lone.pass(3_000)
     this.#say = this.lone.connect()
   }
 
@@ -79,6 +100,46 @@ export class HistoryCore {
 
   setPolicy(filter: string, limits: Limits): void {
     this.#change({ does: 'set', filter, limits, by: 'test' })
+  }
+
+  removePolicy(filter: string): void {
+    this.#change({ does: 'remove', filter, by: 'test' })
+  }
+
+  setReadRule(verdict: Verdict, filter: string): void {
+    this.lone.turn({
+      type: 'change-access',
+      request: ++this.#id,
+      change: { who: 'everyone', may: 'subscribe', filter, verdict },
+    })
+  }
+
+  /** The next run of this server, from its disk. */
+  restarted(): HistoryCore {
+    this.lone.pass(100)
+    const state = this.#changes.reduce(applyChange, this.restored ?? nothingStored)
+    return new HistoryCore(this.limits, 'disk', this.store, state, this.starts + 1)
+  }
+
+  /** Writes a backup to this file as the server's route does, and starts a new server from it. */
+  async restoredFrom(path: string): Promise<HistoryCore> {
+    const { core } = this.lone
+    const contents = core.historyInMemory()
+    const parts = redactedHistory(contents && partsInMemory(contents), core.inspect().redaction())
+    await writeFile(path, backupBytes(aboutBackupOf(core.status(), core.figures(), 0), core.backup(), parts))
+    const { about, messages, history } = await openBackup(path)
+    const store = new MemoryHistoryStore()
+    for await (const { add, ...part } of history?.() ?? [])
+      store.write({ ...part, remove: [], add: add.map(([chunk, content]) => [chunk, content]) })
+    const state = await restoredState(messages(), { platform, made: about.made, unique: 'restored' })
+    return new HistoryCore(this.limits, 'disk', store, state, this.starts + 1)
+  }
+
+  /** Connects a device, and registers its user if need be. */
+  logIn(username: string, login: object = {}): (...commands: object[]) => Line[] {
+    const account = { username, secret: 'a long password' }
+    if (!this.lone.core.inspect().knowsUser(username)) this.lone.open()({ command: 'REGISTER', ...account })
+    return this.lone.connect({ ...account, device: 'phone', features: ['resume', 'topics'], ...login })
   }
 
   purge(filter: string): void {
@@ -125,16 +186,18 @@ export class HistoryCore {
     const send = this.#mqtt(filter, false)
     send({ type: 'subscribe', id: 1, subscriptions })
     send({ type: 'disconnect', reason: 0 })
-    return () => {
-      const resumed = this.#mqtt(filter, false)
-      this.lone.pass(2_000)
-      const packets = resumed()
-      return {
-        isPresent: packets.some((packet) => packet.type === 'connack' && packet.sessionPresent === true),
-        texts: packets.flatMap((it) =>
-          it.type === 'publish' && it.qos > 0 ? [Buffer.from(it.payload).toString()] : [],
-        ),
-      }
+    return () => this.resumeSession(filter)
+  }
+
+  resumeSession(filter: string): { isPresent: boolean; texts: string[] } {
+    const resumed = this.#mqtt(filter, false)
+    this.lone.pass(2_000)
+    const packets = resumed()
+    return {
+      isPresent: packets.some((packet) => packet.type === 'connack' && packet.sessionPresent === true),
+      texts: packets.flatMap((it) =>
+        it.type === 'publish' && it.qos > 0 ? [Buffer.from(it.payload).toString()] : [],
+      ),
     }
   }
 

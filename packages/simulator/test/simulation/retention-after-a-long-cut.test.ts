@@ -31,3 +31,68 @@ test('after a merge all servers have both sides’ policies, and of concurrent c
       ['contested/0 9', 'contested/2 9'],
     )
 })
+
+for (const [keeping, expiring] of [
+  [0, 2],
+  [2, 0],
+] as const)
+  test(`what s${expiring} expires during a partition hides nothing that a policy of s${keeping} keeps`, (t) => {
+    const publisher = {
+      name: 'team',
+      program: 'library',
+      servers: [`s${keeping}`],
+      startAtMs: 4_000,
+      ackLevel: 'logged',
+      publishEveryMs: 200,
+      topics: { subscribe: [], publishTo: ['team/red'], changes: [] },
+    } as const
+    const flood = {
+      ...publisher,
+      name: 'flood',
+      servers: ['s0'],
+      publishEveryMs: 50,
+      topics: { ...publisher.topics, publishTo: ['flood'] },
+    }
+    const world = new World(
+      {
+        ...longCutPlan,
+        clients: [publisher, flood],
+        faults: [
+          {
+            kind: 'partition',
+            atMs: 3_000,
+            forMs: 14_000,
+            side: ['s2', 's3', ...(keeping === 2 ? ['team'] : [])],
+            direction: 'both',
+          },
+        ],
+        limits: { retentionMs: 1_500, level: 'newest' },
+        readsHistory: true,
+      },
+      nodePlatform,
+      [],
+    )
+    const keep = (server: number, filter: string): void =>
+      world
+        .server(`s${server}`)!
+        .receive({
+          type: 'change-retention',
+          request: 0,
+          change: { does: 'set', filter, limits: { ageMs: 600_000 }, by: '' },
+        })
+    const reader = world.historyReader!
+    reader.stop()
+    world.advance(8_000)
+    keep(keeping, 'team/red')
+    world.advance(8_000)
+    keep(expiring, 'team/#')
+    world.advance(15_000)
+    reader.readEverywhere()
+    world.advance(1_000)
+    const walks = reader.walks.filter(({ at, filter }) => at !== undefined && filter === 'team/red')
+    // The 30th message is from about 10 s.
+    t.deepEqual(
+      walks.map(({ pages }) => pages.some(({ messages }) => messages.some(({ n }) => n === 30))),
+      [true, true, true, true],
+    )
+  })

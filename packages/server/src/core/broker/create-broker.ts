@@ -132,7 +132,7 @@ export function createBroker(
   })
   const permissions = new Permissions({ platform, isOpen: options.limits.access === 'open' })
   const purges = new Purges({ platform })
-  const policies = new Policies({ platform, time, purges })
+  const policies = new Policies({ ...below, purges })
   const clears = new RetainedClears({ clusterLevel })
   const persistent = new PersistentSessions({ ...below, onConnected: (server) => sweep.heardOf(server) })
   const groups: Groups = new Groups({ ...below, persistent, onJoined: (server) => sweep.heardOf(server) })

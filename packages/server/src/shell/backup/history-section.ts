@@ -3,6 +3,7 @@ import { mkdirSync, renameSync, rmdirSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pack, unpack } from 'msgpackr'
+import type { Inspection } from '@jwp/server/core'
 import { crc32 } from '../disk/checksum.js'
 import type { HistoryPart } from '../disk/history/history-copy.js'
 import { openHistory } from '../disk/history/open-history.js'
@@ -12,6 +13,32 @@ export interface HistoryCounts {
   readonly messages: number
   /** Of those, the messages that were unreadable on the server's disk. */
   readonly damaged: number
+}
+
+type Redaction = ReturnType<Inspection['redaction']>
+
+/** The history without purged payloads, and with current ages. Undefined: the backup needs no history. */
+export function redactedHistory(
+  parts: Iterable<HistoryPart> | undefined,
+  redaction: Redaction,
+): Iterable<HistoryPart> | undefined {
+  if (parts !== undefined) return redactedParts(parts, redaction)
+  return redaction.needsState ? [{ add: [], topics: [], state: redaction.ofState() }] : undefined
+}
+
+function* redactedParts(parts: Iterable<HistoryPart>, redaction: Redaction): Generator<HistoryPart> {
+  for (const { add, topics, state } of parts)
+    yield {
+      add: add.map(([chunk, content, checksum]) => {
+        if (!redaction.mayAffect(chunk)) return [chunk, content, checksum]
+        // A damaged chunk cannot be decoded, and stays damaged.
+        if (crc32(content) !== checksum) return [chunk, Buffer.alloc(chunk.length), checksum]
+        const redacted = redaction.ofChunk(content)
+        return [chunk, redacted, crc32(redacted)]
+      }),
+      topics,
+      state: state === undefined ? undefined : redaction.ofState(state),
+    }
 }
 
 export function packPart(part: HistoryPart): Buffer {

@@ -38,7 +38,8 @@ export async function checkBackup(path: string): Promise<BackupContents> {
     for await (const message of messages()) if (message.type === 'LOG') entries += countOf(message.runs)
   })
   if (history === undefined) return { about, entries }
-  return { about, entries, history: await understood(path, () => countHistory(history())) }
+  const counts = await understood(path, () => countHistory(history()))
+  return { about, entries, ...(counts.messages > 0 && { history: counts }) }
 }
 
 /**

@@ -2,6 +2,7 @@
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { aboutBackupOf, backupBytes } from '../backup/backup-file.js'
+import { redactedHistory } from '../backup/history-section.js'
 import { partsInMemory } from '../disk/history/history-copy.js'
 import { refuse, type OperatorRoute, type OperatorServer } from './operator-api.js'
 
@@ -19,7 +20,8 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
     // In the same turn as the log's copy, so that nothing falls between the two.
     const history = copyHistory()
     const inMemory = core().historyInMemory()
-    const parts = inMemory === undefined ? history?.parts : partsInMemory(inMemory)
+    const stored = inMemory === undefined ? history?.parts : partsInMemory(inMemory)
+    const parts = redactedHistory(stored, core().inspect().redaction())
     response.once('close', () => {
       messages.return?.()
       history?.close()

@@ -1,5 +1,5 @@
 /** `jwp log`: a range of the log that this server keeps, or what operators have changed. Secrets and their hashes stay here. */
-import { unixMsOfTimestamp, type AuditRow, type LogIndex } from '@jwp/protocol'
+import { LogRun, unixMsOfTimestamp, type AuditRow, type LogIndex } from '@jwp/protocol'
 import { entryWords } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
@@ -11,6 +11,7 @@ const maxEntries = 500
 export function logRoute({ core }: OperatorServer): OperatorRoute {
   const entriesFrom = (asked: LogIndex): OperatorAnswer => {
     const { entryAt } = core().inspect()
+    const redaction = core().inspect().redaction()
     const { first, applied } = core().status().log
     const from = Math.max(first, asked)
     const entries: object[] = []
@@ -19,7 +20,7 @@ export function logRoute({ core }: OperatorServer): OperatorRoute {
       const entry = entryAt(index)
       if (entry === undefined) continue
       const { timestamp, kind, publisher, n, topic } = entry
-      const says = entryWords(entry, nodePlatform)
+      const says = entryWords(redaction.ofRun(LogRun.of(entry)).entryAt(0), nodePlatform)
       entries.push({ place: index, time: timeOf(timestamp), kind, publisher, n, topic, says })
     }
     return [200, { first, applied, next: index, entries }]

@@ -1,5 +1,5 @@
-/** After healing, no walk has more than a policy allows, and no disk holds a purged message. */
-import type { PolicyBody } from '@jwp/protocol'
+/** After healing, no walk has more than a policy allows, and no disk or backup holds a purged message. */
+import { entriesIn, type PolicyBody } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
 import { Checker, isOneHistory } from './checker.js'
 import { bytesOf, purgedUpTo } from './kept-messages.js'
@@ -27,6 +27,22 @@ function finalPolicies(entries: Entries): Pick<PolicyBody, 'filter' | 'limits'>[
   })
 }
 
+/** The keys of this filter's messages that the count limits exclude at the end of these entries. */
+function beyondCounts(entries: Entries, filter: string): Set<string> {
+  const policies = finalPolicies(entries)
+  const topics = new Set(entries.map(({ topic }) => topic).filter((topic) => takes(filter, topic)))
+  return new Set(
+    [...topics].flatMap((topic) => {
+      const policy =
+        policies.find((it) => it.filter === topic) ?? policies.find((it) => takes(it.filter, topic))
+      return entries
+        .filter((it) => it.topic === topic)
+        .slice(0, -(policy?.limits.messages ?? Infinity))
+        .map(({ key }) => key)
+    }),
+  )
+}
+
 export class HistoryRemoval extends Checker {
   /**
    * @param hasSnapshot a server that has installed one pauses its expiry
@@ -35,7 +51,47 @@ export class HistoryRemoval extends Checker {
   judge(walks: readonly Walk[], { entries }: ShadowLog, hasSnapshot: boolean): number {
     // A policy that a merge has undone stays in force for a while.
     if (!isOneHistory(this.run)) return 0
+    this.#judgeBackups(entries)
     return this.#judgeLimits(walks, entries) + (hasSnapshot ? 0 : this.#judgeDisks(entries))
+  }
+
+  /**
+   * A message that a count limit had excluded when a change of policy was requested is in no later page.
+   * @param excuse why a server may be unable to count the newer messages
+   */
+  judgeExpired(walks: readonly Walk[], { entries }: ShadowLog, excuse: string | undefined): void {
+    const guarantee = 'expired messages stay expired'
+    const coverage = this.run.coverage.of(guarantee, 'policy changes')
+    for (const [k, { kind, publisher, body }] of entries.entries()) {
+      if (kind !== 'policy') continue
+      const requested = entries
+        .slice(0, k)
+        .findLastIndex((it) => it.kind === 'barrier' && it.publisher === publisher)
+      const expired = beyondCounts(entries.slice(0, requested + 1), (jsonOf(body) as PolicyBody).filter)
+      if (expired.size === 0 || !coverage.checksUnless(excuse)) continue
+      for (const walk of walks) {
+        const pages = walk.pages.filter(({ applied }) => applied > k)
+        const key = keysOf(pages).find((each) => expired.has(each))
+        if (key !== undefined)
+          this.accuse(guarantee, `${nameOf(walk)} has ${key} after the change at ${k + 1}`)
+      }
+    }
+  }
+
+  #judgeBackups(entries: Entries): void {
+    const guarantee = 'a backup has no purged payload'
+    const purges = entries.filter(({ kind }) => kind === 'purge')
+    for (const { id, core } of purges.length === 0 ? [] : this.world.alive())
+      for (const message of core.backup()) {
+        if (message.type !== 'LOG') continue
+        for (const [k, { topic, timestamp, body }] of entriesIn(message.runs).entries()) {
+          if (topic === undefined || timestamp > purgedUpTo(purges, topic)) continue
+          this.run.coverage.of(guarantee, 'messages').check(1)
+          const index = message.from + k
+          if (String(body) === String(entries[index - 1]?.body))
+            this.accuse(guarantee, `that of ${id} has ${topic} at ${index}`)
+        }
+      }
   }
 
   #judgeLimits(walks: readonly Walk[], entries: Entries): number {

@@ -44,6 +44,26 @@ export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: Fau
   ]
 }
 
+/** A short policy that is later removed, lengthened or overridden. */
+export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+  const about = { filter: 'team/#', by: 'operator' }
+  const longer = { ...about, does: 'set', limits: { messages: 10_000 } } as const
+  const changes: Change[] = [
+    { ...longer, limits: { messages: 2 } },
+    random.pick<Change>([{ ...about, does: 'remove' }, longer, { ...longer, filter: 'team/red' }]),
+  ]
+  const atMs = Math.floor(random.between(fromMs, toMs - 1_000))
+  return changes.map((change, k) => ({
+    kind: 'retention',
+    atMs: atMs + 1_000 * k,
+    target: drawTarget(
+      random,
+      servers.map(({ name }) => name),
+    ),
+    change,
+  }))
+}
+
 /** Just below the floor of 512 MiB, far below it, and nothing. */
 const dips = [536_860_000, 536_860_000, 100_000_000, 0]
 

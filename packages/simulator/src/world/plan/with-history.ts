@@ -1,7 +1,7 @@
 /** The same run with a short log, a flood beside quiet topics, a durable device, and a reader of the history. */
 import { Random } from '@jwp/protocol'
 import type { FaultGround } from '../faults/fault-scene.js'
-import { drawDips, drawHistoryFaults, secretTopic } from '../faults/history-fault.js'
+import { drawDips, drawHistoryFaults, drawLiftedPolicy, secretTopic } from '../faults/history-fault.js'
 import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 
@@ -12,6 +12,7 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
   const { seed, harmMs } = plan
   const random = new Random(seed ^ 0x415707)
   const ofSpace = new Random(seed ^ 0x5face)
+  const ofPolicy = new Random(seed ^ 0x11f7ed)
   const names = plan.servers.map(({ name }) => name)
   const anywhere = (): string[] => [...new Set([random.pick(names), ...names])]
   const publisher = (name: string, publishEveryMs: number, publishTo: string[]): ClientPlan => ({
@@ -43,9 +44,12 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       publisher('quiet', harmMs / 6, [quietTopic]),
     ],
     users: [device],
-    faults: [...plan.faults, ...drawHistoryFaults(random, ground), ...drawDips(ofSpace, ground)].sort(
-      (a, b) => a.atMs - b.atMs,
-    ),
+    faults: [
+      ...plan.faults,
+      ...drawHistoryFaults(random, ground),
+      ...drawDips(ofSpace, ground),
+      ...(ofPolicy.chance(0.4) ? drawLiftedPolicy(ofPolicy, ground) : []),
+    ].sort((a, b) => a.atMs - b.atMs),
     limits: {
       ...plan.limits,
       level: 'newest',

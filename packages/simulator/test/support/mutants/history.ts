@@ -87,6 +87,27 @@ export const historyMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
+    title: 'a longer policy shows expired messages again',
+    file: 'server/dist/core/broker/retention/policies.js',
+    from: 'common > 0 && common === lineageEnd(at)',
+    to: 'false',
+    in: 'history',
+  },
+  {
+    title: 'a backup copies purged payloads',
+    file: 'server/dist/core/replication/backup/backup-messages.js',
+    from: 'redaction.ofRun(run)',
+    to: 'run',
+    in: 'history',
+  },
+  {
+    title: 'a denial is forgotten once it has left the log',
+    file: 'server/dist/core/broker/acl/earlier-verdicts.js',
+    from: "row.may !== 'subscribe'",
+    to: 'true',
+    in: 'history',
+  },
+  {
     title: 'every page reports a gap',
     file: 'server/dist/core/broker/delivery/pages.js',
     from: "isStale ? 'removed' : undefined",

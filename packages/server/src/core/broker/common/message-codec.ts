@@ -36,6 +36,15 @@ const republished: readonly string[] = [
   'timeoutMs',
 ] satisfies (keyof MessageMeta)[]
 
+const sessionMarks: readonly string[] = [
+  'qos',
+  'session',
+  'stamp',
+  'receipt',
+  'resent',
+  'origin',
+] satisfies (keyof MessageMeta)[]
+
 export class MessageCodec {
   readonly #suffixes = new WeakMap<User, Uint8Array>()
 
@@ -88,6 +97,14 @@ export class MessageCodec {
     const build = (details: DeadLetter | undefined): Uint8Array | undefined =>
       withMeta(body, { ...meta, ...expiry, ...(details && metaOfDeadLetter(details)) }, this.platform)
     return build(dead) ?? build(dead && { ...dead, error: '…' }) ?? build(undefined) ?? body
+  }
+
+  /** The same message without its payload and properties. It keeps its user, and the marks that projections read. */
+  withoutPayload(body: Uint8Array): Uint8Array {
+    const all = Object.entries(stored.metaOf(body, this.platform))
+    const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => sessionMarks.includes(name)))
+    const empty = this.build({ username: this.userOf(body) }, this.platform.encodeUtf8('"purged":true'))
+    return withMeta(empty, meta, this.platform)!
   }
 
   /** Undefined: it is no dead letter, or one of an earlier release. */

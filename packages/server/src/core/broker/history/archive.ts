@@ -42,6 +42,10 @@ export class Archive {
   #revision = 0
   /** The write in progress removes messages that a merge has rejected. Until it ends, the store still has them. */
   isScreening = false
+  /** The staged or running write has copies from another server. */
+  isImporting = false
+  /** Counts the completed writes of copies, and the replacements of the store. */
+  imports = 0
   /** The ranges that this run has found damaged. */
   damagedRanges: readonly Range[] = []
   /** What the previous run has stored of its ledger. */
@@ -195,6 +199,7 @@ export class Archive {
     this.topics.load(this.store.topics())
     this.#coverage = (this.store.state() as ArchiveState | undefined)?.coverage ?? []
     this.damage.rows = []
+    this.imports++
     this.#staged = { add: [], remove: [], ranges: [] }
     this.#writing = undefined
     this.revision++
@@ -223,6 +228,8 @@ export class Archive {
     if (this.#isRewriting) this.revision++
     this.#writing = undefined
     this.isScreening = false
+    if (this.isImporting) this.imports++
+    this.isImporting = false
   }
 
   get #stage(): { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } {

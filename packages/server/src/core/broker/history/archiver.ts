@@ -198,13 +198,21 @@ export class Archiver implements LogProjection {
   /** On a disk the archive is ahead of the log's base, and eviction must know who waits for that part too. */
   #rules(upTo = this.needs.log.base, old?: OldEntries): Rules {
     const { archive } = this.needs
-    const { policyEnds } = this.needs.history
+    const { cutoffFloors, policyEnds } = this.needs.history
     archive.forgotten.addPolicies()
     const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
     // Messages that are being archived would count twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
-    const rules = new Rules(this.needs, archive.ages, this.#durable, endOf, end, old)
+    const rules = new Rules(
+      this.needs,
+      archive.ages,
+      this.#durable,
+      endOf,
+      (topic) => cutoffFloors.of(topic),
+      end,
+      old,
+    )
     archive.forgotten.trackOnly(this.#durable)
     return rules
   }

@@ -29,6 +29,6 @@ export function createHistory(needs: Needs) {
   const absent = new AbsentServers(base)
   const sources = new Sources({ ...base, onRead: (link, request) => remoteReads.serve(link, request) })
   const remoteReads: RemoteReads = new RemoteReads({ ...base, history, losses, sources, absent })
-  const copier = new Copier({ ...base, archiver, losses, sources, absent, remoteReads })
+  const copier = new Copier({ ...base, archiver, history, losses, sources, absent, remoteReads })
   return { archive, logTopics, losses, archiver, copier, history, remoteReads }
 }

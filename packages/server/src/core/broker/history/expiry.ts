@@ -21,7 +21,7 @@ type Judge = (span: Span, count: number, bytes: number) => Kept
 type LeasedSpan = Span & { readonly leased: number }
 
 export interface ExpiryNeeds extends ArchiveParts {
-  readonly history: Pick<History, 'beyondAgeOrCount' | 'policyEnds'>
+  readonly history: Pick<History, 'beyondAgeOrCount' | 'cutoffFloors' | 'policyEnds'>
 }
 
 export class Expiry {
@@ -135,6 +135,7 @@ export class Expiry {
     const upTo = Math.max(
       policies.purgedUpTo(row.topic || undefined),
       this.#cutOfOldest(row, rules, rules.beyondBytes(row.topic)),
+      this.#cutOfOldest(row, rules, rules.cutoffOf(row.topic)),
       this.#cutByPolicy(row, rules),
     )
     if (upTo <= row.trimmedUpTo) return false

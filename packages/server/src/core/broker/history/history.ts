@@ -16,6 +16,8 @@ import { rangesOf, within, without, type Range } from './ranges.js'
 import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
 import type { Chunk } from './store.js'
 import type { ArchiveParts } from './archive-parts.js'
+import { CutoffFloors } from './cutoff-floors.js'
+import type { AgeMark } from './message-ages.js'
 
 /** The newest timestamp that a topic's policy excludes, although the log or a backlog may still hold it. */
 export type PolicyFloors = (topic: string) => Timestamp
@@ -39,14 +41,20 @@ type MayRead = (topic: string | undefined) => boolean
 
 export class History {
   readonly policyEnds: PolicyEnds
+  readonly cutoffFloors: CutoffFloors
 
   constructor(private readonly needs: ArchiveParts) {
     this.policyEnds = new PolicyEnds({
       ...needs,
       scan: (query) => this.inTimeOrder(query),
       hiddenUpTo: (topic) =>
-        Math.max(needs.policies.purgedUpTo(topic || undefined), this.beyondAgeOrCount(topic)),
+        Math.max(
+          needs.policies.purgedUpTo(topic || undefined),
+          this.beyondAgeOrCount(topic),
+          this.cutoffFloors.of(topic),
+        ),
     })
+    this.cutoffFloors = new CutoffFloors(needs, this.policyEnds)
   }
 
   /** A forward scan that ends at this index stays valid as long as the result is unchanged. */
@@ -54,6 +62,14 @@ export class History {
     const { archive, logTopics, policies, log } = this.needs
     const ofArchive = `${archive.revision} ${policies.version}`
     return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
+  }
+
+  /** The ages that a copy of the log needs in order to hide what has expired in it; undefined: it needs none. */
+  get agesForCopy(): AgeMark[] | undefined {
+    const { archive, log, options, policies } = this.needs
+    const hasExpired =
+      archive.ages.olderThan(options.limits.retentionMs) > (log.at(log.base + 1)?.timestamp ?? Infinity)
+    return hasExpired || policies.all().some(({ ageMs }) => ageMs < Infinity) ? archive.ages.marks : undefined
   }
 
   /** Floors that do not rise while a reader uses them, so that it gets each later message or reports it as missed. */
@@ -64,8 +80,10 @@ export class History {
     return (topic) => {
       if (known.has(topic)) return known.get(topic)!
       const policy = policies.of(topic || undefined)
-      if (policy === undefined && !isDeadLetterTopic(topic)) return expired
+      const cutoff = this.cutoffFloors.of(topic)
+      if (policy === undefined && !isDeadLetterTopic(topic) && cutoff === 0) return expired
       const floor = Math.max(
+        cutoff,
         this.beyondAgeOrCount(topic),
         policy === undefined ? 0 : this.policyEnds.of(policy),
       )

@@ -212,21 +212,28 @@ export class LogTopics implements LogProjection {
 
   /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
   timestampBehind(topic: string, newer: number): Timestamp {
-    const totals = this.named(topic)
-    if (totals === undefined) return 0
+    if (this.totalsOf(topic).count <= newer) return 0
     let left = newer
-    for (let p = this.#pages.length - 1; p >= 0 && totals.count > newer; p--) {
+    for (const [first, count] of this.runsOf(topic)) {
+      if (count > left) return first + count - 1 - left
+      left -= count
+    }
+    return 0
+  }
+
+  /** The topic's runs, newest first. */
+  *runsOf(topic: string): Generator<readonly [first: Timestamp, count: number]> {
+    const totals = this.named(topic)
+    if (totals === undefined) return
+    for (let p = this.#pages.length - 1; p >= 0; p--) {
       const { topics, start, counts, timestamps } = this.#pages[p]!
       for (
         let k = topics.lastIndexOf(totals);
         k >= start;
         k = k === 0 ? -1 : topics.lastIndexOf(totals, k - 1)
-      ) {
-        if (counts[k]! > left) return timestamps[k]! + counts[k]! - 1 - left
-        left -= counts[k]!
-      }
+      )
+        yield [timestamps[k]!, counts[k]!]
     }
-    return 0
   }
 
   /**

@@ -8,7 +8,7 @@ import type { TableParts } from '../persistent/parts.js'
 
 export interface HistoryParts extends TableParts {
   readonly archive: Archive
-  readonly history: Pick<History, 'hiddenIn'>
+  readonly history: Pick<History, 'agesForCopy' | 'hiddenIn'>
   readonly openReader: (request: ReadRequest) => Reader
   readonly remoteReads: Pick<RemoteReads, 'isPossible' | 'revision'>
   readonly logTopics: LogTopics

@@ -75,6 +75,7 @@ export class Rules {
   /**
    * @param durable is brought up to date
    * @param endOf of a policy's byte limit
+   * @param cutoffOf the newest timestamp of a topic that an earlier policy had expired
    * @param upTo only messages up to this index are asked about
    */
   constructor(
@@ -82,6 +83,7 @@ export class Rules {
     private readonly ages: Pick<MessageAges, 'olderThan'>,
     readonly durable: PendingFilters,
     private readonly endOf: (policy: RetentionPolicy) => Timestamp,
+    readonly cutoffOf: (topic: string) => Timestamp,
     private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
@@ -238,10 +240,11 @@ export class Rules {
     return this.needs.policies.of(topic || undefined) !== undefined && !this.isExpired(topic, message)
   }
 
-  /** It is beyond its policy's age or byte limit. */
+  /** It is beyond its policy's age or byte limit, or an earlier policy has expired it. */
   isExpired(topic: string, { index, timestamp }: Position): boolean {
     const policy = this.needs.policies.of(topic || undefined)
     if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true
+    if (timestamp <= this.cutoffOf(topic)) return true
     return (
       timestamp <= this.expiredUpTo(policy?.ageMs) || (policy !== undefined && timestamp < this.endOf(policy))
     )

@@ -2,11 +2,15 @@
 import {
   broadcastFilter,
   changedValue,
+  filtersOverlap,
   hasLimit,
+  lineageEnd,
   maxPolicies,
   maxPolicyMarks,
+  maybe,
   policyBodyShape,
   policyRowShape,
+  record,
   type LogEntry,
   type LogIndex,
   type PolicyRow,
@@ -18,15 +22,33 @@ import type { Republish } from '../common/projection.js'
 import { limitsOf, longerOf, PolicyIndex, policyOf, type RetentionPolicy } from './policy-index.js'
 import type { Purges } from './purges.js'
 import type { CommonParts } from '../common/parts.js'
+import { commonIndex } from '../common/positions.js'
+import {
+  cutoffFieldsShape,
+  CutoffIndex,
+  cutoffsShape,
+  withCutoff,
+  type Cutoff,
+  type TopicCutoff,
+} from './cutoffs.js'
 
 export type { RetentionPolicy }
 
-export const policiesTable = keyedTable('policies', policyRowShape)
+export interface StoredPolicy extends PolicyRow {
+  /** Those whose scope is this filter, oldest first. */
+  readonly cutoffs?: readonly Cutoff[] | undefined
+}
+
+const rowCutoffsShape = record({ cutoffs: maybe(cutoffsShape) })
+export const policiesTable = keyedTable<StoredPolicy>('policies', (value, where) => ({
+  ...policyRowShape(value, where),
+  ...rowCutoffsShape(value, where),
+}))
 
 /** How long an undone change stays in force while it waits to be logged again. */
 const holdMs = 60_000
 
-export interface PoliciesNeeds extends Pick<CommonParts, 'platform' | 'time'> {
+export interface PoliciesNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
   readonly purges: Pick<Purges, 'revision' | 'upTo'>
 }
 
@@ -37,10 +59,11 @@ interface Held {
 }
 
 /** Rows by filter. A removed policy keeps its row, because concurrent changes to it may still arrive. */
-export class Policies extends KeyedTable<PolicyRow> {
+export class Policies extends KeyedTable<StoredPolicy> {
   /** Changes that a truncation or snapshot has undone, oldest first. */
   #held: readonly Held[] = []
   #releases = 0
+  #cutoffs: { readonly revision: number; readonly index: CutoffIndex } | undefined
   #indexes:
     { readonly version: number; readonly logged: PolicyIndex; readonly held?: PolicyIndex } | undefined
 
@@ -81,6 +104,13 @@ export class Policies extends KeyedTable<PolicyRow> {
     return this.needs.purges.upTo(topic)
   }
 
+  /** What earlier policies had expired of a topic. An undone change may have kept it, so none applies meanwhile. */
+  cutoffsOf(topic: string | undefined): readonly TopicCutoff[] {
+    if (this.#cutoffs?.revision !== this.revision)
+      this.#cutoffs = { revision: this.revision, index: new CutoffIndex(this.rows) }
+    return this.isSettled ? this.#cutoffs.index.of(topic ?? broadcastFilter) : []
+  }
+
   /** Whether the log lacks a change that this row has. */
   lacks(filter: string, { heads }: PolicyRow): boolean {
     const known = new Map(this.rows.get(filter)?.knows)
@@ -88,11 +118,14 @@ export class Policies extends KeyedTable<PolicyRow> {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
+    if (entry.kind === 'purge') return this.#applyCutoffs(entry, index)
     const body = entry.kind === 'policy' ? bodyOf(entry, policyBodyShape, this.needs.platform) : undefined
     if (body === undefined) return
     const { filter, limits, knows } = body
     const change = { value: limits, knows, mark: [entry.publisher, entry.n] as const }
-    this.put(index, filter, { ...changedValue(this.rows.get(filter), change, maxPolicyMarks), index })
+    const row = this.rows.get(filter)
+    this.put(index, filter, { ...row, ...changedValue(row, change, maxPolicyMarks), index })
+    this.#applyCutoffs(entry, index, filter)
     this.#held = this.#held.filter((each) => each.filter !== filter || this.lacks(filter, each.row))
     if (!hasLimit(limits)) this.#forgetOldestRemoval(index)
   }
@@ -114,6 +147,26 @@ export class Policies extends KeyedTable<PolicyRow> {
   beforeSnapshot({ retentionChanges }: Republish): () => void {
     const before = new Map(this.rows)
     return () => retentionChanges.keepPolicies(before)
+  }
+
+  /** @param changed the filter of the policy that the entry changes */
+  #applyCutoffs(entry: LogEntry, index: LogIndex, changed?: string): void {
+    const { at = [], cutoffs = [] } = bodyOf(entry, cutoffFieldsShape, this.needs.platform) ?? {}
+    const common = commonIndex(this.needs.log, at, index)
+    if (common > 0 && common === lineageEnd(at))
+      for (const cutoff of cutoffs) {
+        const row = this.rows.get(cutoff.scope)
+        if (row !== undefined)
+          this.put(index, cutoff.scope, { ...row, cutoffs: withCutoff(row.cutoffs ?? [], cutoff) })
+      }
+    else if (changed !== undefined) this.#liftCutoffs(changed, common, index)
+  }
+
+  /** A policy from the other side of a partition may have kept what this side expired after the index `common`. */
+  #liftCutoffs(filter: string, common: LogIndex, index: LogIndex): void {
+    for (const [scope, row] of [...this.rows])
+      if (row.cutoffs?.some((cutoff) => cutoff.index > common) === true && filtersOverlap(scope, filter))
+        this.put(index, scope, { ...row, cutoffs: row.cutoffs.filter((cutoff) => cutoff.index <= common) })
   }
 
   #hold(rows: readonly (readonly [string, PolicyRow])[]): void {

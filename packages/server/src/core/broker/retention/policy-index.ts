@@ -10,21 +10,21 @@ export interface RetentionPolicy {
   readonly bytes: number
 }
 
-export class PolicyIndex {
+export class PolicyIndex<Policy extends { readonly filter: string } = RetentionPolicy> {
   /** Sorted by filter. */
-  readonly all: readonly RetentionPolicy[]
-  readonly #tree = new TopicTree<{ readonly policy: RetentionPolicy; readonly rank: string }>()
+  readonly all: readonly Policy[]
+  readonly #tree = new TopicTree<{ readonly policy: Policy; readonly rank: string }>()
 
-  constructor(policies: readonly RetentionPolicy[]) {
+  constructor(policies: readonly Policy[]) {
     this.all = policies.toSorted((a, b) => (a.filter < b.filter ? -1 : 1))
     for (const policy of policies) this.#tree.set(policy.filter, { policy, rank: rankOf(policy.filter) })
   }
 
   /** The most specific policy that covers a topic or filter. */
-  covering(name: string): RetentionPolicy | undefined {
+  covering(name: string): Policy | undefined {
     if (this.all.length === 0) return undefined
     const isOpen = name.endsWith('#')
-    let best: { readonly policy: RetentionPolicy; readonly rank: string } | undefined
+    let best: { readonly policy: Policy; readonly rank: string } | undefined
     for (const each of this.#tree.matchedBy(name === '#' ? '+/#' : name))
       if (each.rank > (best?.rank ?? '') && (!isOpen || filterCovers(each.policy.filter, name))) best = each
     return best?.policy

@@ -42,6 +42,13 @@ export class Purges extends KeyedTable<Tombstone> {
     return Math.max(own, origin === '' ? (this.rows.get('#')?.before ?? 0) : this.upTo(origin))
   }
 
+  /** A copy that later entries do not change. */
+  frozen(): Pick<Purges, 'upTo'> {
+    const copy = new Purges({ platform: this.#platform })
+    for (const [filter, row] of this.rows) copy.put(0, filter, row)
+    return copy
+  }
+
   /** Whether a tombstone already deletes all that this purge would. */
   covers(filter: string, before: Timestamp): boolean {
     for (const [other, row] of this.rows) if (row.before >= before && filterCovers(other, filter)) return true

@@ -17,6 +17,7 @@ import { limitsOf } from './policy-index.js'
 import type { Purges } from './purges.js'
 import type { BacklogEnds } from '../common/loss-ledger.js'
 import type { CommonParts } from '../common/parts.js'
+import type { CutoffFields } from './cutoffs.js'
 
 export type RetentionChange = { readonly filter: string; readonly by: string } & (
   { readonly does: 'set'; readonly limits: PolicyLimits } | { readonly does: 'remove' | 'purge' }
@@ -25,6 +26,11 @@ export type RetentionChange = { readonly filter: string; readonly by: string } &
 export interface RetentionChangesNeeds extends CommonParts {
   readonly policies: Pick<Policies, 'all' | 'lacks' | 'rows'>
   readonly purges: Pick<Purges, 'coveredBy' | 'covers' | 'rows'>
+  readonly history: {
+    readonly cutoffFloors: {
+      take(filter: string, barrier: LogIndex, change: 'policy' | 'purge'): CutoffFields
+    }
+  }
   readonly droppedBacklogs: Pick<BacklogEnds, 'purge'>
 }
 
@@ -42,7 +48,7 @@ export class RetentionChanges {
       const whyNot = this.#whyNot(change) ?? levelGate.open(kind)
       if (whyNot !== undefined) this.#refuse(request, whyNot)
       else if (change.does === 'purge') this.#purge(request, change, index)
-      else this.#setPolicy(request, change, change.does === 'set' ? change.limits : {})
+      else this.#setPolicy(request, change, change.does === 'set' ? change.limits : {}, index)
     })
   }
 
@@ -87,18 +93,27 @@ export class RetentionChanges {
       : undefined
   }
 
-  #setPolicy(request: number, { filter, by }: RetentionChange, limits: PolicyLimits): void {
+  #setPolicy(
+    request: number,
+    { filter, by }: RetentionChange,
+    limits: PolicyLimits,
+    barrier: LogIndex,
+  ): void {
     const { policies, ownEntries, outbox } = this.needs
     const body: PolicyBody = { filter, limits, knows: policies.rows.get(filter)?.knows ?? [], by }
-    ownEntries.publishJson('policy', body, (index) => {
-      const holds = limitsOf(policies.rows.get(filter)?.heads ?? [])
-      if (!hasLimit(holds) || policyFlags(holds) === policyFlags(limits))
-        return outbox.push({ type: 'answer-operator', request, index })
-      this.#refuse(
-        request,
-        `a concurrent change with a longer retention (${policyFlags(holds)}) won: repeat the command to override it`,
-      )
-    })
+    ownEntries.publishJson(
+      'policy',
+      { ...body, ...this.needs.history.cutoffFloors.take(filter, barrier, 'policy') },
+      (index) => {
+        const holds = limitsOf(policies.rows.get(filter)?.heads ?? [])
+        if (!hasLimit(holds) || policyFlags(holds) === policyFlags(limits))
+          return outbox.push({ type: 'answer-operator', request, index })
+        this.#refuse(
+          request,
+          `a concurrent change with a longer retention (${policyFlags(holds)}) won: repeat the command to override it`,
+        )
+      },
+    )
   }
 
   #purge(request: number, { filter, by }: RetentionChange, barrier: LogIndex): void {
@@ -107,7 +122,9 @@ export class RetentionChanges {
     // A snapshot may have covered the barrier.
     const before =
       barrier > log.base ? log.runFrom(barrier, barrier).firstTimestamp : log.baseline().lastTimestamp
-    ownEntries.publishJson('purge', { filter, before, by } satisfies PurgeBody, (index) =>
+    const body: PurgeBody = { filter, before, by }
+    const expired = this.needs.history.cutoffFloors.take(filter, barrier, 'purge')
+    ownEntries.publishJson('purge', expired.cutoffs.length === 0 ? body : { ...body, ...expired }, (index) =>
       outbox.push({ type: 'answer-operator', request, index }),
     )
   }

@@ -3,12 +3,25 @@
  * without a disk can be copied as well, whoever reads it checks it as it checks its peers, and the copy has one moment,
  * however long it takes to write.
  */
-import { inBatches, maxBatchBytes, countOf, type LogRun, type ServerMessageOf } from '@jwp/protocol'
+import {
+  inBatches,
+  maxBatchBytes,
+  countOf,
+  type LogRun,
+  type RetainedRow,
+  type ServerMessageOf,
+} from '@jwp/protocol'
 import { SnapshotParts } from '../log/snapshot-parts.js'
 import { baseSnapshot, type BaseSnapshotNeeds } from '../log/base-snapshot.js'
 import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>
+
+/** Removes the payloads that must not leave the server. */
+interface BackupRedaction {
+  ofRun(run: LogRun): LogRun
+  ofRetained(row: RetainedRow): RetainedRow
+}
 
 /**
  * Of now, even if the messages are taken later: runs and rows never change. A caller that does not take them all must
@@ -16,12 +29,15 @@ export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'
  */
 export function backupMessages(
   needs: BaseSnapshotNeeds & Pick<TreeParts, 'commit' | 'log' | 'options'>,
+  redaction: BackupRedaction,
 ): IterableIterator<BackupMessage> {
   const { log, commit, options } = needs
-  const parts = new SnapshotParts(baseSnapshot(needs), options.limits.snapshotRows)
+  const base = baseSnapshot(needs)
+  const retained = base.retained.map((row) => redaction.ofRetained(row))
+  const parts = new SnapshotParts({ ...base, retained }, options.limits.snapshotRows)
   // What is not applied yet may still be cut.
   const copy = log.copyUpTo(commit.applied)
-  const messages = messagesOf(parts, copy.runs, options.limits.batchEntries)
+  const messages = messagesOf(parts, redacted(copy.runs, redaction), options.limits.batchEntries)
   // A generator's `finally` would not run if it is abandoned before its first message.
   return {
     [Symbol.iterator]() {
@@ -37,6 +53,10 @@ export function backupMessages(
       return messages.return(undefined)
     },
   }
+}
+
+function* redacted(runs: Iterable<LogRun>, redaction: BackupRedaction): Generator<LogRun> {
+  for (const run of runs) yield redaction.ofRun(run)
 }
 
 function* messagesOf(

@@ -10,10 +10,13 @@ import { rangesOf, union, within, without, type Range } from '../ranges.js'
 import { chunksIn, importPart, type Part } from './parts.js'
 import { noOffer, type Sources } from './sources.js'
 import type { ArchiveParts } from '../archive-parts.js'
+import type { History } from '../history.js'
+import type { AgeMark } from '../message-ages.js'
 
 export interface CopierNeeds extends ArchiveParts {
   readonly archiver: Pick<Archiver, 'capacity' | 'disk' | 'isBusy' | 'write'>
   readonly losses: Pick<Losses, 'holes' | 'missing'>
+  readonly history: Pick<History, 'agesForCopy'>
   readonly sources: Sources
   readonly absent: AbsentServers
   readonly remoteReads: Pick<RemoteReads, 'advance' | 'outdate'>
@@ -48,6 +51,8 @@ export class Copier implements TreeListener {
   #isAwaiting = true
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
+  /** The parent's ages, which apply once this server has its log and policies. */
+  #parentAges: readonly AgeMark[] | undefined
   #received: (readonly [Part, LooseChunk[]])[] = []
   #receivedBytes = 0
   #progress: { entries: number; bytes: number } | undefined
@@ -89,15 +94,17 @@ export class Copier implements TreeListener {
   parentFound({ link, answer }: ParentFound): void {
     if (this.needs.quarantine.isOn) this.#forgetUnscreened()
     this.#caughtUpAt = lineageEnd(answer.rootLineage)
+    this.#parentAges = undefined
     this.#attached(link, answer.speaks ?? 1)
   }
 
   becameRoot(): void {
+    this.#parentAges = undefined
     this.#caughtUpAt = 0
   }
 
   childJoined({ child }: ChildJoined): void {
-    this.#attached(child.link, child.speaks)
+    this.#attached(child.link, child.speaks, this.needs.history.agesForCopy)
   }
 
   linkGone(link: LinkId): void {
@@ -112,7 +119,9 @@ export class Copier implements TreeListener {
     if (message.type !== 'HISTORY_NEWS') return this.#sources.handle(link, message)
     this.#foreign = union(this.#foreign, message.foreign)
     this.#outdate()
-    this.#sources.flood(message, link)
+    const { ages, ...news } = message
+    this.#parentAges ??= ages
+    this.#sources.flood(news, link)
     return true
   }
 
@@ -122,6 +131,7 @@ export class Copier implements TreeListener {
     this.#isAwaiting = absent.mayReturn(true)
     remoteReads.advance()
     if (commit.applied >= this.#caughtUpAt) this.#caughtUpAt = 0
+    this.#adoptAges()
     if (time.nowMs >= (this.#request?.untilMs ?? Infinity)) this.#giveUp('a request timed out')
     this.#sources.flush()
     if (this.#view.news.length > 0 && policies.isSettled && !this.needs.quarantine.isOn) {
@@ -182,14 +192,22 @@ export class Copier implements TreeListener {
     return this.#isSurveyDue || (!this.needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
   }
 
-  #attached(link: LinkId, speaks: number): void {
+  /** Otherwise the messages that it has just received would count as new, and expired ones would be readable here. */
+  #adoptAges(): void {
+    const { archive, log, snapshotInstall } = this.needs
+    if (this.#parentAges === undefined || this.#caughtUpAt > 0 || snapshotInstall.isWaiting) return
+    archive.ages.add(this.#parentAges.filter(([upTo]) => upTo <= log.lastTimestamp))
+    this.#parentAges = undefined
+  }
+
+  #attached(link: LinkId, speaks: number, ages?: readonly AgeMark[]): void {
     const { options, links, log } = this.needs
     const common = Math.min(speaks, options.newestLevel ?? Infinity)
     if (common < level) return
     this.#sources.add(link, common >= levelOfReads)
     this.#outdate()
-    if (log.base > 0 || this.#foreign.length > 0)
-      links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign })
+    if (log.base > 0 || this.#foreign.length > 0 || ages !== undefined)
+      links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign, ...(ages && { ages }) })
   }
 
   #forgetUnscreened(): void {

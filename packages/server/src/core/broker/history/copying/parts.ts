@@ -166,6 +166,7 @@ export function importPart(
     return slices.length === 0 ? [] : [chunkOf(slices)]
   })
   archive.add(part.range, kept)
+  archive.isImporting = true
   const end = { index: log.epochAt(to) === epoch ? to : 0, timestamp: toTimestamp }
   const reliable = new Map(part.removedReliable)
   for (const [topic, { index, timestamp, intervals }] of part.removed)

@@ -1,0 +1,109 @@
+/**
+ * Keeps erased messages out of backups and `jwp log`. The log holds a purged message until it drops its entry, and the
+ * archive until its next round of expiry. Entries keep their indexes and numbers, so only their payloads are replaced.
+ * It works as of its creation: a backup lacks later purges, and would show their messages without payloads.
+ */
+import { EntryRun, LogRun, metaOf, type RetainedRow, type Timestamp } from '@jwp/protocol'
+import { conflictsTopic } from '../common/message-codec.js'
+import type { Purges } from '../retention/purges.js'
+import { decodeChange, encodeChange } from '../retention/retained-merge.js'
+import type { Retained } from '../retention/retained.js'
+import type { ArchiveParts } from './archive-parts.js'
+import type { ArchiveState } from './archive.js'
+import { decodeSlices } from './chunks.js'
+import type { History } from './history.js'
+import type { AgeMark } from './message-ages.js'
+import type { Chunk } from './store.js'
+
+export interface RedactionNeeds extends Pick<
+  ArchiveParts,
+  'archive' | 'clusterLevel' | 'codec' | 'platform'
+> {
+  readonly history: Pick<History, 'agesForCopy'>
+  readonly purges: Pick<Purges, 'frozen' | 'rows'>
+  readonly retained: Pick<Retained, 'matching'>
+}
+
+/** Releases below this feature level cannot restore a backup with history. */
+const levelOfHistory = 3
+const emptyState: ArchiveState = { coverage: [], skips: [], forgotten: [], untracked: 0, ages: [] }
+const space = 0x20
+
+export class Redaction {
+  /** A backup must include the history's state even if it has no chunks, or expired messages would count as new. */
+  readonly needsState: boolean
+  readonly #ages: readonly AgeMark[]
+  readonly #purges: Pick<Purges, 'upTo'>
+  /** By topic: retained messages that have followed a purge from a clock that was ahead, and are still in force. */
+  readonly #retained = new Map<string | undefined, Timestamp>()
+
+  constructor(private readonly needs: RedactionNeeds) {
+    const { archive, clusterLevel, history, purges, retained } = needs
+    this.needsState = clusterLevel.inLog >= levelOfHistory && history.agesForCopy !== undefined
+    this.#ages = archive.ages.marks
+    this.#purges = purges.frozen()
+    for (const [filter, { before }] of purges.rows)
+      for (const { topic, timestamp } of retained.matching(filter))
+        if (timestamp <= before) this.#retained.set(topic, timestamp)
+  }
+
+  ofRun(run: LogRun): LogRun {
+    const isAffected = run.kind === 'activity' ? this.mayAffect(run) : run.kind === 'retained'
+    return isAffected ? withBodies(run, (k) => this.#bodyOf(run, k)) : run
+  }
+
+  ofRetained(row: RetainedRow): RetainedRow {
+    const { topic, timestamp, line } = row
+    return this.#isPurged(topic, timestamp, line)
+      ? { ...row, line: this.needs.codec.withoutPayload(line) }
+      : row
+  }
+
+  /** False: none of these messages is purged. */
+  mayAffect({ topic, firstTimestamp }: Chunk | LogRun): boolean {
+    return topic === conflictsTopic || firstTimestamp <= this.#purges.upTo(topic || undefined)
+  }
+
+  /** Blanks purged messages in a copy of a chunk. Its length stays, since the counters of its topic include that. */
+  ofChunk(content: Uint8Array): Uint8Array {
+    const copy = new Uint8Array(content)
+    // Decoded bodies are views of the chunk's bytes.
+    for (const { run } of decodeSlices(copy))
+      for (let k = 0; k < run.count; k++)
+        if (this.#isPurged(run.topic, run.firstTimestamp + k, run.bodyAt(k))) run.bodyAt(k).fill(space)
+    return copy
+  }
+
+  /** The history's state with the current ages. The stored ones are as of its last write. */
+  ofState(state: unknown = emptyState): unknown {
+    return { ...(state as ArchiveState), ages: this.#ages }
+  }
+
+  #bodyOf(run: LogRun, k: number): Uint8Array {
+    const { codec, platform } = this.needs
+    const body = run.bodyAt(k)
+    if (run.kind === 'activity')
+      return this.#isPurged(run.topic, run.firstTimestamp + k, body) ? codec.withoutPayload(body) : body
+    const change = decodeChange(body, platform)
+    if (change?.message === undefined || !this.#isPurged(change.topic, change.timestamp, change.message.line))
+      return body
+    return encodeChange(
+      { ...change, message: { ...change.message, line: codec.withoutPayload(change.message.line) } },
+      platform,
+    )
+  }
+
+  #isPurged(logged: string | undefined, timestamp: Timestamp, body: Uint8Array): boolean {
+    // A failed compare-and-set is logged under another topic than its own.
+    const topic =
+      logged === conflictsTopic ? (metaOf(body, this.needs.platform).ifLast?.[1] ?? logged) : logged
+    return timestamp <= this.#purges.upTo(topic) && this.#retained.get(topic) !== timestamp
+  }
+}
+
+function withBodies(run: LogRun, bodyOf: (k: number) => Uint8Array): LogRun {
+  const entries = Array.from({ length: run.count }, (_, k) =>
+    EntryRun.of({ ...run.pendingAt(k), body: bodyOf(k) }),
+  )
+  return LogRun.ordered(EntryRun.joined(entries), run.epoch, run.firstTimestamp)
+}

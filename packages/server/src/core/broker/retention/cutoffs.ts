@@ -1,0 +1,114 @@
+/**
+ * What the policies had expired when one of them changed. The log or a backlog may still hold those messages, and a
+ * longer limit must not show them again. Ages are measured locally, so the server that makes the change records them in
+ * its entry. Older servers ignore these fields.
+ */
+import {
+  count,
+  list,
+  logPositionShape,
+  maxPolicies,
+  maxTopicBytes,
+  maybe,
+  record,
+  text,
+  type Check,
+  type LogIndex,
+  type LogPosition,
+  type Timestamp,
+} from '@jwp/protocol'
+import { TopicTree } from '../common/topic-tree.js'
+import { PolicyIndex } from './policy-index.js'
+
+/** What one policy had expired of each of its topics. */
+export interface Expired {
+  /** By age or size: the messages up to this timestamp. */
+  readonly upTo: Timestamp
+  /** By count: all but this many of the messages up to the cutoff's timestamp. */
+  readonly messages?: number | undefined
+}
+
+export interface Cutoff {
+  /** The filter of the topics that it applies to. */
+  readonly scope: string
+  /** The log entry at which it was taken. */
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  /** The policies that overlapped the scope, sorted by filter. The most specific one applies to a topic. */
+  readonly policies: readonly (Expired & { readonly filter: string })[]
+  /** As `Expired.upTo`, for topics without a policy. */
+  readonly upTo: Timestamp
+}
+
+/** Fields of `policy` and `purge` entries. */
+export interface CutoffFields {
+  /** The cutoffs are valid only in a log that contains this position. */
+  readonly at: LogPosition
+  readonly cutoffs: readonly Cutoff[]
+}
+
+/** Per scope. Older cutoffs matter only while the log or a backlog still holds their messages. */
+const maxCutoffs = 16
+
+const filter = text(maxTopicBytes)
+export const cutoffsShape: Check<readonly Cutoff[]> = list(
+  record({
+    scope: filter,
+    index: count,
+    timestamp: count,
+    policies: list(record({ filter, upTo: count, messages: maybe(count) }), Infinity),
+    upTo: count,
+  }),
+  maxPolicies + 1,
+)
+export const cutoffFieldsShape: Check<CutoffFields> = record({ at: logPositionShape, cutoffs: cutoffsShape })
+
+/** Appends a cutoff to those of its scope. It absorbs the last one if a single cutoff can express both. */
+export function withCutoff(cutoffs: readonly Cutoff[], next: Cutoff): Cutoff[] {
+  const last = cutoffs.at(-1)
+  if (last === undefined || !absorbs(next, last)) return [...cutoffs, next].slice(-maxCutoffs)
+  const policies = next.policies.map((policy, k) => ({
+    ...policy,
+    upTo: Math.max(policy.upTo, last.policies[k]!.upTo),
+  }))
+  return [...cutoffs.slice(0, -1), { ...next, policies, upTo: Math.max(next.upTo, last.upTo) }]
+}
+
+const absorbs = (next: Cutoff, { timestamp, policies }: Cutoff): boolean =>
+  next.timestamp >= timestamp &&
+  next.policies.length === policies.length &&
+  next.policies.every(
+    ({ filter, messages = Infinity }, k) =>
+      filter === policies[k]!.filter && messages <= (policies[k]!.messages ?? Infinity),
+  )
+
+export type TopicCutoff = Expired & Pick<Cutoff, 'timestamp'>
+
+/** A fixed set of cutoffs, indexed by scope. */
+export class CutoffIndex {
+  readonly #scopes = new TopicTree<readonly Cutoff[]>()
+  readonly #policies = new Map<Cutoff, PolicyIndex<Cutoff['policies'][number]>>()
+  #isEmpty = true
+
+  constructor(
+    rows: Iterable<readonly [scope: string, { readonly cutoffs?: readonly Cutoff[] | undefined }]>,
+  ) {
+    for (const [scope, { cutoffs }] of rows) {
+      if (cutoffs === undefined) continue
+      this.#scopes.set(scope, cutoffs)
+      this.#isEmpty = false
+    }
+  }
+
+  of(topic: string): TopicCutoff[] {
+    if (this.#isEmpty) return []
+    return this.#scopes
+      .matchedBy(topic)
+      .flat()
+      .map((cutoff) => {
+        if (!this.#policies.has(cutoff)) this.#policies.set(cutoff, new PolicyIndex(cutoff.policies))
+        const { upTo, messages }: Expired = this.#policies.get(cutoff)!.covering(topic) ?? cutoff
+        return { upTo, messages, timestamp: cutoff.timestamp }
+      })
+  }
+}

@@ -1,0 +1,78 @@
+/** A loss is a gap only where the lost messages were. */
+import test from 'ava'
+import fc from 'fast-check'
+import { coarsened, type Interval } from '#dist/core/broker/history/intervals.js'
+import { TopicRows } from '#dist/core/broker/history/topic-rows.js'
+import { HistoryCore, numbersOf } from './support/history-core.js'
+
+const login = { subscribe: ['chat/#'] }
+
+function backlogOf(s: HistoryCore): { numbers: number[]; hasGap: boolean } {
+  s.logIn('ann', login)
+  s.lone.pass(2_000)
+  const lines = [...s.lone.linesOfLast()]
+  return { numbers: numbersOf(lines), hasGap: lines.some(({ missed }) => Number(missed) > 0) }
+}
+
+/** The user is online during `publish`, and confirms nothing. */
+function visit(s: HistoryCore, publish: () => number[]): number[] {
+  const say = s.logIn('ann', login)
+  const numbers = publish()
+  say({ command: 'LOGOUT' })
+  return numbers
+}
+
+for (const earlier of [0, 1, 100])
+  for (const isRestarted of [false, true])
+    test(`a flood while a user is offline is no gap in its backlog: ${JSON.stringify({ earlier, isRestarted })}`, (t) => {
+      const s = new HistoryCore()
+      s.publish('chat/busy', earlier)
+      const numbers = visit(s, () =>
+        [...s.publish('chat/quiet', 2, ''), ...s.publish('other', 2, '')].slice(0, 2),
+      )
+      for (let k = 0; k < 20; k++) s.publish(k % 2 === 0 ? 'chat/busy' : 'other', 40)
+      t.deepEqual(backlogOf(isRestarted ? s.restarted() : s), { numbers, hasGap: false })
+    })
+
+test('a flood of topics while a user is offline is no gap in its backlog', (t) => {
+  const s = new HistoryCore({ quotaMemoryBytes: 10_000_000 }, 'memory')
+  const numbers = visit(s, () =>
+    [...s.publish('chat/quiet', 2, ''), ...s.publish('other', 2, '')].slice(0, 2),
+  )
+  for (let round = 0; round < 14; round++) s.publish((k) => `chat/junk/${round}/${k}`, 1_000, '')
+  t.deepEqual(backlogOf(s), { numbers, hasGap: false })
+})
+
+test('a flood that evicts a message of the backlog is a gap', (t) => {
+  const s = new HistoryCore()
+  visit(s, () => s.publish('chat/busy', 1))
+  s.publish('chat/busy', 100)
+  t.deepEqual(backlogOf(s), { numbers: [], hasGap: true })
+})
+
+test('a loss that an older release has stored counts from the start of the log', (t) => {
+  const rows = new TopicRows([['a', [0, 0, 0, 0, 0, 70, 700, 70, 0, 0]]])
+  t.deepEqual(rows.all.get('a')!.removedIn, [[0, 70]])
+})
+
+test('coarsened intervals are few, and cover every index of the originals', (t) => {
+  const interval = fc
+    .tuple(fc.nat(100), fc.integer({ min: 1, max: 5 }))
+    .map(([from, length]): Interval => [from, from + length])
+  t.notThrows(() =>
+    fc.assert(
+      fc.property(
+        fc.array(interval),
+        fc.integer({ min: 1, max: 5 }),
+        fc.func(fc.boolean()),
+        (all, maxCount, matters) => {
+          const few = coarsened([...all], maxCount, matters)
+          return (
+            few.length <= maxCount &&
+            all.every(([from, to]) => few.some(([low, high]) => low <= from && to <= high))
+          )
+        },
+      ),
+    ),
+  )
+})
