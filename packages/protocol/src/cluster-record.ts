@@ -60,6 +60,8 @@ export interface Standing {
   readonly trouble?: string | undefined
   /** The root has too few children to fill its in-sync set. */
   readonly wantsChildren: boolean
+  /** The root has fewer than `--max-children`. Absent in releases before feature level 6. */
+  readonly hasFreeSlot?: boolean | undefined
 }
 
 /** A strict server's part of a join request. */
@@ -126,6 +128,7 @@ export const standingShape = record({
   service,
   trouble: info,
   wantsChildren: flag,
+  hasFreeSlot: maybe(flag),
 })
 
 export const strictJoinShape = record({ member: id, cluster: maybe(digest), term: count })

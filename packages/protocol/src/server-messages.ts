@@ -92,6 +92,8 @@ export type ServerMessage =
       readonly sinceMs: number
       readonly root: boolean
       readonly dry: boolean
+      /** The sender cannot reach the servers that it was redirected to, and asks to exceed `--max-children`. */
+      readonly insists?: boolean | undefined
       /** The newest level that the sender's software speaks; absent: 1. */
       readonly speaks?: number | undefined
       /** Of the sender, and if it is a root, of its tree. Here and below absent: the sender knows of no levels. */

@@ -236,6 +236,7 @@ const checks: Checks = {
     lineage,
     base: count,
     dry: flag,
+    insists: maybe(flag),
     strict,
     settings,
     speaks: maybe(count),

@@ -154,3 +154,13 @@ test('who has been silent for too long is sent nothing more', (t) => {
   )
   t.deepEqual(sent(), [1])
 })
+
+test('a slow first echo does not inflate the latency, but repeated ones raise it', (t) => {
+  const { liveness, peer, time } = livenessWithOnePeer()
+  peer.roundTripMs = 2
+  const latencies = [300, 300, 300].map((roundTripMs) => {
+    liveness.beat(peer, { type: 'HEARTBEAT', sentMs: 1, echoMs: time.nowMs - roundTripMs })
+    return peer.latencyMs
+  })
+  t.deepEqual(latencies, [4, 4, 150])
+})

@@ -158,7 +158,7 @@ export function createReplication(
     ofStrictMode: () =>
       strict && {
         recordVersion: strict.arbiter.state.version,
-        mayClaim: strict.takeover.mayClaim,
+        mayClaim: strict.takeover.isCandidate,
         treeSize: children.treeSize(),
       },
   })
@@ -202,6 +202,7 @@ export function createReplication(
       },
       stepDown: () => childHandover.stepDown(),
       moveTo: (address, why) => attachment.moveTo(address, why),
+      pollRequest: (address) => question.to(address, { dry: true, root: false }),
       announce: () => topology.announce(),
     })
   const ofStrictMode = strict === undefined ? [] : [strict]
@@ -244,7 +245,7 @@ export function createReplication(
   const diskWatch = new DiskWatch({ ...base, onChanged: () => membership.changed() })
   const leaving = new Leaving({ ...base, sequencer, uplink, downlink })
 
-  const question = new JoinQuestion(base)
+  const question: JoinQuestion = new JoinQuestion(base)
   const founding = new Founding(base)
   const named = new NamedParent(base)
   const windows = new PollWindows(base)
@@ -304,6 +305,9 @@ export function createReplication(
       merge: merging,
       probe: merging,
       'liveness-probe': aloneCheck,
+      get 'move-up'() {
+        return strict!.moveUp
+      },
       get offer() {
         return host.linkOwners.offer
       },

@@ -28,6 +28,8 @@ export interface NetworkShape {
    * behind them waits. Default none.
    */
   readonly loss?: number
+  /** A proxy accepts connections during a cut, so the wait counts into the handshake's round trip. Default false. */
+  readonly hasProxies?: boolean
 }
 
 export interface Dialling {
@@ -151,7 +153,8 @@ export class Network implements Carrier {
   /** @returns a function that gives the attempt up; nothing is reported afterwards. */
   dial(from: HostName, endpoint: string, kind: ConnectionKind, dialling: Dialling): () => void {
     const { queue } = this
-    const deadlineMs = queue.nowMs + connectTimeoutMs
+    const dialledMs = queue.nowMs
+    const deadlineMs = dialledMs + connectTimeoutMs
     let isOver = false
     const fail = (why: 'refused' | 'unreachable', info: string): void => {
       if (isOver) return
@@ -160,7 +163,7 @@ export class Network implements Carrier {
     }
     const syn = (): void => {
       if (isOver) return
-      const askedMs = queue.nowMs
+      const askedMs = this.#shape.hasProxies === true ? dialledMs : queue.nowMs
       const listener = this.#listeners.get(endpoint)
       const to = listener?.host ?? endpoint
       queue.after(this.latencyMs(from, to), () => {

@@ -27,8 +27,9 @@ export class MemberSet {
     return this.needs.arbiter.record!
   }
 
+  /** In a resumed term, the last request may still be applied. */
   becameRoot(): void {
-    this.#pending = undefined
+    if (this.#pending?.term !== this.#record.term) this.#pending = undefined
   }
 
   /** @param stored what this server and its in-sync children have */
@@ -36,16 +37,16 @@ export class MemberSet {
     const { inSync, commit, minInSync } = this.needs
     if (this.#record.members.length < minInSync) return 0
     let index = stored
-    for (const member of this.#awaited()) index = Math.min(index, inSync.acknowledgedBy(member))
+    for (const member of this.awaited) index = Math.min(index, inSync.acknowledgedBy(member))
     // Until the marker is on every member, one of them may take over and drop what earlier terms left uncommitted.
     return index >= commit.termStart ? index : 0
   }
 
   /** Undefined: it is committing. */
   get whyStalled(): string | undefined {
-    const { inSync, commit, minInSync } = this.needs
+    const { commit, minInSync } = this.needs
     const { length } = this.#record.members
-    const missing = this.#awaited().filter((member) => !inSync.isPrompt(member))
+    const { missing } = this
     const present = length - missing.length
     if (length < minInSync)
       return `${length} of ${minInSync} servers are in sync (--min-in-sync): start another`
@@ -54,9 +55,19 @@ export class MemberSet {
     return present < minInSync ? `${names}, or another server (--min-in-sync is ${minInSync})` : names
   }
 
+  /** The members that hold up commits. */
+  get missing(): MemberId[] {
+    return this.awaited.filter((member) => !this.needs.inSync.isPrompt(member))
+  }
+
+  get hasFreeSlot(): boolean {
+    const { children, options, role } = this.needs
+    return children.takenSlots < options.limits.maxChildren && !role.isDraining
+  }
+
   get wantsChildren(): boolean {
     const { children, minInSync } = this.needs
-    return children.count + 1 < Math.min(minInSync, children.treeSize())
+    return children.takenSlots + 1 < minInSync && children.count + 1 < children.treeSize()
   }
 
   /** Makes the record follow the in-sync children. */
@@ -90,7 +101,8 @@ export class MemberSet {
     return present.length >= minInSync ? present : [...new Set([...this.#record.members, ...present])]
   }
 
-  #awaited(): MemberId[] {
+  /** The other servers that the record may list. */
+  get awaited(): MemberId[] {
     const { member: own } = this.needs.arbiter
     const all = new Set([...this.#record.members, ...(this.#pending?.members ?? [])])
     return [...all].filter((member) => member !== own)

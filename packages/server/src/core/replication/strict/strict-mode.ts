@@ -1,5 +1,5 @@
 /** Strict mode (docs/internals/strict-mode.md): connects its components to the tree. */
-import { epochNumber, serverNameOf, type Address, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
+import { epochNumber, serverNameOf, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import type { Standing, StrictJoin, StrictStatus } from '@jwp/protocol/internal'
 import { earliest } from '../../base/earliest.js'
 import type { InSyncChildren } from '../log/in-sync-children.js'
@@ -7,20 +7,21 @@ import type { LogParts } from '../log/parts.js'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import { Arbiter, type RecordAnswer } from './arbiter.js'
 import { Availability } from './availability.js'
+import { BlockedRoot } from './blocked-root.js'
 import { MemberSet } from './member-set.js'
+import { MoveUp, type MoveUpNeeds } from './move-up.js'
 import { Takeover } from './takeover.js'
 
 /** The feature level that introduced strict mode. */
 const strictLevel = 5
 
-export interface StrictModeNeeds extends LogParts {
+export interface StrictModeNeeds extends LogParts, Pick<MoveUpNeeds, 'moveTo' | 'pollRequest'> {
   readonly minInSync: number
   readonly freshKey: string
   readonly inSync: InSyncChildren
   /** Ends the search, and begins this term. */
   readonly found: (term: number) => void
   readonly stepDown: () => void
-  readonly moveTo: (address: Address, why: string) => void
   /** Sends `standing` to the children. */
   readonly announce: () => void
 }
@@ -30,11 +31,11 @@ export class StrictMode implements TreeListener {
   readonly members: MemberSet
   readonly takeover: Takeover
   readonly availability: Availability
+  readonly blockedRoot: BlockedRoot
+  readonly moveUp: MoveUp
   /** The parent's last. */
   #above: Standing | undefined
   #announced: Standing | undefined
-  #nextMoveMs = 0
-  #movePauseMs = 0
   #warned: string | undefined
   /** They wait for the open request to the clock. */
   readonly #checks: ((trouble: string | undefined) => void)[] = []
@@ -44,6 +45,8 @@ export class StrictMode implements TreeListener {
     this.members = new MemberSet({ ...needs, arbiter: this.arbiter })
     this.takeover = new Takeover({ ...needs, arbiter: this.arbiter })
     this.availability = new Availability(needs)
+    this.blockedRoot = new BlockedRoot({ ...needs, arbiter: this.arbiter, members: this.members })
+    this.moveUp = new MoveUp(needs)
     // Older releases would ignore the mode, so they must neither accept this server nor open its folder.
     needs.clusterLevel.saw(strictLevel)
   }
@@ -57,9 +60,9 @@ export class StrictMode implements TreeListener {
   get standing(): Standing | undefined {
     const { role } = this.needs
     const { record, state } = this.arbiter
-    const wantsChildren = role.isRoot ? this.members.wantsChildren : this.#above?.wantsChildren === true
+    const { wantsChildren = false, hasFreeSlot } = (role.isRoot ? this.members : this.#above) ?? {}
     const { service } = this.availability
-    return record && { key: state.key, record, service, trouble: this.#trouble, wantsChildren }
+    return record && { key: state.key, record, service, trouble: this.#trouble, wantsChildren, hasFreeSlot }
   }
 
   get status(): StrictStatus {
@@ -98,16 +101,19 @@ export class StrictMode implements TreeListener {
   parentFound({ answer }: ParentFound): void {
     this.learned(answer.strict!)
     this.takeover.parentFound()
+    this.blockedRoot.reset()
   }
 
   learned(standing: Standing): void {
     this.#above = standing
     this.arbiter.adopt(standing)
     this.availability.follow(standing.service, standing.trouble)
+    this.moveUp.follow(standing)
   }
 
   parentLost(): void {
     this.#above = undefined
+    this.moveUp.follow(undefined)
     this.availability.neighbourLost()
     this.takeover.parentLost()
   }
@@ -119,6 +125,7 @@ export class StrictMode implements TreeListener {
   becameRoot(): void {
     this.members.becameRoot()
     this.takeover.becameRoot()
+    this.blockedRoot.reset()
   }
 
   answered(answer: RecordAnswer): void {
@@ -130,6 +137,8 @@ export class StrictMode implements TreeListener {
     if (hasEnded) this.#endChecks()
     // From a rolled-back record, another server may have become root.
     if (role.isRoot && (this.arbiter.state.term > term || this.arbiter.isRolledBack)) return stepDown()
+    // It has resumed its term, and an earlier request for the next one was applied after all.
+    if (role.isRoot && this.takeover.grantedTerm !== undefined) stepDown()
     const granted = role.allows('found') ? this.takeover.grantedTerm : undefined
     if (granted !== undefined) {
       this.arbiter.follow(granted)
@@ -172,27 +181,20 @@ export class StrictMode implements TreeListener {
   }
 
   tick(): void {
-    const { time, timers, options, deadpool, moveTo } = this.needs
     const wasAsking = this.arbiter.nextDeadlineMs() !== undefined
     this.arbiter.tick()
     if (wasAsking && this.arbiter.nextDeadlineMs() === undefined) {
       this.#endChecks()
       this.takeover.asked()
     }
-    if (time.nowMs < (this.#movesAtMs ?? Infinity)) return
-    // The first retries are quick: a drained root may have taken the free place, just before it leaves.
-    const isRetry = time.nowMs < this.#nextMoveMs + timers.graceMs()
-    const pauseMs = isRetry ? 2 * this.#movePauseMs : 0
-    this.#movePauseMs = Math.min(Math.max(pauseMs, options.timing.heartbeatEveryMs), timers.graceMs())
-    this.#nextMoveMs = time.nowMs + this.#movePauseMs
-    moveTo(deadpool.path.at(-1)!.address, 'the root needs more children to fill its in-sync set')
+    this.moveUp.tick()
   }
 
   /** Each turn, after the commit index has advanced. */
   review(): void {
     const { role, announce, children, outbox } = this.needs
     if (role.parentLink !== undefined) return
-    if (role.isRoot) this.members.review()
+    if (role.isRoot) this.#reviewAsRoot()
     this.availability.review(role.isRoot ? this.#whyStalled : this.takeover.whyWaiting)
     const { standing } = this
     if (!isSame(standing, this.#announced)) announce()
@@ -207,15 +209,21 @@ export class StrictMode implements TreeListener {
       for (const child of [...children.all()]) children.drop(child, 'this server has no root')
   }
 
-  nextDeadlineMs(): number | undefined {
-    const own = earliest(this.arbiter.nextDeadlineMs(), this.availability.nextDeadlineMs())
-    return earliest(own, this.needs.role.isRoot ? this.members.nextDeadlineMs() : this.#movesAtMs)
+  #reviewAsRoot(): void {
+    const { children, outbox, turnChanges, stepDown } = this.needs
+    this.members.review()
+    const why = this.blockedRoot.review()
+    if (why === undefined) return
+    outbox.report({ event: 'warning', info: `cannot commit as the root: ${this.members.whyStalled}; ${why}` })
+    if (children.count > 0) this.availability.serverReached()
+    turnChanges.note()
+    stepDown()
   }
 
-  get #movesAtMs(): number | undefined {
-    const { deadpool, role } = this.needs
-    const isWanted = this.#above?.wantsChildren === true && deadpool.path.length > 1 && !role.isLeaving
-    return isWanted ? this.#nextMoveMs : undefined
+  nextDeadlineMs(): number | undefined {
+    const own = earliest(this.arbiter.nextDeadlineMs(), this.availability.nextDeadlineMs())
+    if (!this.needs.role.isRoot) return earliest(own, this.moveUp.nextDeadlineMs())
+    return earliest(own, earliest(this.members.nextDeadlineMs(), this.blockedRoot.nextDeadlineMs()))
   }
 }
 
@@ -223,4 +231,5 @@ const isSame = (a: Standing | undefined, b: Standing | undefined): boolean =>
   a?.record === b?.record &&
   a?.service === b?.service &&
   a?.trouble === b?.trouble &&
-  a?.wantsChildren === b?.wantsChildren
+  a?.wantsChildren === b?.wantsChildren &&
+  a?.hasFreeSlot === b?.hasFreeSlot

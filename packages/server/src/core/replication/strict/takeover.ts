@@ -27,6 +27,8 @@ export class Takeover {
   #seenTerm = 0
   /** An orphan with a later term or a longer log, at the last poll. */
   #better: string | undefined
+  /** At the last poll, it reached fewer servers than a root needs. */
+  #reachesTooFew = false
   #promotion: { readonly request: number; hasAsked: boolean } | undefined
 
   constructor(private readonly needs: TakeoverNeeds) {}
@@ -39,7 +41,13 @@ export class Takeover {
     return trouble === undefined && record?.version === state.version && record.members.includes(state.member)
   }
 
+  /** Members with a worse position defer to this one. */
+  get isCandidate(): boolean {
+    return this.mayClaim && !this.#reachesTooFew
+  }
+
   parentLost(): void {
+    this.#reachesTooFew = false
     this.#orphanedMs = this.needs.time.nowMs
     this.#seenTerm = this.needs.arbiter.state.term
     this.whyWaiting = 'looking for the root'
@@ -144,7 +152,7 @@ export class Takeover {
   }
 
   #whyNotClaim(candidates: readonly Candidate[], own: Position): string | undefined {
-    const { arbiter, children, time, timers, minInSync } = this.needs
+    const { arbiter, time, timers, minInSync } = this.needs
     const { record, state, trouble } = arbiter
     if (this.needs.role.isLeaving) return 'shutting down'
     if (trouble !== undefined) return trouble
@@ -155,20 +163,25 @@ export class Takeover {
       const names = record.members.map(serverNameOf).join(', ')
       return `waiting for one of the members (${names}); if all are lost, run "jwp promote NAME --accept-loss"`
     }
-    const orphans = new Map<string, Position>()
-    for (const { answer } of candidates) {
-      if (answer.is === 'orphan') orphans.set(answer.position.id, answer.position)
-      if (answer.is === 'busy') return 'a server is busy'
-    }
-    for (const [, position] of orphans)
-      if (position.mayClaim === true && isBetterPosition(position, own))
-        return `${serverNameOf(position.id)} has a better position`
-    let reached = children.treeSize()
-    for (const { treeSize = 1 } of orphans.values()) reached += treeSize
+    if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
+    const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
+    const reached = this.#countReached(orphans)
     // With fewer members than that, no root commits, and they may not know the servers that wait for one.
-    if (reached < Math.min(minInSync, record.members.length))
-      return `${reached} of ${minInSync} servers are reachable (--min-in-sync)`
+    this.#reachesTooFew = reached < Math.min(minInSync, record.members.length)
+    const better = orphans.find((position) => position.mayClaim === true && isBetterPosition(position, own))
+    if (better !== undefined) return `${serverNameOf(better.id)} has a better position`
+    if (this.#reachesTooFew) return `${reached} of ${minInSync} servers are reachable (--min-in-sync)`
     return time.nowMs < this.#quietUntilMs ? `${serverNameOf(record.root.id)} has begun a term` : undefined
+  }
+
+  /**
+   * Of another orphan's subtree, only the servers that have answered count: a member needs its own link to the root.
+   * @param answers each has the position of the orphan at the top of the answering server's subtree
+   */
+  #countReached(answers: readonly Position[]): number {
+    const counts = new Map<string, number>()
+    for (const { id, treeSize = 1 } of answers) counts.set(id, Math.min(treeSize, (counts.get(id) ?? 0) + 1))
+    return [...counts.values()].reduce((sum, count) => sum + count, this.needs.children.treeSize())
   }
 
   /** For a folder that has not belonged to a strict cluster. */

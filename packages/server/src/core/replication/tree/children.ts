@@ -34,10 +34,17 @@ export class Children {
     return this.#children.size
   }
 
+  /** A child with a stalled disk takes no slot, or it could keep a healthy server out of the in-sync set. */
+  get takenSlots(): number {
+    let count = 0
+    for (const child of this.#children.values()) if (this.subtreeOf(child).isDiskStalled !== true) count++
+    return count
+  }
+
   /** The limit is ignored while all children are draining, because a join could not be redirected. */
   get isFull(): boolean {
     return (
-      this.#children.size >= this.needs.options.limits.maxChildren &&
+      this.takenSlots >= this.needs.options.limits.maxChildren &&
       [...this.#children.values()].some((child) => !this.subtreeOf(child).isDraining)
     )
   }

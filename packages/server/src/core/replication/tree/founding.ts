@@ -19,4 +19,12 @@ export class Founding {
     treeListeners.becameRoot(how)
     outbox.report({ event: 'became-root', epochNumber: number })
   }
+
+  /** Strict mode: continues the term in which this server stepped down. Its log still ends in that term. */
+  resume(): void {
+    const { time, role, log, treeListeners, outbox } = this.needs
+    role.found(log.lastEpoch!, time.nowMs)
+    treeListeners.becameRoot({ isCertainlyAlone: false })
+    outbox.report({ event: 'became-root', epochNumber: log.lastEpochNumber })
+  }
 }

@@ -312,7 +312,8 @@ export class JoinRequests {
   /** A returning child reuses its slot, so it never finds us full. */
   #hasNoRoomFor(message: Authenticate): boolean {
     const { children } = this.needs
-    return this.#redirectsToParent || (children.isFull && children.named(message.name) === undefined)
+    if (this.#redirectsToParent) return true
+    return children.isFull && message.insists !== true && children.named(message.name) === undefined
   }
 
   /** A draining server redirects joins to its parent; a root has none. */

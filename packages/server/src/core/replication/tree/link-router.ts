@@ -16,7 +16,7 @@ export interface LinkRouterNeeds extends Pick<
   TreeParts,
   'links' | 'turnChanges' | 'outbox' | 'retry' | 'time'
 > {
-  readonly liveness: Pick<Liveness, 'heard' | 'progressed' | 'tick' | 'nextDeadlineMs'>
+  readonly liveness: Pick<Liveness, 'heard' | 'progressed' | 'replied' | 'tick' | 'nextDeadlineMs'>
   readonly foreign: Pick<ForeignServers, 'note'>
   readonly owners: Readonly<Record<LinkPurpose, LinkOwner>>
 }
@@ -53,6 +53,7 @@ export class LinkRouter {
     // The dialler sends its request as soon as its side opens, so it arrives one round trip after our accept.
     if (peer.dialled === undefined) peer.roundTripMs ??= time.nowMs - peer.dialledMs
     else if (peer.purpose !== 'parent') retry.answered(peer.dialled)
+    liveness.replied(peer)
     liveness.heard(peer)
     if (message.type === 'FOREIGN') return this.#foreign(peer, message)
     const whyNot = this.#ownerOf(peer).message(

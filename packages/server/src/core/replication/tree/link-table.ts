@@ -18,6 +18,8 @@ export type LinkPurpose =
   | 'probe'
   /** A childless root checks whether the peer is alive. */
   | 'liveness-probe'
+  /** Strict mode: a deeper server asks whether the root would accept it. */
+  | 'move-up'
   /** Offers the peer some of our clients. */
   | 'offer'
   /** We are full, and ask whether the peer has capacity. */

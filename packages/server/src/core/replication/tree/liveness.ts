@@ -39,6 +39,8 @@ const followerTimeoutIntervals = 2
 const batchWindow = 0.5
 /** A smaller relative change in latency barely affects any timeout. */
 const significantChange = 0.25
+/** Jitter can make one round trip this many times as long as another. */
+const plausibleFactor = 4
 
 export interface LivenessNeeds extends Pick<
   TreeParts,
@@ -98,6 +100,15 @@ export class Liveness implements TreeListener {
     peer.heardMs = this.needs.time.nowMs
   }
 
+  /**
+   * A handshake that a partition or a pause has held up overstates the round trip, and with it the heartbeat timeout.
+   * Until a link joins the tree its two ends take turns, so each reply bounds the estimate.
+   */
+  replied(peer: PeerLink): void {
+    if (isTreeLink(peer) || peer.roundTripMs === undefined) return
+    peer.roundTripMs = Math.min(peer.roundTripMs, plausibleFactor * (this.needs.time.nowMs - peer.sentMs))
+  }
+
   /** Heartbeats queue behind data in transit. Tree links only: an unauthenticated one must not survive on a trickle. */
   progressed(peer: PeerLink): void {
     if (isTreeLink(peer)) this.heard(peer)
@@ -114,7 +125,9 @@ export class Liveness implements TreeListener {
   }
 
   #measured(peer: PeerLink, roundTripMs: number): void {
-    peer.latencies.add(roundTripMs)
+    // The first echo waits behind the log that a new child fetches, and no other sample outweighs it yet.
+    const limitMs = peer.latencyMs === undefined ? plausibleFactor * (peer.roundTripMs ?? Infinity) : Infinity
+    peer.latencies.add(Math.min(roundTripMs, limitMs))
     peer.latencyMs = peer.latencies.medianMs()
     const { latencyMs, notedLatencyMs } = peer
     if (latencyMs === undefined) return

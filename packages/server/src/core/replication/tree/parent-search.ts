@@ -56,6 +56,10 @@ interface Search {
   /** Requests from the last poll that have not timed out; their answers count in the next one. */
   unanswered: readonly Candidate[]
   attempt: Attempt | undefined
+  /** When a full server first redirected us. */
+  redirectedMs: number | undefined
+  /** Redirects have led to unreachable servers for the grace period, so a full server must accept us. */
+  insists: boolean
   nextPollMs: number
   /** The last poll's fingerprint, if it allowed a takeover. */
   picture: string | undefined
@@ -68,14 +72,14 @@ const longEnoughMs = 1_000
 const longestPauseMs = 2_000
 
 export interface ParentSearchNeeds extends TreeParts {
-  readonly strict?: Pick<StrictMode, 'availability' | 'takeover'> | undefined
+  readonly strict?: Pick<StrictMode, 'availability' | 'blockedRoot' | 'takeover'> | undefined
   readonly windows: PollWindows
   readonly position: Pick<OwnPosition, 'now' | 'lostParentAs'>
   readonly quarantine: { readonly isOn: boolean }
   readonly named: NamedParent
   readonly peers: Pick<Peers, 'judge'>
   readonly question: Pick<JoinQuestion, 'to'>
-  readonly founding: Pick<Founding, 'found'>
+  readonly founding: Pick<Founding, 'found' | 'resume'>
   /** Our join request was accepted. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
@@ -91,7 +95,8 @@ export class ParentSearch implements LinkOwner {
 
   /** Called when the parent is lost, or at startup with a configured parent. */
   begin(why: { readonly left: Address | undefined; readonly first?: Address | undefined }): void {
-    const { deadpool, role, position, self, time, options, named, links } = this.needs
+    const { deadpool, role, position, self, time, options, named, links, retry } = this.needs
+    retry.reset(why.first)
     const rank = deadpool.heirs.findIndex((heir) => heir.id === self.id)
     position.lostParentAs(rank)
     role.search()
@@ -110,6 +115,8 @@ export class ParentSearch implements LinkOwner {
       poll: undefined,
       unanswered: [],
       attempt: undefined,
+      redirectedMs: undefined,
+      insists: false,
       nextPollMs: startMs,
       picture: undefined,
     }
@@ -394,10 +401,15 @@ export class ParentSearch implements LinkOwner {
     )
   }
 
-  /** Connected servers, ancestors and heirs are always waited for. */
-  #onlyFarContactsMissing({ pathKeys, heirKeys }: Search, poll: Poll): boolean {
+  /**
+   * Connected servers, ancestors and heirs are waited for. In strict mode, where a takeover is safe at any time, only the
+   * first poll waits for the lost root.
+   */
+  #onlyFarContactsMissing({ pathKeys, heirKeys, hasWaited, picture }: Search, poll: Poll): boolean {
+    const skipsRoot = this.needs.strict !== undefined && (hasWaited || picture !== undefined)
     return poll
       .open()
+      .filter(({ key }) => !skipsRoot || key !== pathKeys.at(-1))
       .every(
         ({ key, answer }) => answer.is === 'dialling' && !pathKeys.includes(key) && !heirKeys.includes(key),
       )
@@ -424,6 +436,10 @@ export class ParentSearch implements LinkOwner {
         isExpectedElsewhere: named.isStillExpected(),
       })
     this.#leavePoll(search, poll)
+    if (strict?.blockedRoot.mayResume(poll.all()) === true) {
+      this.end(undefined)
+      return founding.resume()
+    }
     // The search goes on until the clock has granted a term.
     if (strict !== undefined && verdict.is === 'take-over' && search.picture !== undefined)
       strict.takeover.claim()
@@ -463,6 +479,7 @@ export class ParentSearch implements LinkOwner {
     const { links, outbox } = this.needs
     links.close(attempt.link)
     if (message.why === 'full' && message.redirect !== undefined && attempt.hops < maxRedirects) {
+      search.redirectedMs ??= this.needs.time.nowMs
       this.#closePoll(search, undefined)
       this.#attempt(search, links.dial(message.redirect, 'inquiry'), message.redirect, attempt.hops + 1)
       return
@@ -474,6 +491,8 @@ export class ParentSearch implements LinkOwner {
   #attemptFailed(search: Search, why: string): void {
     const { named, time, timers } = this.needs
     named.reportUnreachable(search.attempt!.address, why)
+    if (search.attempt!.hops > 0 && time.nowMs >= search.redirectedMs! + timers.graceMs())
+      search.insists = true
     search.attempt = undefined
     search.picture = undefined
     this.#closePoll(search, undefined)
@@ -505,7 +524,8 @@ export class ParentSearch implements LinkOwner {
   }
 
   #ask(link: LinkId, address: Address, { dry }: { readonly dry: boolean }): void {
-    this.needs.links.send(link, this.needs.question.to(address, { dry, root: false }))
+    const request = this.needs.question.to(address, { dry, root: false })
+    this.needs.links.send(link, this.#search?.insists === true ? { ...request, insists: true } : request)
   }
 }
 

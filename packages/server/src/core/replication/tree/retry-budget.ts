@@ -76,6 +76,15 @@ export class RetryBudget {
     if (known !== undefined) known.ranOut = 0
   }
 
+  /**
+   * Discards all measurements and backoffs, except those of one server. A connection that opened when a partition healed
+   * has measured the partition, and would stretch every poll of the next election to seconds.
+   */
+  reset(except: Address | undefined): void {
+    const kept = except && endpointKey(except)
+    for (const key of this.#known.keys()) if (key !== kept) this.#known.delete(key)
+  }
+
   /** Records a timeout, which doubles the next one. */
   ranOut(address: Address): void {
     this.#of(address).ranOut++

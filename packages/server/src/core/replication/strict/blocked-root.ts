@@ -1,0 +1,71 @@
+/**
+ * A root that can neither commit nor repair its in-sync set steps down, like a Raft leader without a quorum. Its
+ * children may reach the clock or the servers that it cannot, but they elect a successor only as orphans.
+ *
+ * If the clock has failed for all servers, there can be no successor. The former root then resumes its term once its
+ * members are back. That is safe, because to every other server it is a root that was unreachable for a while.
+ */
+import { serverNameOf, type LogIndex } from '@jwp/protocol'
+import type { LogParts } from '../log/parts.js'
+import type { Candidate } from '../tree/parent-poll.js'
+import type { Arbiter } from './arbiter.js'
+import type { MemberSet } from './member-set.js'
+
+/** In poll timeouts: enough to ask another clock, or for a deeper server to move up. */
+const patience = 2
+
+export interface BlockedRootNeeds extends LogParts {
+  readonly arbiter: Arbiter
+  readonly members: Pick<MemberSet, 'awaited' | 'missing' | 'wantsChildren'>
+}
+
+export class BlockedRoot {
+  /** When this root will have missed a member for long enough. */
+  #missingUntilMs: number | undefined
+  /** When deeper servers will have had enough time to move up. */
+  #invitingUntilMs: number | undefined
+  /** The state in which it stepped down, until it has a role again. */
+  #suspended: { readonly term: number; readonly lastIndex: LogIndex } | undefined
+
+  constructor(private readonly needs: BlockedRootNeeds) {}
+
+  /** Called whenever this server finds a parent or becomes root. */
+  reset(): void {
+    this.#missingUntilMs = this.#invitingUntilMs = this.#suspended = undefined
+  }
+
+  /** Called in each turn of a root. @returns why it must step down now, if it must */
+  review(): string | undefined {
+    const { members, arbiter, time, timers, log } = this.needs
+    if (members.missing.length === 0) return void this.reset()
+    const untilMs = time.nowMs + patience * timers.attachTimeoutMs()
+    this.#missingUntilMs ??= untilMs
+    this.#invitingUntilMs = members.wantsChildren ? (this.#invitingUntilMs ?? untilMs) : undefined
+    if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return undefined
+    this.#suspended = { term: arbiter.state.term, lastIndex: log.last }
+    return this.#hasNoClock ? arbiter.trouble : 'too few servers reach this root (--min-in-sync)'
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasNoClock ? this.#missingUntilMs : this.#invitingUntilMs
+  }
+
+  /** Whether this poll shows that its members are all back, and that none of them can take over. */
+  mayResume(candidates: readonly Candidate[]): boolean {
+    const { arbiter, members, log, role } = this.needs
+    const { record, state } = arbiter
+    if (this.#suspended?.term !== state.term || this.#suspended.lastIndex !== log.last) return false
+    if (record?.version !== state.version || record.term !== state.term) return false
+    if (!this.#hasNoClock || arbiter.isRolledBack || !role.allows('found')) return false
+    const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
+    return members.awaited.every((member) =>
+      orphans.some(({ id, mayClaim }) => serverNameOf(id) === serverNameOf(member) && mayClaim !== true),
+    )
+  }
+
+  /** A missing or foreign record does not count, since it would stop a successor too. */
+  get #hasNoClock(): boolean {
+    const { trouble, shown } = this.needs.arbiter
+    return trouble !== undefined && shown === undefined
+  }
+}

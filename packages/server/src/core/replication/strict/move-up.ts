@@ -1,0 +1,104 @@
+/**
+ * Moves a deeper server to a root that has a free slot, because only the root's children can be members. It polls the
+ * root first, and keeps its parent unless the root would accept it: its link to the root may still be broken.
+ */
+import type { Address, LinkId, ServerId, ServerMessage } from '@jwp/protocol'
+import type { Standing } from '@jwp/protocol/internal'
+import type { TreeParts } from '../parts.js'
+import type { LinkOwner } from '../tree/link-owner.js'
+import type { PeerLink } from '../tree/link-table.js'
+
+const reason = 'the root needs more children to fill its in-sync set'
+
+export interface MoveUpNeeds extends TreeParts {
+  /** Builds the request that asks this server whether it would accept us. */
+  readonly pollRequest: (address: Address) => ServerMessage
+  readonly moveTo: (address: Address, why: string) => void
+}
+
+export class MoveUp implements LinkOwner {
+  /** Undefined: this server is to stay where it is. */
+  #nextPollMs: number | undefined
+  #poll: { readonly link: LinkId; readonly root: Address; deadlineMs: number } | undefined
+  /** The root cannot commit without another child. */
+  #isUrgent = false
+  #polledMs = -Infinity
+  /** The root that this server last tried to join without a poll. */
+  #triedRoot: ServerId | undefined
+
+  constructor(private readonly needs: MoveUpNeeds) {}
+
+  /** @param standing the parent's; undefined: the parent is lost */
+  follow(standing: Standing | undefined): void {
+    const isUrgent = standing?.wantsChildren === true
+    const isWanted = isUrgent || standing?.hasFreeSlot === true
+    if (isWanted && isUrgent === this.#isUrgent && this.#nextPollMs !== undefined) return
+    this.#isUrgent = isUrgent
+    this.#closePoll()
+    this.#nextPollMs = undefined
+    if (isWanted) this.#schedule()
+  }
+
+  opened(link: LinkId): void {
+    const { links, time, retry, pollRequest } = this.needs
+    this.#poll!.deadlineMs = time.nowMs + retry.longestAnswerMs(links.get(link)!)
+    links.send(link, pollRequest(this.#poll!.root))
+  }
+
+  message(_peer: PeerLink, message: ServerMessage): undefined {
+    const { root } = this.#poll!
+    this.lost()
+    if (message.type === 'REFUSE' && message.why === 'rooted' && this.#mayMove)
+      this.needs.moveTo(root, reason)
+  }
+
+  lost(): void {
+    this.#closePoll()
+    this.#schedule()
+  }
+
+  tick(): void {
+    const { time, deadpool, links, retry } = this.needs
+    if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
+    if (this.#poll !== undefined) {
+      retry.ranOut(this.#poll.root)
+      return this.lost()
+    }
+    const { id, address: root } = deadpool.path.at(-1)!
+    // While nothing commits, the first attempt has little to lose and saves two round trips.
+    if (this.#isUrgent && id !== this.#triedRoot) {
+      this.#triedRoot = id
+      return this.needs.moveTo(root, reason)
+    }
+    const deadlineMs = time.nowMs + retry.longestOpeningMs(root)
+    this.#poll = { link: links.dial(root, 'move-up'), root, deadlineMs }
+    this.#polledMs = time.nowMs
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#poll?.deadlineMs ?? (this.#mayMove ? this.#nextPollMs : undefined)
+  }
+
+  get #mayMove(): boolean {
+    const { deadpool, role } = this.needs
+    return (
+      deadpool.path.length > 1 &&
+      !role.isLeaving &&
+      !role.isDiskStalled &&
+      (this.#isUrgent || !role.isDraining)
+    )
+  }
+
+  /** The probe interval is random, so one server usually takes a free slot before the others leave their parents. */
+  #schedule(): void {
+    const { time, timers, options } = this.needs
+    this.#nextPollMs = this.#isUrgent
+      ? Math.max(time.nowMs, this.#polledMs + options.timing.heartbeatEveryMs)
+      : time.nowMs + timers.probeEveryMs() / 2
+  }
+
+  #closePoll(): void {
+    if (this.#poll !== undefined) this.needs.links.close(this.#poll.link)
+    this.#poll = undefined
+  }
+}
