@@ -16,6 +16,7 @@ const mixes: Readonly<Record<Exclude<FaultMix, `strict-${string}`>, string>> = {
   quotas: 'as mqtt, while one user fills small quotas',
   groups: 'crashes, pauses and partitions while workers hang, stop and crash',
   rooms: 'crashes, pauses and partitions while the members of rooms come and go',
+  outages: 'long partial partitions, during which commits must resume',
   all: 'also slow networks, pauses and clock faults',
 }
 

@@ -16,8 +16,8 @@ interface Goer {
 const twinsOf = ({ faults }: WorldPlan): Goer[] => faults.filter((fault) => fault.kind === 'twin')
 
 const goersOf = (plan: WorldPlan): Goer[] => [
-  // The publishers of a long split stay on their sides. No server dies in those runs.
-  ...plan.clients.filter(({ name }) => name !== 'left' && name !== 'right'),
+  // The publishers of a long split stay on their sides. No server dies in those runs. A probe measures one server.
+  ...plan.clients.filter(({ name, isProbe }) => name !== 'left' && name !== 'right' && isProbe !== true),
   ...(plan.mqttClients ?? []),
   ...(plan.workers ?? []),
   ...(plan.users ?? []).flatMap(({ visits }) => visits),
@@ -34,7 +34,7 @@ for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('str
       for (const { servers } of goersOf(plan)) t.deepEqual([...servers].sort(), names, `seed ${seed}`)
       twins += twinsOf(plan).length
     }
-    t.is(twins > 0, faultMixes[mix].length > 0)
+    t.is(twins > 0, faultMixes[mix].length > 0 && mix !== 'outages')
   })
 }
 

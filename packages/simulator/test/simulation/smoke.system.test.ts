@@ -30,6 +30,14 @@ test('nor do lines that are up to a second long, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'far')
 })
 
+for (const mix of ['outages', 'strict-outages'] as const)
+  test(`commits resume in time under "${mix}", seeds 1 to 25`, (t) => {
+    const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, mix))
+    const checked = runs.flatMap(({ coverage }) => coverage).filter(({ checked }) => checked > 0)
+    for (const bound of ['served within 10 s', 'resume within 3 s'])
+      t.true(checked.some(({ guarantee }) => guarantee.includes(bound)))
+  })
+
 test('nor do tokens that expire, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'tokens')
 })

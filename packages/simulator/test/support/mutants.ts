@@ -5,6 +5,7 @@ import { deliveryMutants } from './mutants/delivery.js'
 import { excuseMutants } from './mutants/excuses.js'
 import { groupsMutants } from './mutants/groups.js'
 import { historyMutants } from './mutants/history.js'
+import { livenessMutants } from './mutants/liveness.js'
 import { logMutants } from './mutants/log.js'
 import { mqttMutants } from './mutants/mqtt.js'
 import type { Mutant } from './mutants/mutant.js'
@@ -44,6 +45,7 @@ export const mutants: readonly Mutant[] = [
   ...excuseMutants,
   ...groupsMutants,
   ...historyMutants,
+  ...livenessMutants,
   ...logMutants,
   ...mqttMutants,
   ...placementMutants,

@@ -6,7 +6,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 /** Cuts, sleep, and frames that take longer than the silence limit before their first byte is there. */
-const silent: readonly FaultKind[] = ['partition', 'flap', 'pause', 'slow']
+const silent: readonly FaultKind[] = ['partition', 'cut', 'flap', 'pause', 'slow']
 
 const isSilent = (fault: Fault): boolean =>
   silent.includes(fault.kind) || (fault.kind === 'calendar' && fault.sleepsMs > 0)

@@ -31,6 +31,7 @@ import { HistoryPages } from './history-pages.js'
 import { Holders } from './holders.js'
 import { Letters } from './letters.js'
 import { Levels } from './levels.js'
+import { Liveness } from './liveness.js'
 import { PastDelivery } from './past-delivery.js'
 import { Refusals } from './refusals.js'
 import { RoomPresence } from './room-presence.js'
@@ -183,6 +184,7 @@ export class Judge {
   readonly #jobs = new GroupJobs(this.#run)
   readonly #compareAndSet = new CompareAndSet(this.#run)
   readonly #roomPresence = new RoomPresence(this.#run)
+  readonly #liveness = new Liveness(this.#run)
   readonly #founders = new Founders(this.#run)
   readonly observers: readonly Observer[] = [
     this.#topics,
@@ -222,6 +224,7 @@ export class Judge {
     this.#jobs,
     this.#founders,
     this.#roomPresence,
+    this.#liveness,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
     new HeardPeers(this.#run),
@@ -239,6 +242,7 @@ export class Judge {
     this.#world = world
     this.#settled.watch()
     this.#memory.watch()
+    this.#liveness.watch()
     this.#presence.watch()
     this.#toldEverywhere.watch()
   }

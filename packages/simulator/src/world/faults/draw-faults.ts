@@ -47,6 +47,7 @@ const draws = {
   quotas: () => [],
   groups: () => [],
   rooms: () => [],
+  outages: () => [],
   strict: () => [],
   // Nor is this: it makes every world one with long lines (draw-lines.ts).
   far: () => [],

@@ -24,6 +24,7 @@ type BasicMix =
   | 'quotas'
   | 'groups'
   | 'rooms'
+  | 'outages'
   | 'all'
 
 /** `strict-`: the same in a strict cluster, whose clock may also delay requests and lose answers. */
@@ -56,6 +57,8 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
   /** As `groups`, while the members of rooms update, reconnect and die. */
   rooms: [...processFaults, 'partition', 'pause', 'blackout', 'rooms'],
+  /** Long partial partitions, pauses and crashes in quick succession, during which the cluster must go on. */
+  outages: ['outages'],
   /** As `disk`, and the network parts and dawdles, and processes sleep. */
   all: allFaults,
 }

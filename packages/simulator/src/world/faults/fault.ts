@@ -3,6 +3,7 @@ import type { BlackoutFault } from './blackout-fault.js'
 import type { CalendarFault } from './calendar-fault.js'
 import type { ClockFault } from './clock-fault.js'
 import type { CrashFault } from './crash-fault.js'
+import type { CutFault } from './cut-fault.js'
 import type { DiskFullFault } from './disk-full-fault.js'
 import type { DiskHangFault } from './disk-hang-fault.js'
 import type { EmptiedFault } from './emptied-fault.js'
@@ -38,6 +39,7 @@ export type Fault =
   | ClockFault
   | ClientCrashFault
   | PartitionFault
+  | CutFault
   | FlapFault
   | PauseFault
   | SlowFault

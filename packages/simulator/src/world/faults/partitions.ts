@@ -30,6 +30,9 @@ export function partitionOf(fault: Fault, servers: ReadonlySet<string>): Partiti
     case 'partition':
       if (!partsServers(fault.side, fault.against, servers)) return undefined
       return { fromMs, toMs: fromMs + fault.forMs + afterCutMs }
+    case 'cut':
+      if (fault.from.every((other) => other === 'clock')) return undefined
+      return { fromMs, toMs: fromMs + fault.forMs + afterCutMs }
     case 'flap':
       return { fromMs, toMs: fromMs + fault.times * (fault.downMs + fault.upMs) + afterCutMs }
     case 'link-reset':

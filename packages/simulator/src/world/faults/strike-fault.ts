@@ -4,6 +4,7 @@ import { describeCalendar, strikeCalendar } from './calendar-fault.js'
 import { strikeClientCrash } from './client-crash-fault.js'
 import { describeClockFault, strikeClockFault } from './clock-fault.js'
 import { strikeCrash } from './crash-fault.js'
+import { describeCut, strikeCut } from './cut-fault.js'
 import { strikeDiskFull } from './disk-full-fault.js'
 import { strikeDiskHang } from './disk-hang-fault.js'
 import { describeDrain, strikeDrain } from './drain-fault.js'
@@ -56,6 +57,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
       `partition ${f.side.join(' ')}${f.against === undefined ? '' : ` from ${f.against.join(' ')}`} ` +
       `(${f.direction}) for ${f.forMs}ms`,
   ],
+  cut: [strikeCut, describeCut],
   flap: [strikeFlap, (f) => `flap ${f.host} ${f.times} times, ${f.downMs}ms down, ${f.upMs}ms up`],
   pause: [strikePause, (f) => `pause ${wordsOf(f.target)} for ${f.forMs}ms`],
   slow: [strikeSlow, (f) => `slow ${f.host} times ${f.factor} for ${f.forMs}ms`],

@@ -30,6 +30,7 @@ import { drawSpeakers, drawTopics } from './draw-topics.js'
 import { drawDiskHangs } from '../faults/disk-hang-fault.js'
 import { drawMembers } from './draw-members.js'
 import { withAbsences } from './with-absences.js'
+import { drawOutages } from './draw-outages.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
 import { withMqtt, withSmallBacklogs } from './with-mqtt.js'
@@ -54,6 +55,7 @@ const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
+  if (families.includes('outages')) return drawOutages(seed, families.includes('strict'))
   const plan = drawInAnyMode(seed, families)
   return families.includes('strict') ? withStrict(plan) : plan
 }

@@ -49,6 +49,8 @@ export interface ClientPlan {
   readonly window?: number
   /** Anonymous clients of the library, or written without it: what they choose, and where they publish. */
   readonly topics?: TopicsPlan
+  /** Plain clients with one server: the liveness checker judges that server by this client's messages. */
+  readonly isProbe?: boolean
 }
 
 export interface TopicsPlan {

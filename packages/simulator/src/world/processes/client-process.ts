@@ -31,6 +31,8 @@ export interface ClientProcessOptions {
     | undefined
   /** Library clients: it cannot stop its socket, and so many broadcasts may be on their way. */
   readonly window?: number | undefined
+  /** It measures one server, so it follows no redirect. */
+  readonly isProbe?: boolean | undefined
 }
 
 /** What can be seen of any client. */

@@ -44,6 +44,10 @@ export class ClockProcess implements Listener {
     return this.#core !== undefined
   }
 
+  get isAnswering(): boolean {
+    return this.isAlive && this.#unread === undefined
+  }
+
   /** It has refused that host, whose log may be days ahead of it: that host has only hybrid time. */
   refuses(host: string): boolean {
     return this.#refused.has(host)

@@ -51,7 +51,7 @@ export abstract class DiallingClient<Watch extends ClientWatch> extends ClientPr
   }
 
   protected follow({ hostname, port }: Extract<ServerCommand, { command: 'REDIRECT' }>): void {
-    this.#redirect = `${hostname}:${port}`
+    if (this.options.isProbe !== true) this.#redirect = `${hostname}:${port}`
     this.dialler.close()
     this.reconnect()
   }

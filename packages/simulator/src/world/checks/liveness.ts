@@ -1,0 +1,161 @@
+/**
+ * Liveness, as stated in docs/reference/guarantees.md: while a fault lasts, the servers that can go on do so within a
+ * bound, and keep going. A server counts as serving when its probe client has logged in, published, and received its
+ * own message, which takes a commit. The precondition comes from the simulated links and processes, and from the
+ * clock's record.
+ */
+import type { Observer } from '../observers.js'
+import type { ClientProcess } from '../processes/client-process.js'
+import type { PlainClient } from '../processes/plain-client.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
+import { Connectivity } from './connectivity.js'
+
+/** The bound after any change of the faults. */
+const recoveryMs = 10_000
+/** The bound after one server of a healthy cluster has failed. */
+const failoverMs = 3_000
+/** A cluster counts as healthy this long after its last fault. */
+const calmMs = 1_000
+/** Once service has resumed, a probe's latest delivered message is never older than this. */
+const longestGapMs = 1_000
+const diskTimeoutMs = 5_000
+const sampleEveryMs = 50
+
+const resumes = 'commits resume and clients are served within 10 s'
+const failsOver = 'commits resume within 3 s of the failure of one server'
+const growsBack = 'the in-sync set grows back within 10 s'
+
+/** A time during which no fault begins or ends. */
+interface Period {
+  readonly connectivity: Connectivity
+  readonly fromMs: number
+  /** It began with the failure of one server in a healthy cluster. */
+  readonly isFailover: boolean
+  /** Added to the bounds: a hung disk is noticed only at `--disk-timeout`, and so is its recovery. */
+  readonly extraMs: number
+  /** The cases that are counted already. */
+  readonly counted: Set<string>
+}
+
+export class Liveness extends Checker implements Observer {
+  #period: Period | undefined
+  /** When a disk was last seen to hang. */
+  #hungMs = -Infinity
+  /** By probe and message number. */
+  readonly #publishedMs = new Map<string, number>()
+  /** By server name: when the latest message that has come back to its probe was published. */
+  readonly #servedMs = new Map<string, number>()
+
+  /** Servers whose configured parent has been paused ever since they started, with that parent. */
+  readonly #starting = new Map<ServerProcess, ServerProcess>()
+
+  watch(): void {
+    for (const { isProbe, servers } of this.world.plan.clients)
+      if (isProbe === true) this.#servedMs.set(servers[0]!, -Infinity)
+    if (this.#servedMs.size > 0) this.#sample()
+  }
+
+  serverStarted(server: ServerProcess): void {
+    const parent = this.#servedMs.size > 0 ? this.world.server(server.options.remote?.name ?? '') : undefined
+    if (parent?.state === 'paused') this.#starting.set(server, parent)
+  }
+
+  clientPublished({ host }: ClientProcess, n: number): void {
+    if (this.#servedMs.size > 0) this.#publishedMs.set(`${host} ${n}`, this.world.elapsedMs)
+  }
+
+  plainDelivered({ host, voice }: PlainClient, text: string): void {
+    if (this.#servedMs.size === 0 || !text.startsWith(`${voice} `)) return
+    const { isProbe, servers } = this.world.plan.clients.find(({ name }) => name === host)!
+    if (isProbe === true)
+      this.#servedMs.set(servers[0]!, this.#publishedMs.get(`${host} ${text.split(' ').at(-1)}`)!)
+  }
+
+  #sample(): void {
+    const { queue, plan, elapsedMs } = this.world
+    // The probes stop publishing then.
+    if (elapsedMs >= plan.harmMs) return
+    queue.after(sampleEveryMs, () => this.#sample())
+    for (const [server, parent] of this.#starting)
+      if (parent.state !== 'paused') this.#starting.delete(server)
+    const period = (this.#period = this.#currentPeriod())
+    const ageMs = elapsedMs - period.fromMs - period.extraMs
+    if (period.isFailover && ageMs >= failoverMs) this.#checkFailover(period)
+    if (ageMs < recoveryMs) return
+    this.#checkService(period)
+    if (plan.minInSync !== undefined) this.#checkMembers(period)
+  }
+
+  #currentPeriod(): Period {
+    const { plan, elapsedMs } = this.world
+    const [before, connectivity] = [this.#period, new Connectivity(this.world)]
+    if (connectivity.hasHungDisk) this.#hungMs = elapsedMs
+    if (connectivity.fingerprint === before?.connectivity.fingerprint) return before
+    const isFailover =
+      before?.connectivity.mesh.length === plan.servers.length &&
+      elapsedMs >= before.fromMs + calmMs &&
+      connectivity.mesh.length === plan.servers.length - 1
+    const extraMs = Math.max(0, this.#hungMs + diskTimeoutMs - elapsedMs)
+    return { connectivity, fromMs: elapsedMs, isFailover, extraMs, counted: new Set() }
+  }
+
+  #checkFailover(period: Period): void {
+    const { connectivity, fromMs } = period
+    const able = this.#ableToServe(connectivity).filter((server) => connectivity.mesh.includes(server))
+    if (!able.every(({ host }) => this.#servedMs.has(host))) return
+    this.#count(period, failsOver, 'failures', '', able.length > 0)
+    if (able.length > 0 && able.every(({ host }) => this.#servedMs.get(host)! < fromMs))
+      this.accuse(failsOver, `nothing published since ${fromMs} ms is committed`)
+  }
+
+  #checkService(period: Period): void {
+    const able = this.#ableToServe(period.connectivity)
+    for (const server of period.connectivity.healthy) {
+      const servedMs = this.#servedMs.get(server.host)
+      if (servedMs === undefined) continue
+      this.#count(period, resumes, 'servers', server.id, able.includes(server))
+      if (able.includes(server) && servedMs < this.world.elapsedMs - longestGapMs)
+        this.accuse(
+          resumes,
+          `${server.id} last served at ${Math.round(servedMs)} ms; the faults last changed at ${period.fromMs} ms`,
+        )
+    }
+  }
+
+  #checkMembers(period: Period): void {
+    const { mesh } = period.connectivity
+    if (mesh.length === 0) return
+    const isAble = this.#ableToServe(period.connectivity).includes(mesh[0]!)
+    this.#count(period, growsBack, 'periods', '', isAble)
+    const expected = Math.min(mesh.length, this.world.plan.maxChildren + 1)
+    const { length } = mesh.filter((server) => this.#isMember(server))
+    if (isAble && length < expected) this.accuse(growsBack, `${length} of ${expected} servers are members`)
+  }
+
+  #ableToServe(connectivity: Connectivity): readonly ServerProcess[] {
+    const { minInSync } = this.world.plan
+    if (minInSync === undefined)
+      return connectivity.reachableFrom(connectivity.healthy.filter((each) => !this.#starting.has(each)))
+    return connectivity.reachableFrom(
+      connectivity.healthy.filter((each) => this.#isMember(each) && connectivity.isInQuorum(each, minInSync)),
+    )
+  }
+
+  /** A member is a data folder, named after the first process that used it. */
+  #isMember({ options: { disk } }: ServerProcess): boolean {
+    const { clock, servers } = this.world
+    return servers.some(({ id, options }) => options.disk === disk && clock.record?.members.includes(id))
+  }
+
+  /** Counts a case once per period, although every sample checks it. */
+  #count({ counted }: Period, guarantee: string, unit: string, key: string, isAble: boolean): void {
+    if (counted.has(guarantee + key)) return
+    counted.add(guarantee + key)
+    const excuse =
+      this.world.plan.minInSync === undefined
+        ? 'a starting server waited for its paused -rp'
+        : 'no member with the clock and --min-in-sync servers was reachable'
+    this.run.coverage.of(guarantee, unit).checksUnless(isAble ? undefined : excuse)
+  }
+}

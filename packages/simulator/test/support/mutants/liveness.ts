@@ -1,0 +1,84 @@
+/** The rules that keep a cluster committing while a fault lasts. */
+import type { Mutant } from './mutant.js'
+
+const folder = 'server/dist/core/replication'
+
+export const livenessMutants: readonly Mutant[] = [
+  {
+    title: 'a root without the clock keeps waiting for a lost member',
+    file: `${folder}/strict/blocked-root.js`,
+    from: '? this.#missingUntilMs :',
+    to: '? undefined :',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a root that too few servers reach stays root',
+    file: `${folder}/strict/blocked-root.js`,
+    from: ': this.#invitingUntilMs;',
+    to: ': undefined;',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a root resumes its term although a member can take over',
+    file: `${folder}/strict/blocked-root.js`,
+    from: ' && mayClaim !== true',
+    to: '',
+    in: 'strict-outages',
+  },
+  {
+    title: 'members defer to one that reaches too few servers',
+    file: `${folder}/strict/takeover.js`,
+    from: ' && !this.#reachesTooFew',
+    to: '',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a former member stays below another child',
+    file: `${folder}/strict/move-up.js`,
+    from: ' || standing?.hasFreeSlot === true',
+    to: '',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a child with a stalled disk keeps its slot',
+    file: `${folder}/tree/children.js`,
+    from: 'this.subtreeOf(child).isDiskStalled !== true',
+    to: 'true',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a full server keeps redirecting to unreachable children',
+    file: `${folder}/tree/join-requests.js`,
+    from: ' && message.insists !== true',
+    to: '',
+    in: 'outages',
+  },
+  {
+    title: 'connection times from a partition stretch the next election',
+    file: `${folder}/tree/parent-search.js`,
+    from: 'retry.reset(why.first);',
+    to: '',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a handshake that a partition delayed stretches the heartbeat timeout',
+    file: `${folder}/tree/link-router.js`,
+    from: 'liveness.replied(peer);',
+    to: '',
+    in: 'strict-outages',
+  },
+  {
+    title: 'a root with a hung disk stays root',
+    file: `${folder}/tree/child-handover.js`,
+    from: 'inSync.hasSuccessorAt(Math.min(log.last, persistence.storedIndex + 1))',
+    to: 'false',
+    in: 'outages',
+  },
+  {
+    title: 'a starting server waits for its paused parent although others would accept it',
+    file: `${folder}/tree/named-parent.js`,
+    from: 'Math.max(windowEndsMs, sinceMs + this.needs.options.timing.rememberedAfterMs)',
+    to: 'sinceMs + 60_000',
+    in: 'outages',
+  },
+]
