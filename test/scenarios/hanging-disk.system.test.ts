@@ -6,7 +6,7 @@ import test from 'ava'
 import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
-const preload = new URL('../support/hanging-disk.js', import.meta.url).href
+const preload = new URL('../../../packages/cli/dist/chaos/disk-delay.js', import.meta.url).href
 
 for (const mode of [[], ['--strict']])
   test.serial(
@@ -14,7 +14,10 @@ for (const mode of [[], ['--strict']])
     async (t) => {
       const network = new RealNetwork(t)
       const flags = (letter: string): string[] => [...mode, '--data', join(network.folder, letter)]
-      const environment = { NODE_OPTIONS: `--import=${preload}`, HANG_FILE: join(network.folder, 'hang') }
+      const environment = {
+        NODE_OPTIONS: `--import=${preload}`,
+        CHAOS_DISK_DELAY_FILE: join(network.folder, 'hang'),
+      }
       await network.startClock()
       const a = await network.startServer('a', undefined, [...flags('a'), '--disk-timeout', '3s'], {
         environment,
@@ -28,7 +31,7 @@ for (const mode of [[], ['--strict']])
       await audience.join('a', 'b', 'c')
       await audience.publishSteadily()
 
-      writeFileSync(environment.HANG_FILE, '')
+      writeFileSync(environment.CHAOS_DISK_DELAY_FILE, 'Infinity')
       await eventually('a is a child', async () => (await network.status('a'))?.role === 'child')
       await audience.untilAcknowledged(100)
       t.is(await health(), '503 the disk has stalled\n')
@@ -38,7 +41,7 @@ for (const mode of [[], ['--strict']])
       t.is(await doctor.ended, 1)
       t.regex(doctor.printed(), /the disk of \S+ has stalled/)
 
-      rmSync(environment.HANG_FILE)
+      rmSync(environment.CHAOS_DISK_DELAY_FILE)
       await eventually('a is healthy', async () => (await health()) === '200 ok\n')
       await audience.judge()
     },

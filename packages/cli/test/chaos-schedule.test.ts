@@ -99,3 +99,17 @@ test('faults are told in words', (t) => {
   )
   t.is(describeFault({ kind: 'clock', how: 'cut', whom: 1, forMs: 900 }), 'cut clock 2 for 0.90 s')
 })
+
+test('every drill runs before any repeats, and its last fault outlasts its limit', (t) => {
+  const rounds = drawSchedule({ ...options, families: ['failover', 'disk'] }).rounds.slice(0, 10)
+  t.is(new Set(rounds.map(({ drill }) => drill!.name)).size, 10)
+  for (const { drill, strikes } of rounds) t.true(durationOf(strikes.at(-1)!.fault) > drill!.limitMs)
+})
+
+test('drills alternate with random rounds', (t) => {
+  const rounds = drawSchedule({ ...options, families: ['kill', 'failover'] }).rounds.slice(0, 4)
+  t.deepEqual(
+    rounds.map(({ strikes }) => strikes[0]!.fault.kind),
+    ['kill', 'pause', 'kill', 'cut-off'],
+  )
+})

@@ -3,6 +3,7 @@ import { isFlawless } from '../demo/delivery-audit.js'
 import { grouped } from '../terminal/readable-numbers.js'
 import type { Verdict } from './cast.js'
 import type { ChosenExtras } from './choose-extras.js'
+import type { Drill } from './fault.js'
 import type { HealingFigure } from './healing-times.js'
 import type { Standstill } from './machine-watch.js'
 import type { Region } from './regions.js'
@@ -28,6 +29,16 @@ export interface RoundReport {
   readonly longestSilenceOfStruckMs: number | undefined
   /** Why one order was not promised; undefined: it was. */
   readonly orderFreeSince: string | undefined
+  readonly drill?: DrillReport | undefined
+}
+
+export interface DrillReport extends Drill {
+  /** The longest time without a commit at the other servers, while the round's last fault lasted. */
+  readonly commitGapMs: number
+  /** Servers that changed their position in the tree or reported a stall, although a disk was only slow. */
+  readonly flapped: readonly string[]
+  /** Why the round is measured but not checked. */
+  readonly excuse: string | undefined
 }
 
 export interface PauseFigures {
@@ -99,6 +110,12 @@ export function brokenPromises(report: ChaosReport): string[] {
   tell(report.timestampFaults.length, 'non-increasing timestamps')
   tell(report.clocks?.faults.length ?? 0, 'duplicate or stale timestamps')
   tell(rounds.filter(({ wholeAfterMs }) => wholeAfterMs === undefined).length, 'recoveries that timed out')
+  for (const { drill } of rounds) {
+    if (drill === undefined || drill.excuse !== undefined) continue
+    if (drill.commitGapMs > drill.limitMs)
+      tell(Math.round(drill.commitGapMs), `ms without a commit (${drill.name})`)
+    tell(drill.flapped.length, `moved (${drill.name})`)
+  }
   tell(pauses.movesInShort, 'moved during a short pause')
   tell(pauses.movesAfterLong, 'lost their parent after a paused server resumed')
   for (const end of report.unexpectedEnds) broken.push(`${end} exited unexpectedly`)

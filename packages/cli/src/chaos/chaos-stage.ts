@@ -36,7 +36,8 @@ export async function openChaosStage(json: boolean): Promise<ChaosStage> {
         write(`  ${time(atMs)}  ${faults.join('; ')}`)
       }
     },
-    round({ wholeAfterMs, longestSilenceMs, longestSilenceOfStruckMs, orderFreeSince }, left) {
+    round({ wholeAfterMs, longestSilenceMs, longestSilenceOfStruckMs, orderFreeSince, drill }, left) {
+      if (drill !== undefined) say(`  commits stopped for ${Math.round(drill.commitGapMs)} ms`)
       const silence = `longest delivery gap ${silenceWords(longestSilenceMs)} (at faulted servers ${silenceWords(longestSilenceOfStruckMs)})`
       say(
         wholeAfterMs === undefined

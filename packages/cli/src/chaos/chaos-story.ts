@@ -151,6 +151,8 @@ async function playAll(run: ChaosRun, cast: Cast): Promise<Played> {
       fleet,
       watch,
       machine,
+      book: run.book,
+      hasFarLinks: run.regions.length > 0,
       audience: cast.audience,
       onStruck: (words) => {
         stage.say(words)

@@ -34,4 +34,6 @@ export const cutApart = (side: readonly Party[], servers: readonly Party[]): Cut
     'both',
   )
 
+export const cutFrom = (name: Party, others: readonly Party[]): Cut => cutApart([name], others)
+
 export const cutFromClients = (name: Party): Cut => cutPair(name, 'client', 'both')

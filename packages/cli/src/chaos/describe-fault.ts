@@ -14,6 +14,12 @@ export function describeFault(fault: Fault, who?: string): string {
       return `isolate ${subject(fault.target, who)}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
     case 'cut-pair':
       return `partition ${subject(fault.target, who)} from ${fault.other}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
+    case 'cut-heir':
+      return `partition ${subject(fault.target, who)} from the heir${fault.andClocks ? ' and the clocks' : ''} for ${seconds(fault.forMs)}`
+    case 'disk':
+      return fault.delayMs === undefined
+        ? `hang the disk of ${subject(fault.target, who)} for ${seconds(fault.forMs)}`
+        : `delay each write of ${subject(fault.target, who)} by ${seconds(fault.delayMs)} for ${seconds(fault.forMs)}`
     case 'cut-apart':
       return `partition ${fault.side.join(', ')} from all others for ${seconds(fault.forMs)}`
     case 'cut-clients':
@@ -38,6 +44,10 @@ export function kindOf(fault: Fault, isRoot: boolean): string {
       return `isolate ${isRoot ? 'the root' : 'another server'}`
     case 'cut-pair':
       return 'partition two servers'
+    case 'cut-heir':
+      return fault.andClocks ? 'partition the root from its heir and the clocks' : 'partition two servers'
+    case 'disk':
+      return `${fault.delayMs === undefined ? 'hang' : 'slow down'} a disk`
     case 'cut-apart':
       return 'partition the cluster'
     case 'cut-clients':

@@ -4,7 +4,7 @@ import type { Palette } from '../terminal/palette.js'
 import { counted, grouped, milliseconds } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
 import { brokenPromises, type ChaosReport } from './chaos-report.js'
-import type { HealingFigure } from './healing-times.js'
+import { medianAndP99, type HealingFigure } from './healing-times.js'
 import { busyMachine } from './order-promise.js'
 import type { ReadingResult } from './readers/reading-promise.js'
 import { lengthOf } from './span.js'
@@ -22,6 +22,7 @@ export function drawChaosReport(report: ChaosReport, palette: Palette): string[]
     palette('bold', 'faults, and healing times of single faults'),
     ...textColumns([healingHeader, ...report.healing.map(healingRow)], palette),
     '',
+    ...drillLines(report, palette),
     palette('bold', 'deliveries'),
     ...textColumns([readerHeader, ...readerRows(report)], palette),
     '',
@@ -51,6 +52,31 @@ const healingRow = ({ fault, times, alone, silenceMs, wholeMs }: HealingFigure):
     align: 'right',
   })),
 ]
+
+const drillHeader = headerOf('drill', 'times', 'checked', 'median', 'longest', 'limit', 'flapping')
+
+function drillLines({ rounds }: ChaosReport, palette: Palette): string[] {
+  const drills = rounds.flatMap(({ drill }) => drill ?? [])
+  if (drills.length === 0) return []
+  const rows = [...new Set(drills.map(({ name }) => name))].map((name): Cell[] => {
+    const same = drills.filter((drill) => drill.name === name)
+    const gapsMs = same.map(({ commitGapMs }) => commitGapMs)
+    const timesMs = [medianAndP99(gapsMs).median, Math.max(...gapsMs), same[0]!.limitMs]
+    return [
+      { text: name },
+      ...[same.length, same.filter(({ excuse }) => excuse === undefined).length].map(plain),
+      ...timesMs.map((ms): Cell => ({ text: milliseconds(ms), align: 'right' })),
+      judged(same.flatMap(({ flapped }) => flapped).length),
+    ]
+  })
+  const excuses = [...new Set(drills.flatMap(({ excuse }) => excuse ?? []))]
+  return [
+    palette('bold', 'time until commits resume'),
+    ...textColumns([drillHeader, ...rows], palette),
+    ...excuses.map((excuse) => palette('dim', `Some rounds are not checked, because ${excuse}.`)),
+    '',
+  ]
+}
 
 const readerHeader = headerOf('', 'due', 'came', 'lost', 'twice', 'out of order', 'not subscribed')
 

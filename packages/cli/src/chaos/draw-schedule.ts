@@ -3,12 +3,15 @@
  * seed and options always give the same schedule; what the processes make of it is their own affair.
  */
 import { Random } from '@jwp/protocol'
+import { drawDrills } from './drills.js'
 import {
+  drillFamilies,
   durationOf,
   endsServers,
   isPartition,
   severalClocks,
   type ClockTarget,
+  type DrillFamily,
   type Fault,
   type FaultFamily,
   type Round,
@@ -20,7 +23,7 @@ export interface ScheduleOptions {
   readonly seed: number
   readonly seconds: number
   readonly servers: number
-  readonly families: readonly FaultFamily[]
+  readonly families: readonly (DrillFamily | FaultFamily)[]
   /** Servers have disks: they may all be killed at once. */
   readonly data: boolean
   /** Any faults may strike together. */
@@ -46,15 +49,23 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
   const names = Array.from({ length: options.servers }, (_, at) => nameOf(at))
   const parents = drawParents(random, options.servers)
   const rounds: Round[] = []
+  const families = options.families.filter((family) => !isDrill(family))
+  const drills: Omit<Round, 'atMs'>[] = []
   let atMs = 500
   while (atMs < options.seconds * 1_000) {
-    const strikes = drawStrikes(random, names, options)
-    rounds.push({ atMs, strikes })
+    if (drills.length === 0)
+      drills.push(...options.families.filter(isDrill).flatMap((family) => drawDrills(random, family)))
+    // Drills run in their order, and alternate with any random rounds.
+    const drill = families.length === 0 || rounds.length % 2 === 1 ? drills.shift() : undefined
+    const strikes = drill?.strikes ?? drawStrikes(random, names, families, options)
+    rounds.push({ ...drill, atMs, strikes })
     const endMs = Math.max(...strikes.map(({ afterMs, fault }) => afterMs + durationOf(fault)))
     atMs += Math.round(endMs + random.between(500, 2_500))
   }
   return { names, parents, rounds }
 }
+
+const isDrill = (family: string): family is DrillFamily => drillFamilies.some((each) => each === family)
 
 /** a to z, then a1 … z1. */
 const nameOf = (at: number): string =>
@@ -71,14 +82,19 @@ function drawParents(random: Random, count: number): (number | undefined)[] {
   return parents
 }
 
-function drawStrikes(random: Random, names: readonly string[], options: ScheduleOptions): Round['strikes'] {
-  if (options.data && options.families.includes('kill') && random.chance(0.12)) {
+function drawStrikes(
+  random: Random,
+  names: readonly string[],
+  families: readonly FaultFamily[],
+  options: ScheduleOptions,
+): Round['strikes'] {
+  if (options.data && families.includes('kill') && random.chance(0.12)) {
     return [{ afterMs: 0, fault: { kind: 'blackout', backAfterMs: whole(random, 100, 1_500) } }]
   }
   const count = random.chance(0.65) ? 1 : random.chance(0.8) ? 2 : 3
   const strikes: { afterMs: number; fault: Fault }[] = []
   for (let drawn = 0; drawn < count; drawn++) {
-    const fault = drawFault(random, names, random.pick(options.families), options.hasSeveralClocks)
+    const fault = drawFault(random, names, random.pick(families), options.hasSeveralClocks)
     const afterMs = drawn === 0 ? 0 : random.chance(0.3) ? 0 : whole(random, 0, 900)
     if (options.strict === true || isFair([...strikes.map((strike) => strike.fault), fault]))
       strikes.push({ afterMs, fault })

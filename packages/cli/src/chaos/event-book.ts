@@ -1,7 +1,7 @@
 /** What the servers of a fleet report of themselves, by their JSON logs. */
 
 /** Events that mean: this server changed its place in the tree, or lost it. */
-const moves = new Set(['orphaned', 'became-root', 'became-child'])
+const moves = new Set(['orphaned', 'became-root', 'became-child', 'disk-stalled'])
 
 interface Noted {
   readonly server: string
@@ -19,7 +19,8 @@ export class EventBook {
   /** A line of a server's log; what is no event is passed over. `isPaused`: it was stopped on purpose. */
   read(server: string, line: string, isPaused: boolean): void {
     const { event, lateMs } = eventOf(line)
-    if (event === undefined) return
+    // A strict server that moves up to become a member has not lost its parent.
+    if (event === undefined || (event === 'orphaned' && line.includes('to fill its in-sync set'))) return
     if (moves.has(event)) this.#noted.push({ server, event, atMs: performance.now() })
     if (event === 'late-timers' && !isPaused) {
       this.#stalls += 1
@@ -28,7 +29,7 @@ export class EventBook {
   }
 
   /** Servers other than `except` that moved or lost their place in this time. */
-  movedBetween(fromMs: number, toMs: number, except: string): string[] {
+  movedBetween(fromMs: number, toMs: number, except = ''): string[] {
     return this.#told(fromMs, toMs, except, () => true)
   }
 

@@ -31,6 +31,15 @@ export type Fault =
       readonly way: Way
       readonly forMs: number
     }
+  /** Silence between a server and the root's first heir, and optionally between that server and the clocks. */
+  | {
+      readonly kind: 'cut-heir'
+      readonly target: Target
+      readonly andClocks: boolean
+      readonly forMs: number
+    }
+  /** Each journal write takes `delayMs` longer. Without it, none completes. */
+  | { readonly kind: 'disk'; readonly target: Target; readonly delayMs?: number; readonly forMs: number }
   /** Silence between these servers and all others. Clients reach both sides. */
   | { readonly kind: 'cut-apart'; readonly side: readonly string[]; readonly forMs: number }
   /** Silence between a server and its clients. */
@@ -49,15 +58,26 @@ export interface ClockFault {
   readonly forMs: number
 }
 
-/** What `--faults` chooses from. */
+/** The default of `--faults`: faults that are combined at random. */
 export const faultFamilies = ['kill', 'pause', 'restart', 'cut', 'clock'] as const
 export type FaultFamily = (typeof faultFamilies)[number]
+
+/** Further choices of `--faults`: see drills.ts. */
+export const drillFamilies = ['failover', 'disk'] as const
+export type DrillFamily = (typeof drillFamilies)[number]
+
+export interface Drill {
+  readonly name: string
+  /** During the round's last fault, commits may stop for this long. */
+  readonly limitMs: number
+}
 
 /** Faults that strike together; the next round begins when the network is whole again. */
 export interface Round {
   /** Earliest beginning, counted from the first message. */
   readonly atMs: number
   readonly strikes: readonly Strike[]
+  readonly drill?: Drill
 }
 
 export interface Strike {
@@ -82,7 +102,7 @@ export function durationOf(fault: Fault): number {
 
 /** It parts living servers from each other: they cannot hear, or sleep. */
 export const isPartition = ({ kind }: Fault): boolean =>
-  kind === 'pause' || kind === 'cut-off' || kind === 'cut-pair' || kind === 'cut-apart'
+  kind === 'pause' || kind === 'cut-off' || kind === 'cut-pair' || kind === 'cut-heir' || kind === 'cut-apart'
 
 /** It ends a process that is a server. */
 export const endsServers = ({ kind }: Fault): boolean =>

@@ -1,6 +1,7 @@
 /** Looks at a fleet past all its cuts, through what its servers say of themselves. */
 import type { ServerStatus } from '@jwp/protocol'
 import { isWhole, type NetworkView, type SilentServer, StatusLines } from '@jwp/server'
+import { serverOptions } from '@jwp/server/options'
 import type { Fleet } from './fleet.js'
 
 export class FleetWatch {
@@ -12,11 +13,11 @@ export class FleetWatch {
   }
 
   /** Never rejects; a paused server is silent after a while. */
-  async look(): Promise<NetworkView> {
+  async look(names: readonly string[] = this.#fleet.runningServers): Promise<NetworkView> {
     const servers: ServerStatus[] = []
     const silent: SilentServer[] = []
     await Promise.all(
-      this.#fleet.runningServers.map(async (name) => {
+      names.map(async (name) => {
         const target = this.#fleet.statusTarget(name)
         try {
           servers.push(await this.#lines.ask(target))
@@ -35,7 +36,7 @@ export class FleetWatch {
   /** All servers of the fleet run and are one tree. */
   async isWhole(): Promise<boolean> {
     const { names, runningServers } = this.#fleet
-    return runningServers.length === names.length && isWhole(await this.look(), names.length)
+    return runningServers.length === names.length && isComplete(await this.look(), names.length)
   }
 
   /** They are one tree that commits, and its root has the time of a clock. */
@@ -44,8 +45,10 @@ export class FleetWatch {
     if (runningServers.length < names.length) return false
     const view = await this.look()
     return (
-      isWhole(view, names.length) &&
-      view.servers.every(({ strict }) => strict?.trouble === undefined) &&
+      isComplete(view, names.length) &&
+      view.servers.every(
+        ({ strict, diskStalled }) => strict?.trouble === undefined && diskStalled !== true,
+      ) &&
       view.servers.some(({ role, clock }) => role === 'root' && clock.mode === 'clock')
     )
   }
@@ -53,4 +56,12 @@ export class FleetWatch {
   close(): void {
     this.#lines.close()
   }
+}
+
+/** They are one tree, and in strict mode its in-sync set is as large as it can be. */
+function isComplete(view: NetworkView, count: number): boolean {
+  const members = Math.min(count, serverOptions.maxChildren.default + 1)
+  return (
+    isWhole(view, count) && view.servers.every(({ strict }) => (strict?.members.length ?? count) >= members)
+  )
 }

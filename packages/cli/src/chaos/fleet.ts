@@ -3,7 +3,7 @@
  * that others know.
  */
 import { randomBytes } from 'node:crypto'
-import { createWriteStream, mkdirSync, type WriteStream } from 'node:fs'
+import { createWriteStream, mkdirSync, rmSync, writeFileSync, type WriteStream } from 'node:fs'
 import { join } from 'node:path'
 import { clockOptions } from '@jwp/clock-server/options'
 import type { Endpoint } from '@jwp/protocol'
@@ -28,6 +28,8 @@ export interface FleetOptions {
   /** Every server and the clock keep their state on disk. */
   readonly data: boolean
   readonly strict?: boolean
+  /** Servers are started so that `delayDisk` works. */
+  readonly hasDiskFaults?: boolean
   /** Servers move clients to those that have fewer. */
   readonly balance: boolean
   /** Servers accept tokens signed with this key, and no registrations. */
@@ -193,6 +195,12 @@ export class Fleet {
     return this.#board.cut(cut)
   }
 
+  /** Delays each journal write of this server, until the returned function is called. */
+  delayDisk(name: string, delayMs: number): () => void {
+    writeFileSync(this.#delayFile(name), String(delayMs))
+    return () => rmSync(this.#delayFile(name), { force: true })
+  }
+
   /** Every second client of this server loses its connection, and goes elsewhere. */
   scatterClients(name: string): void {
     let seen = 0
@@ -243,7 +251,14 @@ export class Fleet {
       ...argvOf(logOptions, { json: true }),
     ]
     return this.process(name).start(
-      this.#processOptions(name, argv, { JWP_SECRET: secret, JWP_PARENT_SECRET: parent?.secret ?? '' }),
+      this.#processOptions(name, argv, {
+        JWP_SECRET: secret,
+        JWP_PARENT_SECRET: parent?.secret ?? '',
+        ...(this.#options.hasDiskFaults === true && {
+          NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --import=${import.meta.resolve('#disk-delay')}`,
+          CHAOS_DISK_DELAY_FILE: this.#delayFile(name),
+        }),
+      }),
     )
   }
 
@@ -261,18 +276,22 @@ export class Fleet {
   #processOptions(
     name: string,
     argv: readonly string[],
-    secrets: Readonly<Record<string, string>> = {},
+    environment: Readonly<Record<string, string>> = {},
   ): JwpProcessOptions {
     const { log } = this.#member(name)
     return {
       label: this.names.includes(name) ? `server ${name}` : `the ${name}`,
       argv,
-      environment: { ...secrets, JWP_RUNTIME_DIR: join(this.#options.folder, 'runtime') },
+      environment: { ...environment, JWP_RUNTIME_DIR: join(this.#options.folder, 'runtime') },
       onLine: (line) => {
         if (!log.writableEnded) log.write(`${line}\n`)
         this.#options.onLine(name, line)
       },
     }
+  }
+
+  #delayFile(name: string): string {
+    return join(this.#options.folder, `disk-delay-${name}`)
   }
 
   #dataFolder(name: string): string {

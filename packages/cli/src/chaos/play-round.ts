@@ -2,12 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AudienceMember } from '../demo/audience-member.js'
 import { waitUntil } from '@jwp/transport'
-import type { RoundReport } from './chaos-report.js'
-import type { Round } from './fault.js'
+import type { DrillReport, RoundReport } from './chaos-report.js'
+import { longestCommitGapMs } from './commit-gap.js'
+import type { EventBook } from './event-book.js'
+import type { Drill, Fault, Round } from './fault.js'
 import type { FleetWatch } from './fleet-watch.js'
 import type { Fleet } from './fleet.js'
 import type { MachineWatch } from './machine-watch.js'
-import { whyOrderIsFree } from './order-promise.js'
+import { busyMachine, whyOrderIsFree } from './order-promise.js'
 import { Scene, strike, type StruckFault } from './strike.js'
 
 /** A tree that is apart, or without a clock, for so long after its last fault has failed to heal. */
@@ -25,6 +27,8 @@ export interface RoundCompany {
   readonly fleet: Fleet
   readonly watch: FleetWatch
   readonly machine: MachineWatch
+  readonly book: EventBook
+  readonly hasFarLinks: boolean
   readonly audience: readonly AudienceMember[]
   readonly onStruck: (words: string) => void
 }
@@ -34,14 +38,20 @@ export async function playRound(
   round: Round,
   scene: Scene,
   atMs: number,
-  { fleet, watch, machine, audience, onStruck }: RoundCompany,
+  company: RoundCompany,
 ): Promise<PlayedRound> {
+  const { fleet, watch, machine, audience, onStruck } = company
   const startedMs = performance.now()
   const homes = new Map(audience.map((member) => [member, fleet.nameAt(member.server)]))
   for (const member of audience) member.silence.restart()
-  const strikes = round.strikes.map(async ({ afterMs, fault }) => {
+  let drill: DrillReport | undefined
+  const strikes = round.strikes.map(async ({ afterMs, fault }, at) => {
     await sleep(afterMs)
-    return strike(fault, fleet, scene, onStruck)
+    if (round.drill === undefined || at < round.strikes.length - 1)
+      return strike(fault, fleet, scene, onStruck)
+    const measured = await strikeAndMeasure(round.drill, fault, scene, company)
+    drill = measured.report
+    return measured.struck
   })
   // If one fails the run ends, and what another one started later would outlive it.
   await Promise.allSettled(strikes)
@@ -62,8 +72,39 @@ export async function playRound(
       longestSilenceMs: longestOf(audience.filter((member) => !hit.has(homes.get(member)))),
       longestSilenceOfStruckMs: longestOf(audience.filter((member) => hit.has(homes.get(member)))),
       orderFreeSince: fleet.isStrict ? undefined : whyOrderIsFree(struck, standstills),
+      drill,
     },
   }
+}
+
+async function strikeAndMeasure(
+  drill: Drill,
+  fault: Fault,
+  scene: Scene,
+  company: RoundCompany,
+): Promise<{ readonly struck: StruckFault; readonly report: DrillReport | undefined }> {
+  const { fleet, watch, book, onStruck } = company
+  scene.update(await watch.look())
+  const others = fleet.names.filter((name) => !('target' in fault) || name !== scene.nameOf(fault.target))
+  let isOver = false
+  const [struck, commitGapMs] = await Promise.all([
+    strike(fault, fleet, scene, onStruck).finally(() => (isOver = true)),
+    longestCommitGapMs(watch, others, () => isOver),
+  ])
+  if (struck.sparedSince !== undefined) return { struck, report: undefined }
+  const isSlowDisk = fault.kind === 'disk' && fault.delayMs !== undefined
+  const flapped = isSlowDisk ? book.movedBetween(struck.fromMs, struck.toMs) : []
+  return { struck, report: { ...drill, commitGapMs, flapped, excuse: whyUnbounded(struck, company) } }
+}
+
+/** Why the documented bounds do not apply; undefined: they do. */
+function whyUnbounded(
+  struck: StruckFault,
+  { fleet, machine, hasFarLinks }: RoundCompany,
+): string | undefined {
+  if (fleet.names.length < 3) return 'the cluster has fewer than three servers'
+  if (hasFarLinks) return 'timeouts grow on high-latency links'
+  return machine.during(struck).length > 0 ? busyMachine : undefined
 }
 
 function longestOf(audience: readonly AudienceMember[]): number | undefined {

@@ -39,6 +39,7 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
     folder,
     data: settings.data,
     strict: settings.strict,
+    hasDiskFaults: settings.families.includes('disk'),
     balance: settings.balance,
     authJwtKey: issuer?.keyFile,
     hasSeveralClocks,

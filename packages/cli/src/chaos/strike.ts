@@ -1,7 +1,7 @@
 /** Carries one fault out on a fleet, from the first signal until it is over. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NetworkView } from '@jwp/server'
-import { cutApart, cutFromClients, cutOff, cutPair } from './cuts.js'
+import { cutApart, cutFrom, cutFromClients, cutOff, cutPair } from './cuts.js'
 import { describeFault, kindOf } from './describe-fault.js'
 import type { Fault, Target } from './fault.js'
 import type { Fleet } from './fleet.js'
@@ -25,17 +25,23 @@ export interface StruckFault {
 
 /** How the network was when a round began: parts are given out once, for all of its faults. */
 export class Scene {
-  readonly #root: string | undefined
-  readonly #heir: string | undefined
+  #root: string | undefined
+  #heir: string | undefined
   /** Root and in-sync children: while one of them lives, nothing is lost and one order continues. */
-  readonly #electors: ReadonlySet<string>
+  #electors: ReadonlySet<string> = new Set()
   readonly #ended = new Set<string>()
   readonly paused = new Set<string>()
   /** They tell of it when they wake, a little later. */
   readonly wasPaused = new Set<string>()
 
   constructor(view: NetworkView) {
-    const root = view.servers.find(({ role }) => role === 'root')
+    this.update(view)
+  }
+
+  /** A drill's second fault strikes the root that the first has left: of several, the one with most children. */
+  update(view: NetworkView): void {
+    const roots = view.servers.filter(({ role }) => role === 'root')
+    const [root] = roots.sort((a, b) => b.children.length - a.children.length)
     const core = (root?.children ?? []).filter((child) => child.core).map(({ address }) => address.name)
     this.#root = root?.name
     this.#heir = root?.succession[0]?.address.name
@@ -136,6 +142,12 @@ async function execute(
       return silence(fleet.cut(cutOff(server, fault.way)), fault.forMs)
     case 'cut-pair':
       return silence(fleet.cut(cutPair(server, fault.other, fault.way)), fault.forMs)
+    case 'cut-heir': {
+      const others = [scene.nameOf({ role: 'heir' })!, ...(fault.andClocks ? fleet.clockNames : [])]
+      return silence(fleet.cut(cutFrom(server, others)), fault.forMs)
+    }
+    case 'disk':
+      return silence(fleet.delayDisk(server, fault.delayMs ?? Infinity), fault.forMs)
     case 'cut-apart':
       return silence(fleet.cut(cutApart(fault.side, fleet.names)), fault.forMs)
     case 'cut-clients':

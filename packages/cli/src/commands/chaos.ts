@@ -14,10 +14,15 @@ export default defineCommand({
     'Add three replicated clocks and topic subscribers': 'jwp chaos --with clocks,topics',
     'Use disks, and occasionally kill all processes at once': 'jwp chaos --data',
     'Check strict mode': 'jwp chaos --strict',
+    'Measure how soon commits resume': 'jwp chaos --faults failover,disk --with none --seconds 100',
   },
   options: chaosOptions,
   async run({ seed = randomInt(1, 1_000_000), ...settings }) {
     const { runChaos } = await import('../chaos/run-chaos.js')
-    await runChaos({ ...settings, seed, data: settings.data || settings.strict })
+    await runChaos({
+      ...settings,
+      seed,
+      data: settings.data || settings.strict || settings.families.includes('disk'),
+    })
   },
 })

@@ -1,13 +1,15 @@
 import { count, defineOptions, toggle, type OptionKind, type Settings } from '@jwp/protocol/options'
 import { extras, type Extra } from '../chaos/extra.js'
-import { faultFamilies, type FaultFamily } from '../chaos/fault.js'
+import { drillFamilies, faultFamilies, type DrillFamily, type FaultFamily } from '../chaos/fault.js'
 
-const families: OptionKind<readonly FaultFamily[]> = {
-  placeholder: faultFamilies.join(','),
+const knownFamilies = [...faultFamilies, ...drillFamilies]
+
+const families: OptionKind<readonly (DrillFamily | FaultFamily)[]> = {
+  placeholder: knownFamilies.join(','),
   unit: undefined,
-  read: (text) => readWords(text, faultFamilies),
+  read: (text) => readWords(text, knownFamilies),
   complaint: () => undefined,
-  show: (list) => (list.length === faultFamilies.length ? 'all' : list.join(',')),
+  show: (list) => list.join(','),
 }
 
 const chosenExtras: OptionKind<readonly Extra[]> = {
@@ -56,7 +58,7 @@ export const chaosOptions = defineOptions({
     flag: 'faults',
     kind: families,
     default: faultFamilies,
-    help: 'Comma-separated fault types to inject',
+    help: 'Comma-separated fault types to inject; failover and disk measure the time until commits resume, and disk implies --data',
   },
   extras: {
     flag: 'with',
