@@ -15,6 +15,7 @@ export class DeliveryOrder extends Checker implements Observer {
   /** Of users who come and go: what had been published when they were let in first. */
   readonly #before = new Map<ClientProcess, ReadonlyMap<string, number>>()
   readonly #missed: Missed
+  readonly #counter = this.run.coverage.of("each publisher's messages arrive once and in order", 'deliveries')
   deliveries = 0
 
   constructor(run: CheckedRun, missed: Missed) {
@@ -33,6 +34,7 @@ export class DeliveryOrder extends Checker implements Observer {
   }
 
   clientDelivered(client: ClientProcess, { publisher, n, text, topic }: Delivery): void {
+    this.#counter.check()
     this.deliveries++
     let last = this.#last.get(client)
     if (last === undefined) this.#last.set(client, (last = new Map<string, number>()))

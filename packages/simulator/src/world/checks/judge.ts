@@ -244,7 +244,6 @@ export class Judge {
     this.#memory.watch()
     this.#liveness.watch()
     this.#presence.watch()
-    this.#toldEverywhere.watch()
   }
 
   accuse(promise: string, what: string): void {

@@ -129,7 +129,7 @@ export class OrderPrecondition implements Observer {
   excuseForFork(index: LogIndex, fromMs: number, toMs: number): string | undefined {
     if (this.#world().plan.minInSync !== undefined) return undefined
     if (index === 1 && this.isFoundedApart) return orderExcuses['two trees founded']
-    const suspension = this.#suspensions().find((each) => each.fromMs <= toMs && each.toMs >= fromMs)
+    const suspension = this.#suspensions().find((each) => each.fromMs <= toMs && each.toMs >= fromMs && !this.#isBriefOutage(each.fromMs))
     return suspension && orderExcuses[suspension.cause]
   }
 
@@ -154,6 +154,23 @@ export class OrderPrecondition implements Observer {
         .filter((atMs) => partitions.some((partition) => isNear(atMs, partition)))
         .map((atMs) => suspend('crash inside an election', atMs, atMs + takeoverMs)),
     ]
+  }
+
+  /** All servers lost power at this time and returned within the grace period, with no other fault around it. */
+  #isBriefOutage(atMs: number): boolean {
+    const { plan, servers, queue, elapsedMs } = this.#world()
+    const hosts = new Set(servers.map(({ host }) => host))
+    const outage = { fromMs: atMs, toMs: atMs + simulatedTiming.graceMs }
+    const blackouts = plan.faults.filter((fault) => fault.kind === 'blackout').filter((fault) => fault.atMs <= atMs)
+    const ended = servers.filter(({ endedAtMs }) => endedAtMs === atMs + queue.nowMs - elapsedMs)
+    return (
+      blackouts.length > 0 &&
+      blackouts.every(({ backAfterMs }) => Math.max(...backAfterMs) < simulatedTiming.graceMs) &&
+      ended.length === hosts.size &&
+      ended.every(({ continuedBy, options }) => continuedBy?.options.address.host === options.address.host) &&
+      this.#endsMs.every((endMs) => endMs === atMs || !isNear(endMs, outage)) &&
+      !partitionsOf(plan.faults, hosts).some((partition) => isNear(outage.fromMs, partition) || isNear(outage.toMs, partition))
+    )
   }
 
   /** A server with a configured parent must first wait for it. */

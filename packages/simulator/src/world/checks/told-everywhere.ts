@@ -3,6 +3,7 @@
  * reports about it need a heartbeat for each level up and one for each level down, even if the wish for it was lost with a link.
  */
 import type { Inspection } from '@jwp/server/core'
+import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import { simulatedTiming } from '../simulated-timing.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -27,16 +28,10 @@ export class ToldEverywhere extends Checker implements Observer {
   /** When something last happened to the tree or the network. */
   #troubleMs = 0
   #isOver = false
-  #mayLast = true
   /** Messages that were judged. */
   judged = 0
   /** The longest that one took, as a share of what it may. */
   most = 0
-
-  watch(): void {
-    // What lasts, such as a partition, is over when the harm is.
-    this.#mayLast = this.world.plan.faults.some((fault) => 'forMs' in fault || 'downMs' in fault)
-  }
 
   harmIsOver(): void {
     this.#isOver = true
@@ -79,15 +74,17 @@ export class ToldEverywhere extends Checker implements Observer {
     const told = this.#told.get(client) ?? 0
     this.#told.set(client, Math.max(told, n))
     if (ackLevel !== 'everywhere' || n <= told || client.publisher === undefined) return
-    if (this.#mayLast && !this.#isOver) return
     const server = client.endpoint === undefined ? undefined : this.world.serverAt(client.endpoint)
     if (server === undefined) return
     // Of a few that are told at once the first has waited longest.
     const index = this.run.shadow.of(server).indexByKey.get(entryKey(client.publisher, told + 1))
     const step = this.#steps.find((other) => index !== undefined && other.index >= index)
     if (step === undefined) return
+    const { elapsedMs, queue, plan } = this.world
+    const lasting = this.#isOver ? [] : plan.faults.filter((fault) => 'forMs' in fault || 'downMs' in fault)
+    const excuse = isDisturbed(lasting, step.atMs, elapsedMs) ? delayedByFault : undefined
+    if (!this.run.coverage.of('everywhere is acknowledged in time', 'acknowledgements').checksUnless(excuse)) return
     this.judged++
-    const { elapsedMs, queue } = this.world
     // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
     const waitedMs = Math.min(
       elapsedMs - Math.max(step.atMs, this.#troubleMs),

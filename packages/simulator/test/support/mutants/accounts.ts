@@ -13,7 +13,7 @@ export const accountsMutants: readonly Mutant[] = [
     title: 'a user who is not known here is denied before any server is asked',
     file: 'server/dist/core/broker/logins/authentication.js',
     from: 'this.#checkProvisional(asked, cached);\n        else\n            this.#inquire(asked);',
-    to: 'this.#checkProvisional(asked, cached);\n        else\n            asked.wrong("is not registered");',
+    to: 'this.#checkProvisional(asked, cached);\n        else\n            asked.refused(refusal("not-registered", "is not registered"));',
     in: 'who-logs-in-where-the-log-lags.json',
   },
   {
