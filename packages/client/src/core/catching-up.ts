@@ -1,9 +1,11 @@
 /**
  * Subscriptions that have begun at a server whose log did not reach as far yet as what this client had seen of it
  * elsewhere. What comes of that again has been handed out to those that were there before, and is missing in these.
+ * The same holds for subscriptions that begin during a merge, before it has appended the truncated messages again.
  */
 import { filterMatches, type LogIndex } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
+import type { LogProgress } from './log-progress.js'
 import type { PastActivities } from './past-activities.js'
 
 export interface BegunSubscription {
@@ -13,7 +15,10 @@ export interface BegunSubscription {
   readonly had: PastActivities
 }
 
+type Progress = Pick<LogProgress, 'end' | 'expectsRepeats' | 'furthest'>
+
 interface Late extends BegunSubscription {
+  readonly after: LogIndex
   readonly until: LogIndex
 }
 
@@ -23,9 +28,9 @@ const queuedEntries = 65_536
 export class CatchingUp {
   #all: Late[] = []
 
-  /** @param position of its server. @param furthest how far this client had come anywhere */
-  begin(begun: BegunSubscription, position: LogIndex, furthest: LogIndex): void {
-    if (furthest > position) this.#all.push({ ...begun, until: 2 * furthest - position + queuedEntries })
+  begin(begun: BegunSubscription, { end, furthest, expectsRepeats }: Progress): void {
+    if (furthest > end) this.#all.push({ ...begun, after: 0, until: 2 * furthest - end + queuedEntries })
+    else if (expectsRepeats) this.#all.push({ ...begun, after: end, until: end + queuedEntries })
   }
 
   end(subscription: number): void {
@@ -38,7 +43,8 @@ export class CatchingUp {
     if (this.#all.length === 0 || topic === undefined) return []
     this.#all = this.#all.filter(({ until }) => index <= until)
     const takers = this.#all.filter(
-      ({ filters, had }) => filters.some((filter) => filterMatches(filter, topic)) && had.isNew(broadcast),
+      ({ filters, had, after }) =>
+        index > after && filters.some((filter) => filterMatches(filter, topic)) && had.isNew(broadcast),
     )
     return isNew ? [] : takers.map(({ subscription }) => subscription)
   }

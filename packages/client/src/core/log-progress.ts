@@ -1,5 +1,5 @@
 /** How far this client is in the log: what it has seen, what the program has handled, and what the server knows of that. */
-import { anonymous, cutLineage, type Lineage, type LogIndex } from '@jwp/protocol'
+import { anonymous, cutLineage, lineageEnd, type Lineage, type LogIndex } from '@jwp/protocol'
 import { Confirmations } from './confirmations.js'
 import { Cursors } from './cursors.js'
 import type { Broadcast, LogPlace } from './effects.js'
@@ -20,6 +20,9 @@ export interface LogProgressNeeds {
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
 }
 
+/** A merge has appended the truncated messages again within this time. */
+const mergeWithinMs = 60_000
+
 export class LogProgress {
   readonly #needs: LogProgressNeeds
   readonly #seen: SeenLog
@@ -30,6 +33,7 @@ export class LogProgress {
   hasHandled = false
   #serverHasCursors = false
   #furthest: LogIndex = 0
+  #rewoundAtMs = -Infinity
 
   constructor(needs: LogProgressNeeds) {
     const { username, resumes, limits } = needs.options
@@ -61,6 +65,11 @@ export class LogProgress {
     return Math.max(this.#furthest, this.#seen.end)
   }
 
+  /** The position has recently moved back, so messages that this client has seen may come again at any index. */
+  get expectsRepeats(): boolean {
+    return this.#needs.time.nowMs < this.#rewoundAtMs + mergeWithinMs
+  }
+
   /** There is a log position to continue from, even if it is the very beginning. */
   get hasBegun(): boolean {
     return this.#seen.hasBegun
@@ -70,6 +79,7 @@ export class LogProgress {
   begin(lineage: Lineage, isUnconfirmed: boolean, serverHasCursors = false): void {
     this.#serverHasCursors = serverHasCursors
     this.#furthest = this.furthest
+    if (lineageEnd(lineage) < this.#seen.end) this.#rewoundAtMs = this.#needs.time.nowMs
     this.#seen.startAt(lineage)
     this.#handled.cutTo(this.#seen.end)
     this.cursors.cutTo(this.#seen.end)
@@ -159,6 +169,7 @@ export class LogProgress {
   #cutFrom(index: LogIndex): void {
     if (index > this.#seen.end) return
     this.#furthest = this.furthest
+    this.#rewoundAtMs = this.#needs.time.nowMs
     this.#handled.cutTo(index - 1)
     this.cursors.cutTo(index - 1)
     this.#confirmations.cutTo(index - 1)

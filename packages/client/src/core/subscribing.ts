@@ -20,7 +20,7 @@ export interface SubscribingNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
   readonly search: Pick<ServerSearch, 'isOnline' | 'leave'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
-  readonly progress: Pick<LogProgress, 'cursors' | 'end' | 'furthest'>
+  readonly progress: Pick<LogProgress, 'cursors' | 'end' | 'expectsRepeats' | 'furthest'>
   /** The server that we are at knows topics. */
   readonly serverHasTopics: () => boolean
 }
@@ -79,6 +79,7 @@ export class Subscribing {
   suspend(subscription: number): void {
     this.#suspended.set(subscription, this.#openings.get(subscription) === undefined)
     this.#openings.remove(subscription)
+    this.#catchingUp.end(subscription)
     this.#needs.progress.cursors.suspend(subscription)
   }
 
@@ -203,7 +204,7 @@ export class Subscribing {
     if (begun === undefined) return
     const { outbox, options, progress } = this.#needs
     if (begun.refreshes === undefined) {
-      this.#catchingUp.begin(begun, progress.end, progress.furthest)
+      this.#catchingUp.begin(begun, progress)
       if (begun.durable && options.cursors === true && !progress.cursors.has(begun.subscription))
         progress.cursors.open(begun.subscription, begun.filters)
       progress.cursors.began(begun.subscription)
