@@ -36,18 +36,24 @@ test.serial('with json there is one object and nothing else', async (t) => {
   t.deepEqual(summary['failures'], [])
 })
 
-test.serial('the report says how much of each guarantee was checked, and why the rest was excused', async (t) => {
-  const options = { firstSeed: 115, seeds: 1, faults: 'all' } as const
-  const lines: string[] = []
-  const { coverage } = await runSimulation({ ...options, write: (line) => lines.push(line) })
-  t.like(JSON.parse((await linesOf({ ...options, json: true })).lines[0]!), { coverage })
-  t.true(coverage.some(({ excused }) => Object.keys(excused).length > 0))
-  for (const { guarantee, unit, checked, excused } of coverage) {
-    const total = Object.values(excused).reduce((sum, count) => sum + count, checked)
-    t.true(lines.some((line) => line.startsWith(`  ${guarantee}: checked ${checked} of ${total} ${unit} (`)))
-    for (const [reason, count] of Object.entries(excused)) t.true(lines.includes(`      ${count} excused because ${reason}`))
-  }
-})
+test.serial(
+  'the report says how much of each guarantee was checked, and why the rest was excused',
+  async (t) => {
+    const options = { firstSeed: 115, seeds: 1, faults: 'all' } as const
+    const lines: string[] = []
+    const { coverage } = await runSimulation({ ...options, write: (line) => lines.push(line) })
+    t.like(JSON.parse((await linesOf({ ...options, json: true })).lines[0]!), { coverage })
+    t.true(coverage.some(({ excused }) => Object.keys(excused).length > 0))
+    for (const { guarantee, unit, checked, excused } of coverage) {
+      const total = Object.values(excused).reduce((sum, count) => sum + count, checked)
+      t.true(
+        lines.some((line) => line.startsWith(`  ${guarantee}: checked ${checked} of ${total} ${unit} (`)),
+      )
+      for (const [reason, count] of Object.entries(excused))
+        t.true(lines.includes(`      ${count} excused because ${reason}`))
+    }
+  },
+)
 
 test.serial('an aborted run gives account of what was run', async (t) => {
   const abort = new AbortController()

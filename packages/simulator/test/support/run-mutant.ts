@@ -72,6 +72,6 @@ function brokenByMutant(plan: WorldPlan): Violation | undefined {
       ? mutated.firstViolation(plan, nodePlatform)
       : mutated.runPlan(plan, nodePlatform).violations.find(({ promise }) => promise === mutant.breaks)
   if (broken !== undefined && /TypeError|ReferenceError/.test(broken.what))
- throw new Error(`the mutant no longer fits the code around it: ${broken.what}`)
+    throw new Error(`the mutant no longer fits the code around it: ${broken.what}`)
   return broken === undefined || firstViolation(plan, nodePlatform) !== undefined ? undefined : broken
 }

@@ -69,7 +69,10 @@ export class AccountsSurvive extends Checker implements Observer {
     for (const { username, by, atMs, witnesses, writers } of this.#all) {
       const isPromised = writers.some(livesOn) || witnesses.some((server) => server.isAlive)
       const counter = this.run.coverage.of('a confirmed registration survives', 'registrations')
-      if (counter.checksUnless(isPromised ? undefined : 'every server with a copy ended') && !names.has(username))
+      if (
+        counter.checksUnless(isPromised ? undefined : 'every server with a copy ended') &&
+        !names.has(username)
+      )
         this.accuse(
           'accounts survive',
           `${username}, registered by ${by.id} at ${Math.round(atMs)} ms, is lost`,

@@ -140,6 +140,20 @@ export class Backlog extends Checker implements Observer {
     return this.run.forks.seenBy(...visits.map(({ host }) => host))
   }
 
+  #precededLogin(key: string, visitor: string, { keys, servers, toMs }: Fork): boolean {
+    const index = keys.get(key)
+    return (
+      index !== undefined &&
+      this.#sittings.some(
+        ({ visit, server, beganAtMs, appliedUpTo }) =>
+          visitorOf(visit) === visitor &&
+          servers.has(server) &&
+          this.elapsedAt(beganAtMs) <= toMs &&
+          index <= appliedUpTo,
+      )
+    )
+  }
+
   #began(server: ServerProcess, client: ClientId, visit: string): void {
     const { applied, numberOf } = server.core.inspect()
     const isResumed = this.#hasSession(visit)
@@ -189,7 +203,7 @@ export class Backlog extends Checker implements Observer {
       if (this.losses.wasReported(name, key))
         return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
       // A merge can move a message from before a login to after it.
-      return forks.find(({ keys }) => keys.has(key))?.excuse
+      return forks.find((fork) => this.#precededLogin(key, name, fork))?.excuse
     }
     const due = policy === 'all' ? [{ after: windows[0]!.after, upTo: Infinity }] : windows
     for (const { after, upTo } of due)

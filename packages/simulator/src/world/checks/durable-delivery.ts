@@ -199,7 +199,8 @@ export class DurableDelivery extends Checker implements Observer {
     const excuse = (key: string, index: LogIndex): string | undefined => {
       const byFork = excuseOnEitherSide(forks, key, index)
       if (origin !== undefined && (over !== undefined || byFork !== undefined)) return origin.excuse
-      if (overtaken.has(key)) return byFork
+      // It may have unsubscribed on an abandoned branch, at an index that says nothing about the final log.
+      if (byFork !== undefined && (over !== undefined || overtaken.has(key))) return byFork
       if (index > missedUpTo || !this.losses.wasReported(visitor, key)) return undefined
       if (index < keptFrom) return 'the message had left a log before the subscription was confirmed'
       return mayLose ? (this.losses.excuse(visitor, key) ?? byFork) : undefined

@@ -1,6 +1,7 @@
 /** From its first event id on, an EventSource gets each message once and in order, however often it reconnects. */
 import type { EventSourceClient } from '../processes/event-source-client.js'
 import { isRoom } from '../processes/room-client.js'
+import { excuseOnEitherSide } from './forks.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { expiredWithGap } from './missed.js'
 import type { RoomRules } from './room-rules.js'
@@ -10,21 +11,39 @@ const guarantee = 'an event stream misses and repeats nothing'
 
 export class EventStreams extends StreamChecker {
   judge(log: ShadowLog, rules: RoomRules): void {
-    for (const source of this.world.eventSources) this.#judgeSource(source, log, rules)
+    for (const source of this.world.eventSources) {
+      this.#judgeOrder(source)
+      this.#judgeCompleteness(source, log, rules)
+    }
   }
 
-  #judgeSource(
+  /** An event id names one term. A server on the other side of a fork may not know it, and then starts over. */
+  #judgeOrder({ options: { name }, got, resumptions }: EventSourceClient): void {
+    const forks = this.run.forks.seenBy(name)
+    const restarts = resumptions
+      .filter(
+        ({ cursor }) =>
+          this.run.forks.at(cursor) !== undefined ||
+          forks.some(({ first, last }) => cursor.index >= first && cursor.index <= last),
+      )
+      .map(({ count }) => count)
+    let highest = 0
+    for (const [k, { publisher, n, index, past }] of got.entries()) {
+      if (restarts.includes(k)) highest = 0
+      if (past === 'retained' || excuseOnEitherSide(forks, entryKey(publisher, n), index) !== undefined)
+        continue
+      if (index <= highest) return this.accuse(guarantee, `${name} has got index ${index} again, or late`)
+      highest = index
+    }
+  }
+
+  #judgeCompleteness(
     { options: { name }, got, since, lastGapMs }: EventSourceClient,
     { entries }: ShadowLog,
     rules: RoomRules,
   ): void {
     const excuses = this.excusesOf(name, lastGapMs !== undefined)
     const messages = got.filter(({ past }) => past !== 'retained')
-    const ordered = messages.filter(
-      ({ publisher, n, index }) => excuses.byFork(entryKey(publisher, n), index) === undefined,
-    )
-    const back = ordered.find(({ index }, k) => index <= (ordered[k - 1]?.index ?? 0))
-    if (back !== undefined) this.accuse(guarantee, `${name} has got index ${back.index} again, or late`)
     if (since === undefined) return
     const had = new Set(messages.map(({ publisher, n }) => entryKey(publisher, n)))
     const counter = this.run.coverage.of(guarantee, 'messages')

@@ -26,8 +26,8 @@ export interface Fork {
   last: LogIndex
   readonly fromMs: number
   toMs: number
-  /** The entries of the branch. A merge appends them to the final log, unless they are lost. */
-  readonly keys: Set<string>
+  /** The entries of the branch, with their indexes there. A merge appends them to the final log, unless they are lost. */
+  readonly keys: Map<string, LogIndex>
   /** The servers that applied any of them. */
   readonly servers: Set<ServerProcess>
 }
@@ -99,7 +99,7 @@ export class Forks implements Observer {
         : this.#forkOf.get(entry.previous)
       if (fork === undefined) continue
       this.#forkOf.set(entry, fork)
-      fork.keys.add(entry.key)
+      fork.keys.set(entry.key, Math.min(entry.index, fork.keys.get(entry.key) ?? Infinity))
       for (const server of entry.newestAt) fork.servers.add(server)
       fork.toMs = Math.max(fork.toMs, entry.newestUntilMs)
     }
@@ -140,7 +140,7 @@ export class Forks implements Observer {
       last: index,
       fromMs,
       toMs,
-      keys: new Set<string>(),
+      keys: new Map<string, LogIndex>(),
       servers: new Set<ServerProcess>(),
     }
     this.all.push(fork)

@@ -129,7 +129,9 @@ export class OrderPrecondition implements Observer {
   excuseForFork(index: LogIndex, fromMs: number, toMs: number): string | undefined {
     if (this.#world().plan.minInSync !== undefined) return undefined
     if (index === 1 && this.isFoundedApart) return orderExcuses['two trees founded']
-    const suspension = this.#suspensions().find((each) => each.fromMs <= toMs && each.toMs >= fromMs && !this.#isBriefOutage(each.fromMs))
+    const suspension = this.#suspensions().find(
+      (each) => each.fromMs <= toMs && each.toMs >= fromMs && !this.#isBriefOutage(each.fromMs),
+    )
     return suspension && orderExcuses[suspension.cause]
   }
 
@@ -161,7 +163,9 @@ export class OrderPrecondition implements Observer {
     const { plan, servers, queue, elapsedMs } = this.#world()
     const hosts = new Set(servers.map(({ host }) => host))
     const outage = { fromMs: atMs, toMs: atMs + simulatedTiming.graceMs }
-    const blackouts = plan.faults.filter((fault) => fault.kind === 'blackout').filter((fault) => fault.atMs <= atMs)
+    const blackouts = plan.faults
+      .filter((fault) => fault.kind === 'blackout')
+      .filter((fault) => fault.atMs <= atMs)
     const ended = servers.filter(({ endedAtMs }) => endedAtMs === atMs + queue.nowMs - elapsedMs)
     return (
       blackouts.length > 0 &&
@@ -169,7 +173,9 @@ export class OrderPrecondition implements Observer {
       ended.length === hosts.size &&
       ended.every(({ continuedBy, options }) => continuedBy?.options.address.host === options.address.host) &&
       this.#endsMs.every((endMs) => endMs === atMs || !isNear(endMs, outage)) &&
-      !partitionsOf(plan.faults, hosts).some((partition) => isNear(outage.fromMs, partition) || isNear(outage.toMs, partition))
+      !partitionsOf(plan.faults, hosts).some(
+        (partition) => isNear(outage.fromMs, partition) || isNear(outage.toMs, partition),
+      )
     )
   }
 

@@ -3,17 +3,16 @@
  * their stream came to it.
  */
 import { isRoom, type RoomClient } from '../processes/room-client.js'
-import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
+import { StreamChecker } from './stream-checker.js'
 
-export class ReadingRightsChecker extends Checker {
+export class ReadingRightsChecker extends StreamChecker {
   /** Messages that a reader had to get, and those that it must not get. */
   allowed = 0
   forbidden = 0
 
-  /** @param isOneHistory nothing was cut: then a message has one place, and who has passed it is done with it */
-  judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules, isOneHistory: boolean): void {
+  judge(log: ShadowLog, readers: readonly RoomClient[], rules: RoomRules): void {
     const { forbiddenAt } = rules
     for (const reader of readers) {
       const { name } = reader.options
@@ -24,17 +23,20 @@ export class ReadingRightsChecker extends Checker {
       for (const { key, epoch, index } of reader.got)
         if (forbiddenAt.has(index) && log.entries[index - 1]!.epoch === epoch)
           this.accuse('ACLs are enforced on delivery', `${name} has got ${key} at ${index}`)
-      if (isOneHistory && !reader.hasGap) this.#judgeAllowed(log, reader, rules)
+      this.#judgeAllowed(log, reader, rules)
     }
   }
 
   #judgeAllowed(log: ShadowLog, reader: RoomClient, rules: RoomRules): void {
     const { options, got, since } = reader
+    if (since === undefined) return
+    const excuses = this.excusesOf(options.name, reader.hasGap)
+    const counter = this.run.coverage.of('a subscriber gets exactly what the ACLs permit', 'messages')
     const had = new Map<string, number>()
     for (const { key } of got) had.set(key, (had.get(key) ?? 0) + 1)
-    for (let index = (since?.index ?? Infinity) + 1; index <= log.entries.length; index++) {
+    for (let index = this.startOf(since) + 1; index <= log.entries.length; index++) {
       const { topic, key } = log.entries[index - 1]!
-      if (!isRoom(topic)) continue
+      if (!isRoom(topic) || !counter.checksUnless(excuses.of(key, index))) continue
       const isWithheld =
         !had.has(key) && rules.verdictWithin(topic!, index, reader.orderedWhenPassing(index)) === 'changed'
       const expected = rules.forbiddenAt.has(index) || isWithheld ? 0 : 1

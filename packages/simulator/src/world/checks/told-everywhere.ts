@@ -83,7 +83,8 @@ export class ToldEverywhere extends Checker implements Observer {
     const { elapsedMs, queue, plan } = this.world
     const lasting = this.#isOver ? [] : plan.faults.filter((fault) => 'forMs' in fault || 'downMs' in fault)
     const excuse = isDisturbed(lasting, step.atMs, elapsedMs) ? delayedByFault : undefined
-    if (!this.run.coverage.of('everywhere is acknowledged in time', 'acknowledgements').checksUnless(excuse)) return
+    if (!this.run.coverage.of('everywhere is acknowledged in time', 'acknowledgements').checksUnless(excuse))
+      return
     this.judged++
     // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
     const waitedMs = Math.min(

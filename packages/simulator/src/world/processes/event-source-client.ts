@@ -35,6 +35,8 @@ const silenceLimitMs = 12_000
 export class EventSourceClient {
   readonly options: EventSourceOptions
   readonly got: LinePosition[] = []
+  /** Each reconnection: its last event id, and how many messages had come by then. */
+  readonly resumptions: { readonly cursor: LogPosition; readonly count: number }[] = []
   /** Its first event id. */
   since: LogPosition | undefined
   /** When it was last told of lost messages. */
@@ -80,6 +82,7 @@ export class EventSourceClient {
           platform.sha256Hex(`${this.options.name} ${++this.connections}`).slice(0, 32),
         )
         const resume = cursor && { cursor, lineage: server.lineageTo(cursor), session: token }
+        if (cursor !== undefined) this.resumptions.push({ cursor, count: this.got.length })
         const drop = (to?: string): void => this.#drop(socket, to)
         const session = new EventSession(
           { credentials: { username: anonymous }, filters: ['room/+'], from: this.options.from, resume },

@@ -5,75 +5,184 @@
 import type { Mutant } from './mutant.js'
 
 const everyHeirTakesOver = {
- "file": "server/dist/core/replication/tree/election.js",
- "from": "isBetterPosition(answer.position, own)",
- "to": "!wasHeir && isBetterPosition(answer.position, own)",
- "breaks": "I3 one order"
+  file: 'server/dist/core/replication/tree/election.js',
+  from: 'isBetterPosition(answer.position, own)',
+  to: '!wasHeir && isBetterPosition(answer.position, own)',
+  breaks: 'I3 one order',
 } as const
 
 const smallShare = {
- "file": "server/dist/core/broker/history/rules.js",
- "from": "const defaultShare = 1 / 16;",
- "to": "const defaultShare = 1 / 64;",
- "breaks": "who was connected gets it"
+  file: 'server/dist/core/broker/history/rules.js',
+  from: 'const defaultShare = 1 / 16;',
+  to: 'const defaultShare = 1 / 64;',
+  breaks: 'who was connected gets it',
 } as const
 
 const faults: readonly Omit<Mutant, 'in'>[] = [
-{
-title: "a merge discards acknowledged messages within the retention, and logs a skip", file: "server/dist/core/replication/log/truncation.js", from: "return this.#requeue(this.#withOutcomes(removed, isAnyCommitted));", to: `const messages = cutApplied.filter(({ kind }) => kind === 'activity');
+  {
+    title: 'a merge discards acknowledged messages within the retention, and logs a skip',
+    file: 'server/dist/core/replication/log/truncation.js',
+    from: 'return this.#requeue(this.#withOutcomes(removed, isAnyCommitted));',
+    to: `const messages = cutApplied.filter(({ kind }) => kind === 'activity');
       const lost = new Map(messages.map(({ publisher, lastN }) => [publisher, lastN]));
       this.needs.ownEntries.skip([...lost]);
-      return this.#requeue(removed.filter(({ publisher }) => !lost.has(publisher)));`, breaks: "I5 nothing is lost"},
-{
-title: "the log drops entries at three quarters of the retention age", file: "server/dist/core/replication/log/retention.js", from: "oldUpTo: this.#ages.lastOlderThan(retentionMs)", to: "oldUpTo: this.#ages.lastOlderThan(0.75 * retentionMs)", breaks: "nothing is dropped before its time"},
-{
-title: "the log drops entries at nine tenths of the retention size", file: "server/dist/core/replication/log/retention.js", from: "bytes <= options.limits.retentionBytes", to: "bytes <= 0.9 * options.limits.retentionBytes", breaks: "nothing is dropped before its time"},
-{
-title: "two heirs take over soon after a long partition has healed", ...everyHeirTakesOver, },
-{
-title: "two heirs take over shortly before a root dies with its in-sync children", ...everyHeirTakesOver, },
-{
-title: "a server takes over without waiting for the others after a brief outage", file: "server/dist/core/replication/tree/election.js", from: "if (ageMs > waitMs)", to: "if (allGone && freshAloneMs === 0 || ageMs > waitMs)", breaks: "I3 one order"},
-{
-title: "two heirs take over shortly before a crash during an election", ...everyHeirTakesOver, },
-{
-title: "two heirs take over after a second cluster has merged", ...everyHeirTakesOver, },
-{
-title: "an empty server founds a cluster without waiting for its parent", file: "server/dist/core/replication/tree/election.js", from: " + freshAloneMs;", to: ";", breaks: "I3 one order"},
-{
-title: "held is acknowledged with one copy, between a partition and a second crash", file: "server/dist/core/replication/log/uplink.js", from: "this.needs.wallClock.published(run.publisher, run.firstN);", to: "this.needs.wallClock.published(run.publisher, run.firstN); this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);", breaks: "held messages survive"},
-{
-title: "a backlog expires at half the backlog age", file: "server/dist/core/broker/history/rules.js", from: "this.expiredUpTo(Math.max(retentionMs, backlogMs))", to: "this.expiredUpTo(backlogMs / 2)", breaks: "a device gets what it has subscribed to for good"},
-{
-title: "a user's backlog keeps a quarter of its quota", ...smallShare, },
-{
-title: "a backlog is cut short before a disk is damaged", ...smallShare, },
-{
-title: "a backlog is cut short at a new server whose sources are all reachable", ...smallShare, },
-{
-title: "a durable subscription keeps a quarter of its quota", file: "server/dist/core/broker/history/rules.js", from: "this.backlogBytes = quotas.backlogBytes;", to: "this.backlogBytes = quotas.backlogBytes / 4;", breaks: "a device gets what it has subscribed to for good"},
-{
-title: "the history evicts pending messages before it is full", file: "server/dist/core/broker/history/eviction.js", from: "options.limits.historyBytes ?? byDefault", to: "options.limits.historyBytes / 8", breaks: "a device gets what it has subscribed to for good"},
-{
-title: "a device is forgotten at three quarters of the backlog age", file: "server/dist/core/broker/presence/absent-devices.js", from: "const limitMs = Math.max", to: "const limitMs = 0.75 * Math.max", breaks: "a device keeps its subscriptions"},
-{
-title: "a device loses its subscriptions after it has been through a fork", file: "server/dist/core/broker/logins/welcome.js", from: "{ durable: durable.map(([filter]) => filter) }", to: "{}", breaks: "a device keeps its subscriptions"},
-{
-title: "a backlog omits its first entries after the user has been through a fork", file: "server/dist/core/broker/durable/backlog.js", from: "after: Math.min(from, now), skippedRanges: []", to: "after: Math.min(from + 3, now), skippedRanges: []", breaks: "who was connected gets it"},
-{
-title: "confirmations are ignored while another link is slow", file: "server/dist/core/broker/presence/presence-tracker.js", from: "Math.min(confirmed ?? 0, written)", to: "0", breaks: "nothing confirmed comes again"},
-{
-title: "a replay omits its first message after a fork", file: "server/dist/core/broker/delivery/replay.js", from: "this.#after = Math.min(end, after ?? end);", to: "this.#after = Math.min(end, (after ?? end) + 1);", breaks: "late subscribers get all requested history, in order"},
-{
-title: "a replay omits messages at half the retention age", file: "server/dist/core/broker/history/history.js", from: "expired = archive.ages.olderThan(options.limits.retentionMs", to: "expired = archive.ages.olderThan(options.limits.retentionMs / 2", breaks: "late subscribers get all requested history, in order"},
-{
-title: "an MQTT session overflows within its quota beside a busy topic", file: "server/dist/core/broker/history/expiry.js", from: "< rules.backlogBytes", to: "< rules.backlogBytes / 8", breaks: "an MQTT session is resumed"},
-{
-title: "MQTT acknowledges before the log has the message, after a fork", file: "server/dist/core/protocols/mqtt/receiving.js", from: "[{ type, id }, pending]", to: "[{ type, id }, noWait]", breaks: "QoS 2 loses nothing"},
-{
-title: "a reconnection does not publish the old will, after a fork", file: "server/dist/core/protocols/mqtt/connecting.js", from: "will.dueAt !== undefined", to: "false", breaks: "a will is published once"},
-{
-title: "a finished job is handed out again, after a fork", file: "server/dist/core/broker/groups/members.js", from: "handed.add(key);", to: "", breaks: "only failed and lost jobs repeat"},
+      return this.#requeue(removed.filter(({ publisher }) => !lost.has(publisher)));`,
+    breaks: 'I5 nothing is lost',
+  },
+  {
+    title: 'the log drops entries at three quarters of the retention age',
+    file: 'server/dist/core/replication/log/retention.js',
+    from: 'oldUpTo: this.#ages.lastOlderThan(retentionMs)',
+    to: 'oldUpTo: this.#ages.lastOlderThan(0.75 * retentionMs)',
+    breaks: 'nothing is dropped before its time',
+  },
+  {
+    title: 'the log drops entries at nine tenths of the retention size',
+    file: 'server/dist/core/replication/log/retention.js',
+    from: 'bytes <= options.limits.retentionBytes',
+    to: 'bytes <= 0.9 * options.limits.retentionBytes',
+    breaks: 'nothing is dropped before its time',
+  },
+  {
+    title: 'two heirs take over soon after a long partition has healed',
+    ...everyHeirTakesOver,
+  },
+  {
+    title: 'two heirs take over shortly before a root dies with its in-sync children',
+    ...everyHeirTakesOver,
+  },
+  {
+    title: 'a server takes over without waiting for the others after a brief outage',
+    file: 'server/dist/core/replication/tree/election.js',
+    from: 'if (ageMs > waitMs)',
+    to: 'if (allGone && freshAloneMs === 0 || ageMs > waitMs)',
+    breaks: 'I3 one order',
+  },
+  {
+    title: 'two heirs take over shortly before a crash during an election',
+    ...everyHeirTakesOver,
+  },
+  {
+    title: 'two heirs take over after a second cluster has merged',
+    ...everyHeirTakesOver,
+  },
+  {
+    title: 'an empty server founds a cluster without waiting for its parent',
+    file: 'server/dist/core/replication/tree/election.js',
+    from: ' + freshAloneMs;',
+    to: ';',
+    breaks: 'I3 one order',
+  },
+  {
+    title: 'held is acknowledged with one copy, between a partition and a second crash',
+    file: 'server/dist/core/replication/log/uplink.js',
+    from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
+    to: 'this.needs.wallClock.published(run.publisher, run.firstN); this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);',
+    breaks: 'held messages survive',
+  },
+  {
+    title: 'a backlog expires at half the backlog age',
+    file: 'server/dist/core/broker/history/rules.js',
+    from: 'this.expiredUpTo(Math.max(retentionMs, backlogMs))',
+    to: 'this.expiredUpTo(backlogMs / 2)',
+    breaks: 'a device gets what it has subscribed to for good',
+  },
+  {
+    title: "a user's backlog keeps a quarter of its quota",
+    ...smallShare,
+  },
+  {
+    title: 'a backlog is cut short before a disk is damaged',
+    ...smallShare,
+  },
+  {
+    title: 'a backlog is cut short at a new server whose sources are all reachable',
+    ...smallShare,
+  },
+  {
+    title: 'a durable subscription keeps a quarter of its quota',
+    file: 'server/dist/core/broker/history/rules.js',
+    from: 'this.backlogBytes = quotas.backlogBytes;',
+    to: 'this.backlogBytes = quotas.backlogBytes / 4;',
+    breaks: 'a device gets what it has subscribed to for good',
+  },
+  {
+    title: 'the history evicts pending messages before it is full',
+    file: 'server/dist/core/broker/history/eviction.js',
+    from: 'options.limits.historyBytes ?? byDefault',
+    to: 'options.limits.historyBytes / 8',
+    breaks: 'a device gets what it has subscribed to for good',
+  },
+  {
+    title: 'a device is forgotten at three quarters of the backlog age',
+    file: 'server/dist/core/broker/presence/absent-devices.js',
+    from: 'const limitMs = Math.max',
+    to: 'const limitMs = 0.75 * Math.max',
+    breaks: 'a device keeps its subscriptions',
+  },
+  {
+    title: 'a device loses its subscriptions after it has been through a fork',
+    file: 'server/dist/core/broker/logins/welcome.js',
+    from: '{ durable: durable.map(([filter]) => filter) }',
+    to: '{}',
+    breaks: 'a device keeps its subscriptions',
+  },
+  {
+    title: 'a backlog omits its first entries after the user has been through a fork',
+    file: 'server/dist/core/broker/durable/backlog.js',
+    from: 'after: Math.min(from, now), skippedRanges: []',
+    to: 'after: Math.min(from + 3, now), skippedRanges: []',
+    breaks: 'who was connected gets it',
+  },
+  {
+    title: 'confirmations are ignored while another link is slow',
+    file: 'server/dist/core/broker/presence/presence-tracker.js',
+    from: 'Math.min(confirmed ?? 0, written)',
+    to: '0',
+    breaks: 'nothing confirmed comes again',
+  },
+  {
+    title: 'a replay omits its first message after a fork',
+    file: 'server/dist/core/broker/delivery/replay.js',
+    from: 'this.#after = Math.min(end, after ?? end);',
+    to: 'this.#after = Math.min(end, (after ?? end) + 1);',
+    breaks: 'late subscribers get all requested history, in order',
+  },
+  {
+    title: 'a replay omits messages at half the retention age',
+    file: 'server/dist/core/broker/history/history.js',
+    from: 'expired = archive.ages.olderThan(options.limits.retentionMs',
+    to: 'expired = archive.ages.olderThan(options.limits.retentionMs / 2',
+    breaks: 'late subscribers get all requested history, in order',
+  },
+  {
+    title: 'an MQTT session overflows within its quota beside a busy topic',
+    file: 'server/dist/core/broker/history/expiry.js',
+    from: '< rules.backlogBytes',
+    to: '< rules.backlogBytes / 8',
+    breaks: 'an MQTT session is resumed',
+  },
+  {
+    title: 'MQTT acknowledges before the log has the message, after a fork',
+    file: 'server/dist/core/protocols/mqtt/receiving.js',
+    from: '[{ type, id }, pending]',
+    to: '[{ type, id }, noWait]',
+    breaks: 'QoS 2 loses nothing',
+  },
+  {
+    title: 'a reconnection does not publish the old will, after a fork',
+    file: 'server/dist/core/protocols/mqtt/connecting.js',
+    from: 'will.dueAt !== undefined',
+    to: 'false',
+    breaks: 'a will is published once',
+  },
+  {
+    title: 'a finished job is handed out again, after a fork',
+    file: 'server/dist/core/broker/groups/members.js',
+    from: 'handed.add(key);',
+    to: '',
+    breaks: 'only failed and lost jobs repeat',
+  },
 ]
 
 export const excuseMutants: readonly Mutant[] = faults.map((fault) => ({ ...fault, in: 'its plan' }))
