@@ -108,3 +108,12 @@ test('a backup keeps the payloads that follow a purge, even if another purge com
   const runs = [...backup].flatMap((message) => (message.type === 'LOG' ? message.runs : []))
   t.true(Buffer.concat(runs.map(({ bodies }) => bodies)).includes('KEPT'))
 })
+
+test('messages that expired while the server was idle stay hidden after a restart without known downtime', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('chat', { ageMs: 50_000 })
+  const numbers = s.publish('chat', 3)
+  t.deepEqual(s.page('chat').numbers, numbers)
+  s.lone.pass(70_000)
+  t.deepEqual(s.restarted().page('chat').numbers, [])
+})

@@ -101,11 +101,7 @@ export class HistoryPages extends Checker implements Observer {
       this.#mayExceedBytes(log.entries, key, topic),
     )
     this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot)
-    this.#removal.judgeExpired(
-      reader.walks,
-      log,
-      this.#isUndamaged ? undefined : 'logs were merged or chunks were damaged',
-    )
+    this.#removal.judgeExpired(reader.walks, log)
     this.judged.united = this.#union.judge(reader, log)
     if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log, this.#publishedMs)
   }

@@ -1,7 +1,7 @@
 /** After healing, no walk has more than a policy allows, and no disk or backup holds a purged message. */
-import { entriesIn, type PolicyBody } from '@jwp/protocol'
+import { entriesIn, filtersOverlap, type PolicyBody } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
-import { Checker, isOneHistory } from './checker.js'
+import { Checker } from './checker.js'
 import { bytesOf, purgedUpTo } from './kept-messages.js'
 import type { ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf } from './page-spans.js'
@@ -49,17 +49,12 @@ export class HistoryRemoval extends Checker {
    * @returns how many limits and purges had to exclude something
    */
   judge(walks: readonly Walk[], { entries }: ShadowLog, hasSnapshot: boolean): number {
-    // A policy that a merge has undone stays in force for a while.
-    if (!isOneHistory(this.run)) return 0
     this.#judgeBackups(entries)
     return this.#judgeLimits(walks, entries) + (hasSnapshot ? 0 : this.#judgeDisks(entries))
   }
 
-  /**
-   * A message that a count limit had excluded when a change of policy was requested is in no later page.
-   * @param excuse why a server may be unable to count the newer messages
-   */
-  judgeExpired(walks: readonly Walk[], { entries }: ShadowLog, excuse: string | undefined): void {
+  /** A message that a count limit had excluded when a change of policy was requested is in no later page. */
+  judgeExpired(walks: readonly Walk[], { entries }: ShadowLog): void {
     const guarantee = 'expired messages stay expired'
     const coverage = this.run.coverage.of(guarantee, 'policy changes')
     for (const [k, { kind, publisher, body }] of entries.entries()) {
@@ -67,15 +62,33 @@ export class HistoryRemoval extends Checker {
       const requested = entries
         .slice(0, k)
         .findLastIndex((it) => it.kind === 'barrier' && it.publisher === publisher)
-      const expired = beyondCounts(entries.slice(0, requested + 1), (jsonOf(body) as PolicyBody).filter)
-      if (expired.size === 0 || !coverage.checksUnless(excuse)) continue
+      const { filter } = jsonOf(body) as PolicyBody
+      const expired = beyondCounts(entries.slice(0, requested + 1), filter)
+      if (expired.size === 0) continue
+      const excuse =
+        this.#undoneChange(entries, filter) ?? this.run.forks.holding(entries[requested]!.key)?.excuse
+      if (!coverage.checksUnless(excuse)) continue
       for (const walk of walks) {
-        const pages = walk.pages.filter(({ applied }) => applied > k)
+        // A server that lacks newer messages cannot count them.
+        const pages = walk.pages.filter(
+          ({ applied, epoch, hasHole }) => applied > k && entries[applied - 1]?.epoch === epoch && !hasHole,
+        )
         const key = keysOf(pages).find((each) => expired.has(each))
         if (key !== undefined)
           this.accuse(guarantee, `${nameOf(walk)} has ${key} after the change at ${k + 1}`)
       }
     }
+  }
+
+  /** A change that a merge undoes stays in force for a while, and may keep what the other side has expired. */
+  #undoneChange(entries: Entries, filter: string): string | undefined {
+    const isUndone = this.run.shadow.policyChanges.some(
+      ({ kind, key, epoch, body }) =>
+        kind === 'policy' &&
+        filtersOverlap(filter, (jsonOf(body) as PolicyBody).filter) &&
+        !entries.some((it) => it.key === key && it.epoch === epoch),
+    )
+    return isUndone ? 'a merge undid a change of an overlapping policy' : undefined
   }
 
   #judgeBackups(entries: Entries): void {
@@ -108,6 +121,12 @@ export class HistoryRemoval extends Checker {
         [...new Set(some.map(({ topic }) => topic))].some(
           (topic) => some.filter((it) => it.topic === topic).length > (limits.messages ?? Infinity),
         )
+      if (
+        !this.run.coverage
+          .of('history ends with its policy', 'policies')
+          .checksUnless(this.#undoneChange(entries, filter))
+      )
+        continue
       if (exceeds(own)) judged++
       for (const walk of walks.filter(({ at }) => at !== undefined)) {
         const had = new Set(keysOf(walk.pages))

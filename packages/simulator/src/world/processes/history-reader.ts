@@ -11,6 +11,8 @@ export interface Page {
   readonly server: ServerProcess
   /** The server's applied index before the request. */
   readonly applied: number
+  /** The epoch of that index in its log. */
+  readonly epoch: string | undefined
   /** The server lacked a range that no other could supply, so it cannot know what the page misses. */
   readonly hasHole: boolean
   readonly atMs: number
@@ -86,14 +88,15 @@ export class HistoryReader {
     if (pages.length === 0) this.walks.push(walk)
     const server = this.#nextServer(walk)
     if (server === undefined) return
-    const { applied } = server.core.inspect()
+    const { applied, lineage } = server.core.inspect()
+    const epoch = lineage.find(([, last]) => last >= applied)?.[0]
     const last = pages.at(-1)?.end
     const bound = isBackward ? { before: last?.before } : { after: last?.after ?? 0 }
     const request = { command: 'HISTORY', id: 1, filters: [filter], limit, ...bound }
     this.#ask(server, request, 'HISTORY_END', (messages, end) => {
       if (end?.command !== 'HISTORY_END') return
       const hasHole = end.gap !== undefined && (server.core.status().history?.missing ?? 0) > 0
-      pages.push({ server, applied, hasHole, atMs: this.parts.queue.nowMs, messages, end })
+      pages.push({ server, applied, epoch, hasHole, atMs: this.parts.queue.nowMs, messages, end })
       if (end.more) this.#walk(walk)
     })
   }

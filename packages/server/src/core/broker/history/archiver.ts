@@ -23,6 +23,8 @@ const expireEveryMs = 1_000
 const catchUpMs = 30_000
 /** After a crash, messages that were younger than this age from the restart. */
 const storeAgesEveryMs = 5_000
+/** Without new messages, the ages are stored this much later. */
+const storeIdleAgesAfterMs = 55_000
 
 type Totals = { count: number; bytes: number }
 
@@ -106,7 +108,8 @@ export class Archiver implements LogProjection {
     else if (archive.topics.all.size === 0) this.#enforced = policies.version
     else if (time.nowMs < this.#pausedUntilMs) this.#nextExpiryMs = this.#pausedUntilMs
     else if (this.#enforced !== policies.version || time.nowMs >= this.#nextExpiryMs) this.#expire()
-    const areAgesDue = archive.ages.newest !== this.#storedAge && time.nowMs >= this.#nextAgesMs
+    const areAgesDue =
+      time.nowMs >= this.#nextAgesMs && (archive.ages.newest !== this.#storedAge || this.#areAgesStale)
     const isDue = areAgesDue || lossLedger.revision !== this.#storedLosses
     if (archive.hasChanged || (isDue && options.disk?.history !== undefined)) this.write()
   }
@@ -155,6 +158,15 @@ export class Archiver implements LogProjection {
     archive.topics.truncateTo(commonWithRoot)
     archive.forgotten.truncateTo(commonWithRoot)
     archive.ages.truncateTo(base.lastTimestamp)
+  }
+
+  /** After a reboot, the time since the last write does not count, so expired messages would be readable again. */
+  get #areAgesStale(): boolean {
+    const { archive, logTopics, time } = this.needs
+    return (
+      time.nowMs >= this.#nextAgesMs + storeIdleAgesAfterMs &&
+      (archive.topics.count > 0 || logTopics.heapBytes > 0)
+    )
   }
 
   /** Not in the constructor, which has no time yet. */

@@ -104,11 +104,13 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return this.needs.purges.upTo(topic)
   }
 
-  /** What earlier policies had expired of a topic. An undone change may have kept it, so none applies meanwhile. */
+  /** What earlier policies had expired of a topic. None applies while an undone change may keep its messages. */
   cutoffsOf(topic: string | undefined): readonly TopicCutoff[] {
     if (this.#cutoffs?.revision !== this.revision)
       this.#cutoffs = { revision: this.revision, index: new CutoffIndex(this.rows) }
-    return this.isSettled ? this.#cutoffs.index.of(topic ?? broadcastFilter) : []
+    const name = topic ?? broadcastFilter
+    const isHeld = !this.isSettled && this.#held.some(({ filter }) => filtersOverlap(filter, name))
+    return isHeld ? [] : this.#cutoffs.index.of(name)
   }
 
   /** Whether the log lacks a change that this row has. */
