@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { connect, Refused } from '@jwp/client'
 import test from 'ava'
 import { Audience } from '../support/audience.js'
-import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
+import { ChatHistory, numbers, smallLog, until } from '../support/chat-history.js'
 import { RealNetwork } from '../support/real-network.js'
 import { buildOf } from '../support/releases.js'
 
@@ -75,4 +75,27 @@ test('history survives a rollback to cc1a9ffd under load, and a second upgrade',
   await chat.publish('b', numbers(15, 300))
   for (const letter of ['a', 'b']) t.deepEqual(await chat.read(letter), { numbers: numbers(0, 300) })
   await audience.judge()
+})
+
+test('873154ce reads a folder and a snapshot with earlier verdicts, cutoffs and bounded losses', async (t) => {
+  const { jwp: program } = await buildOf('873154ce')
+  const network = new RealNetwork(t)
+  const chat = new ChatHistory(network)
+  const flags = [...smallLog, '--level', 'keep', '--data', join(network.folder, 'a')]
+  await network.startClock()
+  const current = await network.startServer('a', undefined, flags)
+  await chat.operate('a', 'level', '5')
+  for (const verdict of ['deny', 'reset']) await chat.operate('a', 'access', verdict, 'subscribe', 'chat/#')
+  for (const count of ['1', '100']) await chat.operate('a', 'retention', 'set', 'chat/#', '--messages', count)
+  await chat.publish('a', numbers(0, 900))
+  await until('the log has rolled over', async () => (await network.status('a'))!.log.first > 700)
+  await network.startServer('b', 'a', smallLog, { program })
+  await chat.publish('b', [900])
+  t.deepEqual((await chat.read('b')).numbers, numbers(601, 901))
+  await network.kill('b')
+  current.child.kill('SIGTERM')
+  t.is(await current.ended, 0)
+  await network.startServer('a', undefined, flags, { program })
+  await chat.publish('a', [901])
+  t.deepEqual((await chat.read('a')).numbers, numbers(602, 902))
 })
