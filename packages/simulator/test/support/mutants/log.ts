@@ -76,7 +76,7 @@ export const logMutants: readonly Mutant[] = [
     title: 'the calendar of a server decides how old its entries are',
     file: 'server/dist/core/replication/log/retention.js',
     from: 'const isOld = at <= Math.max(excessUpTo, at > backlogFrom ? oldInBacklogUpTo : oldUpTo);',
-    to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.needs.time.nowMs - (at > backlogFrom ? backlogMs : retentionMs);',
+    to: 'const isOld = (run.firstTimestamp + k) / 4096 + 1577836800000 < this.needs.time.nowMs - (at > backlogFrom ? options.limits.backlogMs : options.limits.retentionMs);',
     in: 'people',
   },
   {
