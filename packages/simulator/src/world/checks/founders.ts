@@ -13,7 +13,7 @@ export class Founders extends Checker implements Observer {
   serverReports(server: ServerProcess, { event }: ServerEvent): void {
     if (event !== 'became-root') return
     const { lineage } = server.core.inspect()
-    if (lineage.length > 1) return
+    if (lineage.length !== 1) return
     this.#origins.push(lineage[0]![0])
     if (this.world.plan.peers === undefined) return
     const holder = this.world.alive().find((other) => other !== server && other.core.inspect().lastIndex > 0)
