@@ -69,6 +69,8 @@ class Bench extends Ground {
         bind: () => this.told.push('bind the session'),
         holderOf: () => this.holder,
       },
+      log: { has: () => true },
+      expiredPublishers: { lastNumberOf: () => 0, mayLackAfter: () => false },
       takeovers: { end: ({ id }) => this.told.push(`end ${id}`), resumed: () => 9 },
       acknowledgements: { begin: (_, expect) => this.told.push(`expect ${expect}`) },
     }),

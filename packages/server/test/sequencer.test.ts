@@ -51,6 +51,7 @@ class Bench extends Ground {
       },
       options: this.options,
       demand: { placed: (last, isAll) => this.placed.push([last, isAll]) },
+      restoration: { delaysEntriesOf: () => false, delaysSkip: () => false },
       expiry: { appended: (run) => void this.expiryHeard.push(run) },
     }),
   )

@@ -90,7 +90,7 @@ function skipsOf(server: CoreAtHand): unknown[] {
 
 test('what waits behind forgotten numbers goes up with a word about them', (t) => {
   const server = backFromSleep([])
-  t.deepEqual(skipsOf(server), [[sleeper, 2]], 'and nobody brings back who is gone')
+  t.deepEqual(skipsOf(server), [[sleeper, 2], 'expired'], 'only the queued publisher is restored')
   t.false(server.effects.some((effect) => effect.type === 'report' && effect.event.event === 'history-lost'))
   t.is(server.core.inspect().lastIndex, 50)
 })

@@ -38,7 +38,15 @@ export function withAbsences({
     .map(({ name }): Fault => ({ kind: 'partition', atMs, forMs: drawMs(), side: [name], direction: 'both' }))
   return {
     ...{ seed, network, maxChildren, codec, harmMs, healWithinMs, servers },
-    clients: [...clients, { ...clients[0]!, name: 'plain', program: 'plain', servers: [random.pick(names)] }],
+    clients: [
+      ...clients,
+      {
+        ...clients[0]!,
+        name: 'plain',
+        program: 'plain',
+        servers: [...new Set([random.pick(names), ...names])],
+      },
+    ],
     faults: [...faults, ...drawServerAbsence(random, random.pick(names), atMs, drawMs())].sort(
       (a, b) => a.atMs - b.atMs,
     ),
