@@ -75,17 +75,19 @@ test.serial(
     const topics = 3_000
     await say(await logIn(t, server), topics, (n) => ({ topic: `lamp/${n}`, text: `${n}`, retain: true }))
     const reader = await logIn(t, server)
-    const ask = async (): Promise<Line> => {
+    const ask = async (filter: string): Promise<Line> => {
       reader.lines.length = 0
-      reader.say({ command: 'SUBSCRIBE', filters: [`lamp/${topics}`], from: { epoch: '1.none', index: 0 } })
+      reader.say({ command: 'SUBSCRIBE', filters: [filter], from: { epoch: '1.none', index: 0 } })
       await untilReplayed(reader)
       return reader.lines.find(({ command }) => command === 'SUBSCRIBED')!
     }
     await eventually(
       'all have expired',
-      async () => (await ask())['missed'] === topics || undefined,
+      async () => (await ask('lamp/#'))['missed'] === topics || undefined,
       minuteMs,
     )
+    const missed = (await ask(`lamp/${topics}`))['missed'] as number
+    t.true(missed >= 1 && missed <= topics, 'for one topic, the count is an upper bound')
     t.deepEqual(textsOf(reader.lines), [`${topics}`])
     const below = await serveBelow(t, server)
     const late = await logIn(t, below)
