@@ -41,7 +41,7 @@ export class PauseMoves {
     const nowMs = performance.now()
     if (toMs - fromMs <= stillUnnoticedMs) {
       this.#short += 1
-      this.#movesInShort += this.#book.movedBetween(fromMs, nowMs, server!).length
+      this.#movesInShort += this.#book.movedBetween(fromMs, nowMs, server).length
     } else if (toMs - fromMs >= this.#surelyNoticedMs) {
       this.#long += 1
       this.#movesAfterLong += this.#book.orphanedBetween(toMs, nowMs, server!).length

@@ -33,7 +33,7 @@ for (const [link, silenceLimitMs] of [
       const ann = world.occupants[0]!
       ann[then]('a')
       world.advance(500)
-      const heal = world.network.cut((from, to) => from === 's1')
+      const heal = world.network.cut((from) => from === 's1')
       ann[late]('a')
       world.advance(50)
       ann.dropConnection()
