@@ -30,7 +30,8 @@ async function onDiskOf(t: ExecutionContext, size: string) {
   const chat = new ChatHistory(network)
   const flags = [...smallLog, '--data', join(disk, 'data'), '--operator-token', operatorToken]
   return {
-network, chat,
+    network,
+    chat,
     start: (program?: string) =>
       network.startServer('a', undefined, flags, program === undefined ? {} : { program }),
     keepForAMonth: () =>
@@ -60,8 +61,8 @@ withMount(
     t.true(await publish(18_000, 24_000), server.printed())
     t.regex(server.printed(), /aborted a backup/)
     const file = join(network.folder, 'backup')
-await writeFile(file, backup.body!).catch(() => undefined)
-await t.throwsAsync(checkBackup(file), { message: /truncated/ })
+    await writeFile(file, backup.body!).catch(() => undefined)
+    await t.throwsAsync(checkBackup(file), { message: /truncated/ })
     const { numbers: kept, gap } = await chat.read('a')
     t.deepEqual([kept.slice(-6_000), gap], [numbers(18_000, 24_000), 'removed'])
   },

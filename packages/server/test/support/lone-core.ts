@@ -81,7 +81,8 @@ export class LoneCore {
       const start = Math.max(effect.atLeast + 1, timestampAtUnixMs(this.nowMs + this.clockSkewMs))
       return [{ type: 'clock-granted', nonce: effect.nonce, start, count: effect.count }]
     }
-    if (effect.type === 'store') return [{ type: 'stored', number: effect.change.number }, ...this.answer(effect)]
+    if (effect.type === 'store')
+      return [{ type: 'stored', number: effect.change.number }, ...this.answer(effect)]
     if (effect.type === 'send-to-client') this.#lines.get(effect.client)!.push(effect.command as Line)
     if (effect.type === 'deliver') {
       const lines = Buffer.concat(encodeJsonLines(effect.events, platform)).toString().trim().split('\n')

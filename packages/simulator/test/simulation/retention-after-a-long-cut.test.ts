@@ -73,13 +73,11 @@ for (const [keeping, expiring] of [
       [],
     )
     const keep = (server: number, filter: string): void =>
-      world
-        .server(`s${server}`)!
-        .receive({
-          type: 'change-retention',
-          request: 0,
-          change: { does: 'set', filter, limits: { ageMs: 600_000 }, by: '' },
-        })
+      world.server(`s${server}`)!.receive({
+        type: 'change-retention',
+        request: 0,
+        change: { does: 'set', filter, limits: { ageMs: 600_000 }, by: '' },
+      })
     const reader = world.historyReader!
     reader.stop()
     world.advance(8_000)
