@@ -2,18 +2,25 @@
  * The position of each subscription that outlives this program: a device's durable filters, and those of a resumed session.
  *
  * Messages for a filter that the program has not opened are not buffered. The filter keeps the position before the first
- * of them, and catches up from there by a replay when it is opened.
+ * of them, and catches up from there by a replay when it is opened. Such a subscription has then had other messages
+ * than its client, so each one discards duplicates by itself.
  */
 import { filterMatches, type LogIndex } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
 import { Handled } from './handled.js'
+import type { PastActivities } from './past-activities.js'
 import type { SeenLog } from './seen-log.js'
+import { SeenNumbers } from './seen-numbers.js'
 
 type Position = Pick<Broadcast, 'epoch' | 'index'>
 
 interface Reader {
+  readonly subscription: number
   readonly filters: readonly string[]
   readonly handled: Handled
+  readonly delivered: SeenNumbers
+  /** Messages have passed it by. Its replay lacks those that were truncated, until a merge appends them again. */
+  wasBehind: boolean
   /** The index of the last message that the program has handled. */
   lastHandled: LogIndex
   /** It gets no live messages, and has been handed everything up to here; undefined: it is live. */
@@ -26,9 +33,11 @@ interface Reader {
 
 /** Topics whose readers are cached. */
 const maxCached = 10_000
+const none: readonly number[] = []
 
 export class Cursors {
   readonly #seen: SeenLog
+  readonly #maxPublishers: number
   /** Each with its position; undefined: nothing has come for it. */
   readonly #unopened = new Map<string, LogIndex | undefined>()
   /** By subscription. */
@@ -41,7 +50,8 @@ export class Cursors {
   /** The last gap that this program was told of. */
   #gap = { from: 0, to: 0 }
 
-  constructor(seen: SeenLog) {
+  constructor(seen: SeenLog, maxPublishers: number) {
+    this.#maxPublishers = maxPublishers
     this.#seen = seen
   }
 
@@ -107,8 +117,11 @@ export class Cursors {
     for (const filter of filters) this.#unopened.delete(filter)
     const handled = new Handled(this.#seen)
     const reader: Reader = {
+      subscription,
       filters,
       handled,
+      delivered: new SeenNumbers(this.#maxPublishers),
+      wasBehind: false,
       floors: new Map(starts),
       lastHandled: 0,
       handedUpTo: undefined,
@@ -134,10 +147,12 @@ export class Cursors {
     return this.#catchUp(reader, new Map(filters.map((filter) => [filter, startOf(filter)])))
   }
 
-  /** It gets live messages from here on. */
-  began(subscription: number): void {
+  /** It gets live messages from here on. @param had its replay and retained messages */
+  began(subscription: number, had: PastActivities): void {
     const reader = this.#readers.get(subscription)
-    if (reader !== undefined) reader.handedUpTo = reader.starts = undefined
+    if (reader === undefined) return
+    reader.handedUpTo = reader.starts = undefined
+    for (const message of had.newest()) reader.delivered.isNew(message)
   }
 
   /** @param isKept whether the device keeps a filter without this subscription */
@@ -153,10 +168,14 @@ export class Cursors {
     }
   }
 
-  /** A live message has come. @param isNew it is handed out */
-  passed(broadcast: Broadcast, isNew: boolean): void {
+  /**
+   * A live message has come.
+   * @param isNew it is delivered to every live subscription that matches
+   * @returns the subscriptions that lack it although it is not new to the client
+   */
+  passed(broadcast: Broadcast, isNew: boolean): readonly number[] {
     const { topic, index } = broadcast
-    if (topic === undefined || this.#unopened.size + this.#readers.size === 0) return
+    if (topic === undefined || this.#unopened.size + this.#readers.size === 0) return none
     let readers = this.#cache.get(topic)
     if (readers === undefined) {
       for (const [filter, position] of this.#unopened)
@@ -167,13 +186,26 @@ export class Cursors {
       if (this.#cache.size >= maxCached) this.#cache.clear()
       this.#cache.set(topic, readers)
     }
-    if (!isNew) return
-    for (const { handled, handedUpTo } of readers) if (handedUpTo === undefined) handled.handedOut(broadcast)
+    let lacking = none
+    for (const { subscription, handled, delivered, wasBehind, handedUpTo } of readers) {
+      if (handedUpTo !== undefined) continue
+      if (isNew) delivered.isNew(broadcast)
+      else if (wasBehind && delivered.isNew(broadcast)) lacking = [...lacking, subscription]
+      else continue
+      handled.handedOut(broadcast)
+    }
+    return lacking
+  }
+
+  /** Records a message for one live subscription. @returns false if it is known to have had it */
+  record(subscription: number, broadcast: Broadcast): boolean {
+    const reader = this.#readers.get(subscription)
+    return reader === undefined || reader.handedUpTo !== undefined || reader.delivered.isNew(broadcast)
   }
 
   /**
    * A replayed message has come for this subscription.
-   * @returns `backlog`: it is handed out like a live one; `handled`: an earlier run had it; `history`: the program asked for it
+   * @returns `backlog`: it is handed out like a live one; `handled`: this or an earlier run had it; `history`: the program asked for it
    */
   replayed(subscription: number, broadcast: Broadcast): 'backlog' | 'handled' | 'history' {
     const reader = this.#readers.get(subscription)
@@ -181,6 +213,7 @@ export class Cursors {
     const { topic = '', epoch, index } = broadcast
     if (![...reader.starts].some(([filter, start]) => index > start && filterMatches(filter, topic)))
       return 'handled'
+    if (!reader.delivered.isNew(broadcast)) return 'handled'
     reader.handled.handedOut(broadcast)
     // A replay goes on through entries that were truncated meanwhile. They tell no position in the new log.
     if (this.#seen.has(epoch, index)) reader.handedUpTo = index
@@ -258,6 +291,7 @@ export class Cursors {
     const lowest = Math.min(this.#seen.end, ...starts.values())
     const index = lowest >= this.#gap.from - 1 ? Math.max(lowest, this.#gap.to) : lowest
     reader.starts = starts
+    reader.wasBehind = true
     reader.handedUpTo = index
     // Index 0 is in every log, whatever the epoch.
     return { epoch: this.#seen.epochAt(index) ?? ('' as Position['epoch']), index }

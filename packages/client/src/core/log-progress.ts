@@ -8,6 +8,7 @@ import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
 import type { ReadFlow } from './read-flow.js'
 import { SeenLog } from './seen-log.js'
+import { SeenNumbers } from './seen-numbers.js'
 import type { ServerSearch } from './server-search.js'
 
 type LogPosition = Pick<LogPlace, 'epoch' | 'index'>
@@ -25,7 +26,8 @@ const mergeWithinMs = 60_000
 
 export class LogProgress {
   readonly #needs: LogProgressNeeds
-  readonly #seen: SeenLog
+  readonly #seen = new SeenLog()
+  readonly #numbers: SeenNumbers
   readonly #handled: Handled
   readonly #confirmations: Confirmations
   readonly cursors: Cursors
@@ -38,10 +40,10 @@ export class LogProgress {
   constructor(needs: LogProgressNeeds) {
     const { username, resumes, limits } = needs.options
     this.#needs = needs
-    this.#seen = new SeenLog(limits.maxPublishers)
+    this.#numbers = new SeenNumbers(limits.maxPublishers)
     if (resumes !== undefined) this.#seen.startAt(resumes.lineage)
     this.#handled = new Handled(this.#seen)
-    this.cursors = new Cursors(this.#seen)
+    this.cursors = new Cursors(this.#seen, limits.maxPublishers)
     if (needs.options.cursors === true) this.cursors.offer(resumes?.filters ?? [])
     this.#confirmations = new Confirmations(limits, username !== anonymous)
   }
@@ -96,7 +98,7 @@ export class LogProgress {
     this.#seen.startAt(lineage)
   }
 
-  /** The cluster's log is another one: the next login names no position. */
+  /** The cluster's log is another one: the next login names no position. The publishers' numbers stay. */
   forget(): void {
     this.#furthest = 0
     this.#seen.forget()
@@ -117,8 +119,8 @@ export class LogProgress {
   }
 
   /** True the first time that this message of this publisher comes. */
-  isNew({ publisher, n }: Pick<Broadcast, 'publisher' | 'n'>): boolean {
-    return this.#seen.isNew(publisher, n)
+  isNew(message: Pick<Broadcast, 'publisher' | 'n'>): boolean {
+    return this.#numbers.isNew(message)
   }
 
   /** The broadcast at this place is about to be handed out. */

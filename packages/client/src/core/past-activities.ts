@@ -24,4 +24,13 @@ export class PastActivities {
     words.set(word, bits | bit)
     return true
   }
+
+  /** The last message of each publisher. */
+  *newest(): Generator<Pick<Broadcast, 'publisher' | 'n'>> {
+    for (const [publisher, words] of this.#had) {
+      let n = 0
+      for (const [word, bits] of words) n = Math.max(n, (word + 1) * wordBits - 1 - Math.clz32(bits))
+      yield { publisher, n }
+    }
+  }
 }

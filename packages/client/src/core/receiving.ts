@@ -62,12 +62,14 @@ export class Receiving {
     } else {
       progress.arrivedAt(broadcast)
       const isNew = progress.isNew(broadcast)
-      progress.cursors.passed(broadcast, isNew)
+      for (const subscription of progress.cursors.passed(broadcast, isNew))
+        outbox.push({ type: 'deliver', broadcast, bytes, subscription })
       for (const subscription of subscribing.lateTakersOf(broadcast, isNew))
-        outbox.push({
-          ...{ type: 'deliver', broadcast: { ...broadcast, past: 'replayed' }, bytes },
-          subscription,
-        })
+        if (progress.cursors.record(subscription, broadcast))
+          outbox.push({
+            ...{ type: 'deliver', broadcast: { ...broadcast, past: 'replayed' }, bytes },
+            subscription,
+          })
       if (isNew) {
         progress.handedOut(broadcast)
         outbox.push({ type: 'deliver', broadcast, bytes })
@@ -124,6 +126,7 @@ export class Receiving {
     if (subscription === undefined) return
     // If the log is cut below it, it comes again, as if it were new.
     progress.isNew(broadcast)
+    progress.cursors.record(subscription, broadcast)
     const kind =
       broadcast.past === 'replayed' ? progress.cursors.replayed(subscription, broadcast) : 'history'
     if (kind === 'handled') return

@@ -1,27 +1,10 @@
-/**
- * What this client has seen of the log: how far (a lineage, shown to the next server) and which messages (each
- * publisher's highest number, so that nothing is handed out twice). Numbers are gap-free per publisher, so the
- * highest one says it all.
- *
- * Memory: every client session is a publisher, so over the years there are many. Only what servers still keep, and
- * what may still change its position, can come twice; a publisher that was silent while ten thousands of others spoke
- * is not among that. So publishers live in two generations: when the young one is full it becomes the old one, and
- * publishers of the old one that have not spoken since are forgotten. That costs one map write per broadcast.
- */
-import type { Epoch, Lineage, LogIndex, PublisherId } from '@jwp/protocol'
+/** How far this client has read the log, as a lineage that it shows to the next server. */
+import type { Epoch, Lineage, LogIndex } from '@jwp/protocol'
 
 export class SeenLog {
-  readonly #generationSize: number
   /** Changed in place: it is written once per broadcast. */
   #lineage: [Epoch, LogIndex][] = []
   #hasBegun = false
-  #young = new Map<PublisherId, number>()
-  #old: ReadonlyMap<PublisherId, number> = new Map()
-
-  /** @param maxPublishers At least half of so many are remembered, those that spoke last. */
-  constructor(maxPublishers: number) {
-    this.#generationSize = Math.max(1, Math.ceil(maxPublishers / 2))
-  }
 
   /** A copy. */
   get lineage(): Lineage {
@@ -58,7 +41,6 @@ export class SeenLog {
     this.#lineage = lineage.map(([epoch, last]) => [epoch, last])
   }
 
-  /** The numbers stay, so that nothing is handed out twice. */
   forget(): void {
     this.#hasBegun = false
     this.#lineage = []
@@ -78,17 +60,6 @@ export class SeenLog {
     }
     if (last !== undefined) last[1] = index - 1
     this.#lineage.push([epoch, index])
-  }
-
-  /** True the first time that this message of this publisher comes. */
-  isNew(publisher: PublisherId, n: number): boolean {
-    const highest = this.#young.get(publisher) ?? this.#old.get(publisher) ?? 0
-    if (this.#young.size >= this.#generationSize && !this.#young.has(publisher)) {
-      this.#old = this.#young
-      this.#young = new Map()
-    }
-    this.#young.set(publisher, Math.max(n, highest))
-    return n > highest
   }
 
   #cut(end: LogIndex): void {

@@ -207,7 +207,7 @@ export class Subscribing {
       this.#catchingUp.begin(begun, progress)
       if (begun.durable && options.cursors === true && !progress.cursors.has(begun.subscription))
         progress.cursors.open(begun.subscription, begun.filters)
-      progress.cursors.began(begun.subscription)
+      progress.cursors.began(begun.subscription, begun.had)
       outbox.push({ type: 'began', subscription: begun.subscription })
     }
     if (this.#openings.waiting().size > 0) this.#tellChanges()

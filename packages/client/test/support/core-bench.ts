@@ -19,6 +19,7 @@ export interface BenchOptions {
   readonly presence?: boolean
   readonly broadcasts?: boolean
   readonly device?: string
+  readonly cursors?: boolean
   readonly window?: number
   readonly resumes?: SavedSession | undefined
   readonly limits?: Partial<ClientLimits>
@@ -44,6 +45,7 @@ export class CoreBench {
       presence: options.presence ?? false,
       broadcasts: options.broadcasts ?? true,
       device: options.device,
+      cursors: options.cursors ?? false,
       window: options.window,
       holder: 'bench',
       resumes: options.resumes,

@@ -169,14 +169,11 @@ export class DurableDelivery extends Checker implements Observer {
       const forks = this.run.forks.seenBy(...programs.map(({ host }) => host))
       this.#judgeListings(device, forks)
       this.#judgeStrangers(device, forks)
-      for (const repeated of programs.flatMap((program) => loopsOf(program)?.repeated ?? [])) {
-        const key = repeated.slice(repeated.indexOf(' ') + 1)
-        if (excuseOnEitherSide(forks, key, log.indexByKey.get(key)) === undefined)
-          this.accuse(
-            'a durable subscription gets a message once per run',
-            `${device.visitor} got ${repeated} twice`,
-          )
-      }
+      for (const repeated of programs.flatMap((program) => loopsOf(program)?.repeated ?? []))
+        this.accuse(
+          'a durable subscription gets a message once per run',
+          `${device.visitor} got ${repeated} twice`,
+        )
       if (programs.some(({ isAlive }) => isAlive))
         for (const span of device.spans) this.#judgeSpan(device, span, log, forks, isIntact)
     }
