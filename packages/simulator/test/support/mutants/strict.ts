@@ -51,7 +51,7 @@ export const strictMutants: readonly Mutant[] = [
     file: `${folder}/strict/strict-mode.js`,
     from: 'return { member, cluster, term: state.term };',
     to: 'return { member, cluster, term: 0 };',
-    in: 'strict-processes',
+    in: 'its plan',
   },
   {
     title: 'compare-and-set ignores what is ordered and not yet applied',
