@@ -149,6 +149,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return this.#components.messageNumbers.hasPublisher(publisher)
   }
 
+  /** @internal The number that this publisher had when it last expired; 0 if none is stored. */
+  expiredNumberOf(publisher: PublisherId): number {
+    return this.#components.expiredPublishers.duplicatesUpTo(publisher)
+  }
+
   /** Why a backup of this strict server may lack committed entries. */
   whyStale(): string | undefined {
     const { strict, loads } = this.#components

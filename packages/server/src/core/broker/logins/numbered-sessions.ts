@@ -19,7 +19,7 @@ import type { PlacementParts } from '../placement/parts.js'
 import type { ExpiredPublishers } from '../sessions/expired-publishers.js'
 
 export interface NumberedSessionsNeeds extends PlacementParts {
-  readonly expiredPublishers: Pick<ExpiredPublishers, 'lastNumberOf' | 'mayLackAfter'>
+  readonly expiredPublishers: Pick<ExpiredPublishers, 'duplicatesUpTo' | 'lastNumberOf' | 'mayLackAfter'>
 }
 
 /** A library that has published more no longer has its first message to resend, and begins a new session. */
@@ -102,9 +102,11 @@ export class NumberedSessions {
     publisher: PublisherId,
   ): number {
     const { sessions, expiredPublishers, log } = this.needs
-    // HTTP publishers resume the session of an idempotency key, which is free again after its expiry.
-    if (resume === undefined || !client.capabilities.receivesMessages) return 0
+    if (resume === undefined) return 0
     const applied = sessions.appliedNumber(publisher)
+    // The server numbers the message of an HTTP idempotency key, so only the expiries that all servers know may count.
+    if (!client.capabilities.receivesMessages)
+      return applied > 0 ? 0 : expiredPublishers.duplicatesUpTo(publisher)
     // The log may hold an expiry that is not applied yet.
     if (applied > 0) return log.has(publisher, 1) ? 0 : applied
     const known = expiredPublishers.lastNumberOf(publisher)

@@ -23,10 +23,6 @@ export interface ExpiredPublishersNeeds extends Pick<
 /** At about 200 bytes each. */
 const defaultKept = 20_000
 
-/** The session of an `Idempotency-Key` has no holder and one entry. The key may be used again once it has expired. */
-const mayBeReused = (publisher: PublisherId, lastNumber: number): boolean =>
-  lastNumber === 1 && /^[0-9a-f]+$/.test(publisher)
-
 /** Precedes `Sessions` in the list of projections. */
 export class ExpiredPublishers extends KeyedTable<Expiry> {
   /** Expiries below feature level 6, oldest first. They are in no snapshot, so servers may differ in them. */
@@ -45,8 +41,7 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
 
   /** Entries up to this number are duplicates, because no server lets a client use their numbers again. */
   duplicatesUpTo(publisher: PublisherId): number {
-    const [lastNumber = 0] = this.rows.get(publisher) ?? []
-    return mayBeReused(publisher, lastNumber) ? 0 : lastNumber
+    return this.rows.get(publisher)?.[0] ?? 0
   }
 
   /** Whether a publisher may have expired after this index without a trace here. */

@@ -1,5 +1,5 @@
 /**
- * `Idempotency-Key`: a key stands for a session whose only message has number 1, so the log drops a retry at any server.
+ * `Idempotency-Key`: a key stands for a session with one message, so the log drops a retry at any server.
  * To tell a retry from a key that is reused for another message, the logged message is compared with the request. For the
  * time after the retention, an empty entry of a second publisher, named after key and message, records which message it was.
  */
@@ -18,7 +18,7 @@ import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 
 export interface IdempotencyNeeds {
-  readonly core: () => Pick<ServerCore, 'inspect' | 'hasPublisher'>
+  readonly core: () => Pick<ServerCore, 'expiredNumberOf' | 'inspect' | 'hasPublisher'>
   readonly handle: (input: ServerInput) => void
 }
 
@@ -33,6 +33,14 @@ export interface KeyedMessage {
 export const sessionOfKey = ({ username, secret }: Credentials, key: string): SessionToken =>
   // Not a user's token, which may be renewed between two tries. Sessions of two users differ anyway.
   tokenFrom(JSON.stringify(['jwp key', { username, secret }, key]))
+
+/**
+ * The number of a key's message. A key that is used again after its expiry takes the next one, because subscribers
+ * discard a number that they have had.
+ * @param expected the session's next number
+ */
+export const numberOfKey = (needs: IdempotencyNeeds, publisher: PublisherId, expected: number): number =>
+  Math.max(needs.core().expiredNumberOf(publisher) + 1, expected - 1)
 
 /**
  * Whether the message that the log has under this key is the requested one.

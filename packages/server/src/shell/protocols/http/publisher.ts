@@ -17,7 +17,7 @@ import type { BrokerCommand, ClientConnection } from '../../client-connection.js
 import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
-import { isSameMessage, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
+import { isSameMessage, numberOfKey, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
 import { publishedBodyOf } from './published-body.js'
 import { badAddress, httpError, refusalOf, type Told } from './refusals.js'
 
@@ -77,8 +77,8 @@ export class Publisher {
       return { code: 400, text: 'ifLast is not available over HTTP: use the client library\n' }
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
-    // A retry under one key is the first message of its session each time.
-    const id = hasKey(request) ? 1 : this.#nextId++
+    // A retry under one key has the same number each time.
+    const id = hasKey(request) ? this.#nextId : this.#nextId++
     const isRetained = retain !== undefined && retain !== 'false'
     const told = await this.#ask(publishCommand(id, content.payload, topics[0], isRetained, content.isRaw))
     // Only this server knows this session, and it has nothing under that number.
@@ -126,6 +126,8 @@ export class Publisher {
       return { code: 503, text: 'the server is shutting down: the message was not published\n' }
     this.#nextId = told.expect ?? 1
     this.#publisher = told.publisher
+    if (token !== undefined && told.publisher !== undefined)
+      this.#nextId = numberOfKey(this.log, told.publisher, this.#nextId)
     return refusalOf(told)
   }
 
