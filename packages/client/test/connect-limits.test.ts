@@ -63,3 +63,22 @@ test('a client gets to a server to which a connection takes more than its first 
   t.deepEqual(dialledIn(bench.take()), [1])
   t.is(dial(bench, 2_900), 'connected', 'and remembers it')
 })
+
+/** How long the client waits at servers that accept its connection and answer nothing. */
+function loginTimeoutsMs(servers: number): number[] {
+  const seeds = Array.from({ length: servers }, (_, k) => serverAt(k + 1))
+  const bench = new CoreBench({ seeds })
+  bench.give({ type: 'start' })
+  return seeds.map(() => {
+    bench.give({ type: 'connected' })
+    const timeoutMs = bench.core.nextDeadlineMs()! - bench.nowMs
+    bench.advance(timeoutMs)
+    return timeoutMs
+  })
+}
+
+test('the login timeout starts at 3 s and doubles, and is 12 s at the last server', (t) => {
+  t.deepEqual(loginTimeoutsMs(5), [3_000, 6_000, 12_000, 12_000, 12_000])
+  t.deepEqual(loginTimeoutsMs(2), [3_000, 12_000])
+  t.deepEqual(loginTimeoutsMs(1), [12_000])
+})

@@ -78,7 +78,10 @@ export interface ClientLimits {
    * an unreachable host sooner.
    */
   readonly connectAtMostMs: number
-  /** The login timeout, in milliseconds. It exceeds the server's own, so that the server's reason arrives. */
+  /**
+   * The login timeout, in milliseconds. It exceeds the server's own, so that the server's reason arrives. While other
+   * servers are left to try, the timeout starts at `silenceLimitMs` and doubles up to this.
+   */
   readonly loginWithinMs: number
   /** The first backoff after all known servers have failed. It doubles up to `backoffMaxMs`, with a jitter of ±50 %. */
   readonly backoffMinMs: number

@@ -76,6 +76,11 @@ export class Route {
     this.#first = endpoint
   }
 
+  /** Whether this round has a server left to try. */
+  get hasUntried(): boolean {
+    return this.#candidates().some((each) => !this.#tried.has(endpointKey(each)))
+  }
+
   /** The next server to try, or how long to pause before the next round, in milliseconds. */
   next(): { readonly endpoint: Endpoint } | { readonly pauseMs: number } {
     const endpoint =

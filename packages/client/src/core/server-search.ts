@@ -21,11 +21,16 @@ export interface ServerSearchNeeds {
   readonly onLost: () => void
 }
 
+/** A login may wait for the root, and for retransmissions. */
+const roundTripsPerLogin = 10
+
 export class ServerSearch {
   readonly #needs: ServerSearchNeeds
   readonly #route: Route
   readonly #connectLimits: ConnectLimits
   #phase: Phase = { is: 'idle' }
+  /** Logins that have timed out since the last that succeeded. */
+  #loginTimeouts = 0
 
   constructor(needs: ServerSearchNeeds) {
     const { seeds, seed, limits } = needs.options
@@ -58,9 +63,20 @@ export class ServerSearch {
     const { nowMs } = this.#needs.time
     this.#connectLimits.answered(endpoint, nowMs - sinceMs)
     this.#needs.liveness.connected(nowMs - sinceMs)
-    const deadlineMs = nowMs + this.#needs.options.limits.loginWithinMs
+    const deadlineMs = nowMs + this.#loginTimeoutMs(nowMs - sinceMs)
     this.#phase = { is: 'logging-in', endpoint, deadlineMs }
     return true
+  }
+
+  /**
+   * A paused process still accepts connections, so the first login gets only the heartbeat timeout if another server
+   * is left. Later ones get longer, because logins may be slow everywhere.
+   */
+  #loginTimeoutMs(roundTripMs: number): number {
+    const { loginWithinMs, silenceLimitMs } = this.#needs.options.limits
+    if (!this.#route.hasUntried) return loginWithinMs
+    const firstMs = Math.max(silenceLimitMs, Math.ceil(roundTripsPerLogin * roundTripMs))
+    return Math.min(loginWithinMs, firstMs * 2 ** this.#loginTimeouts)
   }
 
   connectFailed(info: string): void {
@@ -71,6 +87,7 @@ export class ServerSearch {
 
   /** This server has let us in. */
   loggedIn({ endpoint }: LoggingIn): void {
+    this.#loginTimeouts = 0
     this.#phase = { is: 'online', endpoint, sinceMs: this.#needs.time.nowMs }
   }
 
@@ -82,7 +99,7 @@ export class ServerSearch {
       if (phase.is === 'dialling') {
         this.#connectLimits.ranOut(phase.endpoint)
         this.#route.timedOut(phase.endpoint)
-      }
+      } else this.#loginTimeouts++
       this.leave('no answer')
     }
   }
