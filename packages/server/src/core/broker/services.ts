@@ -21,6 +21,7 @@ export interface ClientServices {
   readonly directory: Only<'directory', 'find'>
   readonly readFlow: Only<'readFlow', 'isPausedByServer' | 'pause' | 'resume'>
   readonly role: Only<'role', 'isDraining'>
+  readonly liveness: Only<'liveness', 'longStallEndedMs'>
   readonly draining: Only<'draining', 'takeSpareSlots'>
   readonly connectionUsage: Only<'connectionUsage', 'add' | 'hasTakenOver' | 'setQueued'>
   readonly quotas: Only<'quotas', 'connectionMemory' | 'mqttPacketIds' | 'mqttQueues'>
@@ -28,6 +29,7 @@ export interface ClientServices {
 
 export interface PublishServices {
   readonly publishing: Only<'publishing', 'acceptWill' | 'publishEvenIfFull' | 'publishWill'>
+  readonly ownEntries: Only<'ownEntries', 'publish'>
   readonly backpressure: Only<'backpressure', 'applyToChanges'>
 }
 

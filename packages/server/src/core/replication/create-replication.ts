@@ -332,6 +332,7 @@ export function createReplication(
       persistence,
       levelGate,
       restoration,
+      liveness,
       membership,
       childHandover,
       leaving,
@@ -345,7 +346,6 @@ export function createReplication(
     /** What the server's inputs, turns and status need besides. */
     internals: {
       linkRouter,
-      liveness,
       search,
       founding,
       sequencer,

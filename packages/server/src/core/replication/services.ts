@@ -22,6 +22,7 @@ import type { Children } from './tree/children.js'
 import type { Deadpool } from './tree/deadpool.js'
 import type { Leaving } from './tree/leaving.js'
 import type { LinkTable } from './tree/link-table.js'
+import type { Liveness } from './tree/liveness.js'
 import type { Membership } from './tree/membership.js'
 import type { Merging } from './tree/merging.js'
 import type { RetryBudget } from './tree/retry-budget.js'
@@ -94,6 +95,7 @@ export interface TreeServices {
     RoleKeeper,
     'drain' | 'isDraining' | 'isDrainRequested' | 'isLeaving' | 'isOrphan' | 'isRoot' | 'parentLink'
   >
+  readonly liveness: Pick<Liveness, 'longStallEndedMs'>
   readonly children: Pick<Children, 'all' | 'count' | 'get' | 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'absent' | 'contacts' | 'heirs' | 'members' | 'path' | 'refused'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>

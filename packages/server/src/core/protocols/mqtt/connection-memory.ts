@@ -67,7 +67,8 @@ export class ConnectionMemory {
 
 const beyondFirst = (bytes: number): number => Math.max(0, bytes - firstBytes)
 
-function bytesOf(packet: ClientPacket): number {
+/** The heap that a decoded packet takes, without its payload. */
+export function bytesOf(packet: ClientPacket): number {
   const sum = (texts: readonly (string | undefined)[]): number =>
     texts.reduce((bytes, text = '') => bytes + 80 + textBytes(text), 0)
   switch (packet.type) {

@@ -12,7 +12,8 @@ import { DropLog } from './drop-log.js'
 import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
 import { OverflowLog } from './overflow-log.js'
-import { reasons } from './packets.js'
+import { reasons, type ClientPacket } from './packets.js'
+import { StaleInput } from './stale-input.js'
 import { Statistics } from './statistics.js'
 import type { ClientInputOf } from '../inputs.js'
 
@@ -42,11 +43,15 @@ export class Mqtt implements Adapter {
   hasMore = false
   readonly statistics: Statistics
   readonly #drops: DropLog
+  readonly #staleInput: StaleInput
 
   constructor(needs: Omit<MqttNeeds, 'overflows'>) {
     this.#needs = { ...needs, overflows: new OverflowLog(needs) }
     this.statistics = new Statistics(needs, this)
     this.#drops = new DropLog(needs)
+    this.#staleInput = new StaleInput(this.#needs, this.#drops, (connection, packets) =>
+      this.#handle(connection, packets),
+    )
     needs.persistent.onChanged = (key) => {
       if (key === undefined) this.#isAfterSnapshot = true
       else if (this.#byKey.has(key)) this.#changedKeys.add(key)
@@ -86,13 +91,17 @@ export class Mqtt implements Adapter {
   }
 
   packets({ client, packets, aliasBytes = 0 }: ClientInputOf<'mqtt-packets'>): void {
-    const { time, turnChanges } = this.#needs
     const connection = this.#connections.get(client)
     if (connection === undefined) return
-    connection.client.heardMs = time.nowMs
+    connection.client.heardMs = this.#needs.time.nowMs
+    connection.memory.aliasBytes = aliasBytes
+    this.#staleInput.receive(connection, packets)
+  }
+
+  #handle(connection: Connection, packets: readonly ClientPacket[]): void {
+    const { time, turnChanges } = this.#needs
     if (connection.session === undefined) turnChanges.note()
     this.#active.add(connection)
-    connection.memory.aliasBytes = aliasBytes
     for (const packet of packets) connection.receive(packet)
     if (connection.session?.hasAdvanced === true && connection.connecting!.isPersistent)
       this.#sweepBy(time.nowMs + sweepEveryMs)
@@ -104,7 +113,10 @@ export class Mqtt implements Adapter {
   }
 
   lingers(client: ClientId): boolean {
-    return this.#connections.get(client)?.socketClosed() === true
+    const connection = this.#connections.get(client)
+    if (connection === undefined) return false
+    this.#staleInput.release(connection, true)
+    return !connection.isOver && connection.socketClosed()
   }
 
   owns(client: ClientId): boolean {
@@ -145,6 +157,7 @@ export class Mqtt implements Adapter {
   clientLeft({ id }: ClientState, { isEnding = false }: Departure): void {
     const connection = this.#connections.get(id)
     if (connection === undefined) return
+    this.#staleInput.discard(connection)
     connection.left(isEnding)
     this.statistics.clientLeft(id)
     this.#connections.delete(id)
@@ -167,6 +180,7 @@ export class Mqtt implements Adapter {
     this.hasMore = false
     if (this.#connections.size === 0) return
     if (this.#isAfterSnapshot || this.#changedKeys.size > 0) this.#checkHolders()
+    this.#staleInput.flush()
     const isIsolated = this.#needs.isolation.holdsAcknowledgements
     if (isIsolated) this.#sweepBy(0)
     this.#wakeParked()
@@ -212,7 +226,7 @@ export class Mqtt implements Adapter {
 
   nextDeadlineMs(): number | undefined {
     if (this.#connections.size === 0) return undefined
-    return Math.min(this.#nextSweepMs, this.statistics.nextDeadlineMs())
+    return Math.min(this.#nextSweepMs, this.statistics.nextDeadlineMs(), this.#staleInput.nextDeadlineMs())
   }
 
   get #nextSweepMs(): number {

@@ -54,6 +54,8 @@ export class Liveness implements TreeListener {
   /** When we last detected that this process had stalled. */
   #wokeMs = -Infinity
   #mayBeReplacedUntilMs = -Infinity
+  /** The end of the last stall beyond the heartbeat timeout, during which others may have gone on without us. */
+  longStallEndedMs = -Infinity
 
   constructor(private readonly needs: LivenessNeeds) {}
 
@@ -71,6 +73,7 @@ export class Liveness implements TreeListener {
     const { time, links, outbox, options, turnChanges } = this.needs
     if (promisedMs === undefined || time.nowMs - promisedMs < options.timing.silenceLimitMs / 4) return
     this.#wokeMs = time.nowMs
+    if (time.nowMs - promisedMs >= options.timing.silenceLimitMs) this.longStallEndedMs = time.nowMs
     turnChanges.note()
     for (const peer of links.all()) peer.heardMs = time.nowMs
     outbox.report({ event: 'late-timers', lateMs: Math.round(time.nowMs - promisedMs) })
@@ -79,7 +82,8 @@ export class Liveness implements TreeListener {
 
   /** @param unseenMs how long the monotonic clock may have stood still too, as in a suspended machine */
   stalled(unseenMs: number): void {
-    const { time, links, timers } = this.needs
+    const { time, links, timers, options } = this.needs
+    if (unseenMs >= options.timing.silenceLimitMs) this.longStallEndedMs = time.nowMs
     for (const peer of links.all()) {
       const timeoutMs = this.#timeoutMs(peer)
       // An heir takes over after two polls, so until its first has ended there is time to answer.
