@@ -1,6 +1,6 @@
 /**
  * Delays clients that are ahead of this server's log until it has caught up or the histories are known to diverge.
- * Otherwise they could get old messages as new ones, out of order.
+ * Otherwise they could get old messages as new ones, out of order, and see an earlier state of their rooms.
  */
 import { commonPrefix, lineageEnd, type Lineage } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
@@ -12,7 +12,9 @@ interface Waiting {
   readonly decision: Decision
   readonly isReady: () => boolean
   /** Timeout, since no server may have that history any more. */
-  readonly untilMs: number
+  untilMs: number
+  /** While this holds, the timeout begins again. The decision's own deadline still applies. */
+  readonly isFetching?: () => boolean
   readonly go: () => void
 }
 
@@ -38,6 +40,7 @@ export class CatchingUp {
       decision: this.needs.decisions.of(client) ?? decide(),
       isReady: () => this.#knowsAsMuch(lineage),
       untilMs,
+      isFetching: () => this.needs.role.isOrphan || !this.needs.loads.hasCaughtUp(),
       go,
     })
   }
@@ -58,9 +61,13 @@ export class CatchingUp {
   /** Once per turn. */
   advance(): void {
     if (this.#waiting.size === 0) return
-    for (const [client, { decision, isReady, untilMs, go }] of [...this.#waiting]) {
-      const isOver = this.needs.decisions.of(client) !== decision
-      if (!isOver && this.needs.time.nowMs < untilMs && !isReady()) continue
+    const { decisions, time, timers } = this.needs
+    for (const [client, waiting] of [...this.#waiting]) {
+      const { decision, isReady, isFetching, go } = waiting
+      if (time.nowMs >= waiting.untilMs && isFetching?.() === true)
+        waiting.untilMs = time.nowMs + timers.graceMs()
+      const isOver = decisions.of(client) !== decision
+      if (!isOver && time.nowMs < waiting.untilMs && !isReady()) continue
       this.#waiting.delete(client)
       if (!isOver) go()
     }
