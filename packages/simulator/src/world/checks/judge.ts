@@ -291,7 +291,7 @@ export class Judge {
     this.#history.judge(log)
     this.#mqtt.judge()
     this.#merges.judge(log)
-    this.#wills.judge()
+    this.#wills.judge(log)
     this.#quotas.judge(log, hasOneHistory)
     this.#jobs.judge(log)
     this.#untakeable.judge()

@@ -2,6 +2,7 @@
  * A will is published once if its connection ends without DISCONNECT, and before anything that the client publishes
  * afterwards. It is not published while the connection lives. A partition that outlasts three graces excuses that only on
  * the side that gives way in the merge, and never among several servers from which a single one was cut off.
+ * A CONNECT that was sent and abandoned while its server was paused never reaches the log, where it would cause a takeover.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf } from '../faults/partitions.js'
@@ -10,11 +11,14 @@ import type { MqttClient, MqttConnection } from '../processes/mqtt/mqtt-client.j
 import type { ServerProcess } from '../processes/server-process.js'
 import { outnumberedGraces, silentGraces } from '../simulated-timing.js'
 import { Checker } from './checker.js'
+import type { ShadowLog } from './log-shadow.js'
 import { countsOf } from './mqtt-delivery.js'
 import { grantedQos } from './mqtt-excuses.js'
 
 /** A CONNECT has reached every server by then. */
 const loggedWithinMs = 1_000
+/** The end of a socket has reached its server by then. */
+const closedWithinMs = 250
 
 export class MqttWills extends Checker implements Observer {
   /** Wills that a subscriber had to get, and those that it must not. */
@@ -24,14 +28,26 @@ export class MqttWills extends Checker implements Observer {
   /** When each strict server last stopped serving, which closes its connections. */
   readonly #stalledMs = new Map<ServerProcess, number>()
 
+  /** Each server's last turn, and the long times without one. */
+  readonly #turnMs = new Map<ServerProcess, number>()
+  readonly #pauses: { readonly server: ServerProcess; readonly fromMs: number; readonly toMs: number }[] = []
+
+  serverTurnEnded(server: ServerProcess): void {
+    const toMs = this.world.queue.nowMs
+    const fromMs = this.#turnMs.get(server) ?? toMs
+    if (toMs - fromMs > 3 * server.options.timing.silenceLimitMs) this.#pauses.push({ server, fromMs, toMs })
+    this.#turnMs.set(server, toMs)
+  }
+
   serverReports(server: ServerProcess, { event }: ServerEvent): void {
     if (event === 'not-committing') this.#stalledMs.set(server, this.world.queue.nowMs)
     if (event === 'orphaned' || event === 'entries-cut') this.#cutOffMs.set(server, this.world.queue.nowMs)
   }
 
-  judge(): void {
+  judge(log: ShadowLog): void {
     const { mqttClients, plan, servers } = this.world
     if (mqttClients.length === 0) return
+    for (const client of mqttClients) this.#judgeAbandoned(client, log)
     const partitions = partitionsOf(plan.faults, new Set(servers.map(({ host }) => host)))
     const outlastsGrace = partitions.some(
       ({ fromMs, toMs }) => toMs - fromMs > silentGraces * servers[0]!.options.timing.willGraceMs,
@@ -70,6 +86,33 @@ export class MqttWills extends Checker implements Observer {
             )
         }
       }
+  }
+
+  /** The log names a connection by its will. */
+  #judgeAbandoned({ plan, connections }: MqttClient, { entries }: ShadowLog): void {
+    const guarantee = 'a CONNECT that was abandoned during a pause has no effect'
+    if (plan.willDelaySeconds === undefined) return
+    for (const { server, will, atMs, gaveUpMs = Infinity } of connections) {
+      const wasPaused = this.#pauses.some(
+        (pause) => pause.server === server && pause.fromMs <= atMs && gaveUpMs + closedWithinMs < pause.toMs,
+      )
+      if (!wasPaused) continue
+      const isCut = this.world.plan.faults.some(
+        (fault) =>
+          fault.kind === 'partition' &&
+          fault.atMs <= this.elapsedAt(gaveUpMs) + closedWithinMs &&
+          this.elapsedAt(atMs) <= fault.atMs + fault.forMs,
+      )
+      const excuse = isCut ? 'a partition may have delayed the end of its socket' : undefined
+      if (!this.run.coverage.of(guarantee, 'connections').checksUnless(excuse)) continue
+      const name = new RegExp(`${will}\\b`)
+      if (
+        entries.some(
+          ({ kind, body }) => kind === 'session' && name.test(this.world.platform.decodeUtf8(body)),
+        )
+      )
+        this.accuse(guarantee, `${server.id} logged the connection with the ${will}`)
+    }
   }
 
   /** The host that the only partition cuts off from several servers with MQTT clients, in a run where no server dies. */

@@ -7,6 +7,13 @@ const sessions = 'server/dist/core/broker/persistent/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {
+    title: 'MQTT: a server that wakes handles an abandoned CONNECT',
+    file: 'server/dist/core/protocols/mqtt/stale-input.js',
+    from: 'const staleForMs = 2_000',
+    to: 'const staleForMs = 0',
+    in: 'its plan',
+  },
+  {
     title: 'MQTT: PUBACK and PUBREC do not wait for the log',
     file: receiving,
     from: '[{ type, id }, pending]',

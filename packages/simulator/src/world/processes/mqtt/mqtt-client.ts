@@ -27,6 +27,8 @@ export interface MqttConnection {
   /** The payload of its will. */
   readonly will: string
   isAccepted: boolean
+  /** When the client gave up waiting for CONNACK and closed its socket. */
+  gaveUpMs?: number
   /** `cluster`: its server says that the others have declared it dead. */
   endedBy?: Parting | 'server' | 'cluster'
 }
@@ -102,6 +104,7 @@ export class MqttClient {
     if (this.#dialler === undefined) return
     if (how === 'disconnect') this.#send({ type: 'disconnect', reason: mqtt.reasons.success })
     if (how === 'abandon') this.#dialler.socket?.connection.hang()
+    else if (this.#connection?.isAccepted === false) this.#connection.gaveUpMs = this.parts.queue.nowMs
     this.#dialler.close()
     this.#ended(how, afterMs)
   }
