@@ -8,6 +8,7 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { AbsentDevices } from '#dist/core/broker/presence/absent-devices.js'
+import { HistoryCore } from './support/history-core.js'
 import { Ground, platform } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
@@ -98,4 +99,18 @@ test('one entry lists a bounded number of devices', (t) => {
   bench.log.lastTimestamp = at(1_000)
   bench.time.nowMs = 1_000
   t.is(bench.said()[0]!.devices!.length, 1_000)
+})
+
+test('after a restart, a jump of log time expires no device, and its earlier absence still counts', (t) => {
+  const isKnown = ({ lone }: HistoryCore): boolean =>
+    JSON.stringify(lone.core.inspect().presence()).includes('phone')
+  const first = new HistoryCore({ backlogMs: 60_000, retentionMs: 1_000 })
+  first.logIn('ann')({ command: 'LOGOUT' })
+  for (let second = 0; second < 40; second++) first.publish('filler', 2)
+  const s = first.restarted()
+  s.lone.clockSkewMs = 3_600_000
+  s.publish('filler', 1)
+  t.true(isKnown(s))
+  s.lone.pass(30_000)
+  t.false(isKnown(s))
 })

@@ -8,6 +8,7 @@ export function start(layers: Layers): void {
   if (layers.strict === undefined && layers.persistence.strict !== undefined)
     return outbox.push({ type: 'stop', exitCode: 2, info: strictFolder })
   quarantine.restore()
+  layers.absentDevices.start()
   turn.begin()
   // A former member searches for its cluster even if it was the root: the others may have continued without it.
   const known = deadpool.candidates().length

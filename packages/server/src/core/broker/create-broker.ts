@@ -440,7 +440,7 @@ export function createBroker(
     /** What the server's inputs, turns and status need. */
     parts: {
       ...{ ...all, clients, accessChanges, accountChanges, retentionChanges },
-      ...{ gaps, writer, fanOut, replays, tracing, eventsTopic },
+      ...{ gaps, writer, fanOut, replays, tracing, eventsTopic, absentDevices },
       removals: new Removals(base),
       users: new Users(base),
       messageNumbers: numbers,

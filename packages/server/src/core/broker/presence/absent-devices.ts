@@ -12,6 +12,7 @@ import { levelFive } from '../common/level-five.js'
 export interface AbsentDevicesNeeds extends CommonParts {
   readonly presence: Pick<PresenceState, 'row'>
   readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
+  readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
 }
 
 /** Per entry, since their waiting messages are counted. */
@@ -22,6 +23,8 @@ interface Absence {
   readonly since: Timestamp
   /** On the monotonic clock, so that a wall clock jump cannot expire all devices. */
   readonly atMs: number
+  /** It began before this server's start, which is its `atMs`. */
+  readonly isRestored?: boolean
 }
 
 export class AbsentDevices {
@@ -31,6 +34,14 @@ export class AbsentDevices {
   #busyUntilMs = 0
 
   constructor(private readonly needs: AbsentDevicesNeeds) {}
+
+  /** The rows from the disk were loaded before the monotonic clock was known. */
+  start(): void {
+    const restored = [...this.#away].sort(([, a], [, b]) => a.since - b.since)
+    this.#away.clear()
+    for (const [device, { since }] of restored)
+      this.#away.set(device, { since, atMs: this.needs.time.nowMs, isRestored: true })
+  }
 
   /** Call when a device's presence row changes. `since` is undefined if it is online or removed. */
   now(device: string, since: Timestamp | undefined): void {
@@ -47,16 +58,17 @@ export class AbsentDevices {
   }
 
   #awayForTooLong(): (readonly [string, Timestamp])[] {
-    const { log, time, options, presence } = this.needs
+    const { archive, log, time, options, presence } = this.needs
     const { backlogMs, retentionMs } = options.limits
     // A device is kept at least as long as the general retention.
     const limitMs = Math.max(backlogMs, retentionMs)
     const loggedMs = unixMsOfTimestamp(log.lastTimestamp)
     const devices: (readonly [string, Timestamp])[] = []
     let filters = 0
-    for (const [device, { since, atMs }] of this.#away) {
-      if (time.nowMs - atMs <= limitMs || devices.length === maxConnectionsPerEntry || filters >= maxFilters)
-        break
+    for (const [device, { since, atMs, isRestored = false }] of this.#away) {
+      // The ages of messages survive a restart, so frequent restarts do not keep a device for ever.
+      const isOld = time.nowMs - atMs > limitMs || (isRestored && since <= archive.ages.olderThan(limitMs))
+      if (!isOld || devices.length === maxConnectionsPerEntry || filters >= maxFilters) break
       if (loggedMs - unixMsOfTimestamp(since) <= limitMs) continue
       devices.push([device, since])
       filters += presence.row(device)?.durable?.length ?? 0
