@@ -31,7 +31,7 @@ export interface Expired {
 export interface Cutoff {
   /** The filter of the topics that it applies to. */
   readonly scope: string
-  /** The log entry at which it was taken. */
+  /** The log entry at which it was taken, or the change itself if the same policies applied until then. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
   /** The policies that overlapped the scope, sorted by filter. The most specific one applies to a topic. */

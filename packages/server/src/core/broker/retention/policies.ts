@@ -11,6 +11,7 @@ import {
   policyBodyShape,
   policyRowShape,
   record,
+  ticksPerMs,
   type LogEntry,
   type LogIndex,
   type PolicyRow,
@@ -29,6 +30,7 @@ import {
   cutoffsShape,
   withCutoff,
   type Cutoff,
+  type CutoffFields,
   type TopicCutoff,
 } from './cutoffs.js'
 
@@ -47,6 +49,8 @@ export const policiesTable = keyedTable<StoredPolicy>('policies', (value, where)
 
 /** How long an undone change stays in force while it waits to be logged again. */
 const holdMs = 60_000
+/** A change that took longer may have been in force on the other side of a partition, even if the term is the same. */
+const maxInFlightTicks = 1_000 * ticksPerMs
 
 export interface PoliciesNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
   readonly purges: Pick<Purges, 'revision' | 'upTo'>
@@ -120,14 +124,15 @@ export class Policies extends KeyedTable<StoredPolicy> {
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
-    if (entry.kind === 'purge') return this.#applyCutoffs(entry, index)
+    if (entry.kind === 'purge') return this.#applyCutoffs(this.#cutoffsIn(entry, index), index)
     const body = entry.kind === 'policy' ? bodyOf(entry, policyBodyShape, this.needs.platform) : undefined
     if (body === undefined) return
     const { filter, limits, knows } = body
     const change = { value: limits, knows, mark: [entry.publisher, entry.n] as const }
     const row = this.rows.get(filter)
+    const fields = this.#cutoffsIn(entry, index)
     this.put(index, filter, { ...row, ...changedValue(row, change, maxPolicyMarks), index })
-    this.#applyCutoffs(entry, index, filter)
+    this.#applyCutoffs(fields, index, filter)
     this.#held = this.#held.filter((each) => each.filter !== filter || this.lacks(filter, each.row))
     if (!hasLimit(limits)) this.#forgetOldestRemoval(index)
   }
@@ -151,9 +156,24 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return () => retentionChanges.keepPolicies(before)
   }
 
-  /** @param changed the filter of the policy that the entry changes */
-  #applyCutoffs(entry: LogEntry, index: LogIndex, changed?: string): void {
+  /**
+   * Count limits go on expiring messages while the entry is in flight, so its cutoffs count up to the entry itself. After
+   * a merge or a concurrent change, other limits may have applied meanwhile. Call before the entry changes a row.
+   */
+  #cutoffsIn(entry: LogEntry, index: LogIndex): CutoffFields {
     const { at = [], cutoffs = [] } = bodyOf(entry, cutoffFieldsShape, this.needs.platform) ?? {}
+    if (at.at(-1)?.[0] !== entry.epoch) return { at, cutoffs }
+    const concurrent = [...this.rows].filter(([, row]) => row.index > lineageEnd(at))
+    const extended = (cutoff: Cutoff): Cutoff =>
+      entry.timestamp - cutoff.timestamp > maxInFlightTicks ||
+      concurrent.some(([filter]) => filtersOverlap(filter, cutoff.scope))
+        ? cutoff
+        : { ...cutoff, index, timestamp: entry.timestamp }
+    return { at, cutoffs: cutoffs.map(extended) }
+  }
+
+  /** @param changed the filter of the policy that the entry changes */
+  #applyCutoffs({ at, cutoffs }: CutoffFields, index: LogIndex, changed?: string): void {
     const common = commonIndex(this.needs.log, at, index)
     if (common > 0 && common === lineageEnd(at))
       for (const cutoff of cutoffs) {
