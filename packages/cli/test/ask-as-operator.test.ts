@@ -55,7 +55,10 @@ test('the backup of a server that dies meanwhile leaves the one before as it was
   t.teardown(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'backup')
   writeFileSync(file, 'before')
-  await t.throwsAsync(runBackup(file, place), { message: /the server closed the connection/ })
+  const failure: Error & { advice?: string } = await t.throwsAsync(runBackup(file, place), {
+    message: /the server closed the connection/,
+  })
+  t.regex(failure.advice!, /disk is nearly full: check its log/)
   t.deepEqual([readdirSync(folder), readFileSync(file, 'utf8')], [['backup'], 'before'])
 })
 

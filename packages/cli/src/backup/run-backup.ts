@@ -51,10 +51,17 @@ export async function runBackup(
     await rm(draft, { force: true })
     throw CliFailure.failed(
       `no backup was written to ${file}: ${whyNot(error)}`,
-      'run it again, or use another server (-rp) if this one is down',
+      isClosedByServer(error)
+        ? 'the server may have stopped, or aborted the backup because its disk is nearly full: check its log, then run it again or use another server (-rp)'
+        : 'run it again, or use another server (-rp) if this one is down',
       error,
     )
   }
+}
+
+function isClosedByServer(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE'
 }
 
 function whyNot(error: unknown): string {
@@ -62,7 +69,6 @@ function whyNot(error: unknown): string {
   const { code } = error as NodeJS.ErrnoException
   if (code === 'ENOENT') return 'no such directory'
   if (code === 'EISDIR') return 'it is a directory'
-  if (code === 'ECONNRESET' || code === 'ERR_STREAM_PREMATURE_CLOSE')
-    return 'the server closed the connection'
+  if (isClosedByServer(error)) return 'the server closed the connection'
   return describeTrouble(error)
 }
