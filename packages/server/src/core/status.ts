@@ -21,7 +21,7 @@ import type { RetentionPolicy } from './broker/retention/policies.js'
 import { limitedIn } from './broker/quotas/quotas.js'
 import type { Timed } from './turn.js'
 import type { Parts } from './parts.js'
-import { Redaction } from './broker/history/redaction.js'
+import { Redaction } from './broker/operators/redaction.js'
 
 /** A read-only view of the state for checkers. */
 export interface Inspection {

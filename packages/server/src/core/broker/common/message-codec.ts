@@ -22,6 +22,9 @@ export interface StoredMessage {
 /** Where a conditional message stays unless its condition holds: the inbox of a session that cannot exist. */
 export const conflictsTopic = '$session/$conflict'
 
+/** Only its publication ends a will, so a denied one goes to the inbox of a session that cannot exist. */
+export const deniedWillsTopic = '$session/$denied-will'
+
 interface User {
   readonly username: string
 }
@@ -36,13 +39,14 @@ const republished: readonly string[] = [
   'timeoutMs',
 ] satisfies (keyof MessageMeta)[]
 
-const sessionMarks: readonly string[] = [
+const projectionMarks: readonly string[] = [
   'qos',
   'session',
   'stamp',
   'receipt',
   'resent',
   'origin',
+  'replaces',
 ] satisfies (keyof MessageMeta)[]
 
 export class MessageCodec {
@@ -102,7 +106,7 @@ export class MessageCodec {
   /** The same message without its payload and properties. It keeps its user, and the marks that projections read. */
   withoutPayload(body: Uint8Array): Uint8Array {
     const all = Object.entries(stored.metaOf(body, this.platform))
-    const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => sessionMarks.includes(name)))
+    const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => projectionMarks.includes(name)))
     const empty = this.build({ username: this.userOf(body) }, this.platform.encodeUtf8('"purged":true'))
     return withMeta(empty, meta, this.platform)!
   }

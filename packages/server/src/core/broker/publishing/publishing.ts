@@ -5,7 +5,7 @@ import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import { isAllowedByLogin } from '../acl/access-rules.js'
 import type { CommandOf, Message } from '../common/commands.js'
 import { InvalidCommand, RefusedMessage, valid } from '../common/invalid-command.js'
-import type { StoredMessage } from '../common/message-codec.js'
+import { deniedWillsTopic, type StoredMessage } from '../common/message-codec.js'
 import type { ClientState, Member } from '../common/client-state.js'
 import type { Groups } from '../groups/groups.js'
 import { noWait, type PendingEntry } from '../persistent/operation-batcher.js'
@@ -23,9 +23,6 @@ interface PublishingNeeds extends DeliveryParts {
 }
 
 type Author = Pick<Member, 'clientId' | 'rules' | 'username'>
-
-/** Only its publication ends a will, so a denied one goes to the inbox of a session that cannot exist. */
-const deniedWillsTopic = '$session/$denied-will'
 
 const notPublishedText = 'the activity was not published'
 

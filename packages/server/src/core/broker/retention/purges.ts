@@ -43,7 +43,7 @@ export class Purges extends KeyedTable<Tombstone> {
   }
 
   /** A copy that later entries do not change. */
-  frozen(): Pick<Purges, 'upTo'> {
+  frozen(): Pick<Purges, 'rows' | 'upTo'> {
     const copy = new Purges({ platform: this.#platform })
     for (const [filter, row] of this.rows) copy.put(0, filter, row)
     return copy

@@ -10,6 +10,7 @@ import {
   type LogRun,
   type RetainedRow,
   type ServerMessageOf,
+  type TableRecord,
 } from '@jwp/protocol'
 import { SnapshotParts } from '../log/snapshot-parts.js'
 import { baseSnapshot, type BaseSnapshotNeeds } from '../log/base-snapshot.js'
@@ -21,6 +22,7 @@ export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'
 interface BackupRedaction {
   ofRun(run: LogRun): LogRun
   ofRetained(row: RetainedRow): RetainedRow
+  ofRecord(record: TableRecord): TableRecord
 }
 
 /**
@@ -34,7 +36,11 @@ export function backupMessages(
   const { log, commit, options } = needs
   const base = baseSnapshot(needs)
   const retained = base.retained.map((row) => redaction.ofRetained(row))
-  const parts = new SnapshotParts({ ...base, retained }, options.limits.snapshotRows)
+  const records = base.records?.map((record) => redaction.ofRecord(record))
+  const parts = new SnapshotParts(
+    { ...base, retained, ...(records && { records }) },
+    options.limits.snapshotRows,
+  )
   // What is not applied yet may still be cut.
   const copy = log.copyUpTo(commit.applied)
   const messages = messagesOf(parts, redacted(copy.runs, redaction), options.limits.batchEntries)

@@ -3,22 +3,22 @@
  * archive until its next round of expiry. Entries keep their indexes and numbers, so only their payloads are replaced.
  * It works as of its creation: a backup lacks later purges, and would show their messages without payloads.
  */
-import { EntryRun, LogRun, metaOf, type RetainedRow, type Timestamp } from '@jwp/protocol'
-import { conflictsTopic } from '../common/message-codec.js'
+import { EntryRun, LogRun, metaOf, type RetainedRow, type TableRecord, type Timestamp } from '@jwp/protocol'
+import { isMemberTopic, memberTopicOf, roomOf } from '@jwp/protocol/internal'
+import { conflictsTopic, deniedWillsTopic } from '../common/message-codec.js'
 import type { Purges } from '../retention/purges.js'
 import { decodeChange, encodeChange } from '../retention/retained-merge.js'
 import type { Retained } from '../retention/retained.js'
-import type { ArchiveParts } from './archive-parts.js'
-import type { ArchiveState } from './archive.js'
-import { decodeSlices } from './chunks.js'
-import type { History } from './history.js'
-import type { AgeMark } from './message-ages.js'
-import type { Chunk } from './store.js'
+import type { ArchiveParts } from '../history/archive-parts.js'
+import type { ArchiveState } from '../history/archive.js'
+import { decodeSlices } from '../history/chunks.js'
+import type { History } from '../history/history.js'
+import type { AgeMark } from '../history/message-ages.js'
+import type { Chunk } from '../history/store.js'
+import { OperationRedaction, type OperationRedactionNeeds } from './operation-redaction.js'
 
-export interface RedactionNeeds extends Pick<
-  ArchiveParts,
-  'archive' | 'clusterLevel' | 'codec' | 'platform'
-> {
+export interface RedactionNeeds
+  extends OperationRedactionNeeds, Pick<ArchiveParts, 'archive' | 'clusterLevel'> {
   readonly history: Pick<History, 'agesForCopy'>
   readonly purges: Pick<Purges, 'frozen' | 'rows'>
   readonly retained: Pick<Retained, 'matching'>
@@ -33,8 +33,14 @@ export class Redaction {
   /** A backup must include the history's state even if it has no chunks, or expired messages would count as new. */
   readonly needsState: boolean
   readonly #ages: readonly AgeMark[]
-  readonly #purges: Pick<Purges, 'upTo'>
-  /** By topic: retained messages that have followed a purge from a clock that was ahead, and are still in force. */
+  readonly #purges: Pick<Purges, 'rows' | 'upTo'>
+  /** The bound of the latest purge of any topic; 0: none. */
+  readonly #latest: Timestamp = 0
+  readonly #operations: OperationRedaction
+  /**
+   * By topic: retained messages that are still in force. They are the current states of room members, or have followed
+   * a purge from a clock that was ahead.
+   */
   readonly #retained = new Map<string | undefined, Timestamp>()
 
   constructor(private readonly needs: RedactionNeeds) {
@@ -42,12 +48,23 @@ export class Redaction {
     this.needsState = clusterLevel.inLog >= levelOfHistory && history.agesForCopy !== undefined
     this.#ages = archive.ages.marks
     this.#purges = purges.frozen()
-    for (const [filter, { before }] of purges.rows)
-      for (const { topic, timestamp } of retained.matching(filter))
+    this.#operations = new OperationRedaction(needs, this.#purges)
+    for (const [filter, { before }] of purges.rows) {
+      this.#latest = Math.max(this.#latest, before)
+      for (const { topic, timestamp } of [
+        ...retained.matching(filter),
+        ...retained.matching(membersOf(filter)),
+      ])
         if (timestamp <= before) this.#retained.set(topic, timestamp)
+    }
   }
 
   ofRun(run: LogRun): LogRun {
+    if (this.#latest === 0) return run
+    if (run.kind === 'session') return withBodies(run, (k) => this.#operations.ofSessionEntry(run.entryAt(k)))
+    if (run.kind === 'group') return withBodies(run, (k) => this.#operations.ofGroupEntry(run.entryAt(k)))
+    // Watchers recognise a leave by its empty payload.
+    if (run.retain === 'clear' && isMemberTopic(run.topic!)) return run
     const isAffected = run.kind === 'activity' ? this.mayAffect(run) : run.kind === 'retained'
     return isAffected ? withBodies(run, (k) => this.#bodyOf(run, k)) : run
   }
@@ -59,9 +76,13 @@ export class Redaction {
       : row
   }
 
+  ofRecord(record: TableRecord): TableRecord {
+    return this.#latest === 0 ? record : this.#operations.ofRecord(record)
+  }
+
   /** False: none of these messages is purged. */
   mayAffect({ topic, firstTimestamp }: Chunk | LogRun): boolean {
-    return topic === conflictsTopic || firstTimestamp <= this.#purges.upTo(topic || undefined)
+    return topic === conflictsTopic || firstTimestamp <= this.#purgedUpTo(topic || undefined)
   }
 
   /** Blanks purged messages in a copy of a chunk. Its length stays, since the counters of its topic include that. */
@@ -97,9 +118,17 @@ export class Redaction {
     // A failed compare-and-set is logged under another topic than its own.
     const topic =
       logged === conflictsTopic ? (metaOf(body, this.needs.platform).ifLast?.[1] ?? logged) : logged
-    return timestamp <= this.#purges.upTo(topic) && this.#retained.get(topic) !== timestamp
+    return timestamp <= this.#purgedUpTo(topic) && this.#retained.get(topic) !== timestamp
+  }
+
+  /** A room's topic covers its members. A denied will has lost its topic and has no reader, so any purge covers it. */
+  #purgedUpTo(topic: string | undefined): Timestamp {
+    return topic === deniedWillsTopic ? this.#latest : this.#purges.upTo(topic && roomOf(topic))
   }
 }
+
+/** The filter for the members of all rooms that match this one. */
+const membersOf = (rooms: string): string => memberTopicOf(rooms, '+').replace('#/+', '#')
 
 function withBodies(run: LogRun, bodyOf: (k: number) => Uint8Array): LogRun {
   const entries = Array.from({ length: run.count }, (_, k) =>
