@@ -11,6 +11,7 @@ export const mqttMutants: readonly Mutant[] = [
     file: 'server/dist/core/protocols/mqtt/stale-input.js',
     from: 'const staleForMs = 2_000',
     to: 'const staleForMs = 0',
+    breaks: 'a CONNECT that was abandoned during a pause has no effect',
     in: 'its plan',
   },
   {
