@@ -75,6 +75,8 @@ export interface StrictJoin {
 
 /** A strict server's part of its status. */
 export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
+  /** It is draining, and the others are not known to commit without it. Absent in releases before feature level 6. */
+  readonly isNeeded?: boolean | undefined
   readonly minInSync: number
   readonly term: number
   /** Server names, as far as this server knows. */
@@ -134,6 +136,7 @@ export const standingShape = record({
 export const strictJoinShape = record({ member: id, cluster: maybe(digest), term: count })
 
 export const strictStatusShape = record({
+  isNeeded: maybe(flag),
   service,
   trouble: info,
   minInSync: count,

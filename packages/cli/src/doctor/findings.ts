@@ -64,10 +64,12 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
         'enable time synchronisation: timedatectl set-ntp true',
       )
   }
-  for (const { name } of servers.filter(({ draining }) => draining))
+  for (const { name, strict } of servers.filter(({ draining }) => draining))
     risk(
       `${name} is drained and accepts no clients`,
-      `stop it, or return it to service: jwp drain ${name} --undo`,
+      strict?.isNeeded === true
+        ? `do not stop it yet, since the cluster may need it to commit; for the reason, run jwp drain ${name}`
+        : `stop it, or return it to service: jwp drain ${name} --undo`,
     )
   findings.push(...servers.flatMap(historyFindings))
   const versions = new Set(servers.map(({ version }) => version))

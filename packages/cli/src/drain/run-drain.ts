@@ -48,7 +48,11 @@ export async function runDrain(settings: DrainSettings): Promise<void> {
     process.stderr.write(`warning: ${risk}\n`)
   }
   if (!settings.exit) return
-  await ask(place, { wish: 'leave' })
+  await ask(
+    place,
+    { wish: 'leave', afterDrain: true },
+    'the server keeps running; check jwp tree, then repeat this command or cancel with --undo',
+  )
   await untilGone(place, server)
   if (settings.json) printJson({ server, isStopped: true })
   else print(`${visibleText(server)} has stopped`)
@@ -93,9 +97,13 @@ function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
   return waitsFor === undefined ? what : `${what} (${waitsFor})`
 }
 
-async function ask(place: OperatorPlace, value: object | undefined): Promise<DrainAnswer> {
+async function ask(
+  place: OperatorPlace,
+  value: object | undefined,
+  advice = 'jwp tree',
+): Promise<DrainAnswer> {
   const answer = await askAsOperator(place, '/drain', value)
-  return operatorAnswer(answer, 'jwp drain', 'jwp tree') as unknown as DrainAnswer
+  return operatorAnswer(answer, 'jwp drain', advice) as unknown as DrainAnswer
 }
 
 async function untilGone(place: OperatorPlace, server: string): Promise<void> {

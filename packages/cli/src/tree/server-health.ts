@@ -28,8 +28,10 @@ export function healthOf(status: ServerStatus): Health {
 }
 
 /** Whoever drains a server waits for the second one. */
-const drainWords = ({ role, clients, children }: ServerStatus): string =>
-  role === 'child' && clients === 0 && children.length === 0 ? 'drained' : 'draining'
+const drainWords = ({ role, clients, children, strict }: ServerStatus): string =>
+  role === 'child' && clients === 0 && children.length === 0 && strict?.isNeeded !== true
+    ? 'drained'
+    : 'draining'
 
 const waiting = (status: ServerStatus) =>
   status.pending > 0 ? `, ${status.pending.toLocaleString('en-US')} pending` : ''

@@ -182,7 +182,7 @@ export function statusOf(needs: Parts): ServerStatus {
     lost: needs.lostServers.status,
     peers: needs.options.peers,
     settings: needs.options.settings,
-    strict: needs.strict?.status,
+    strict: needs.strict && { ...needs.strict.status, isNeeded: needs.draining.whyNeeded !== undefined },
     leaving: role.isLeaving,
     draining: role.isDrainRequested,
     diskStalled: role.isDiskStalled,

@@ -12,6 +12,8 @@ const serverOf = (i: number, remote: string | undefined): ServerPlan => ({
   disk: true,
 })
 
+const drain = { type: 'drain', isOn: true } as const
+
 class Cluster {
   readonly world: World
   readonly warnings: string[] = []
@@ -217,9 +219,82 @@ test('a drain that is undone while it waits for the clock does not begin', (t) =
 })
 
 test('without load balancing, a server drains if the others suffice', (t) => {
-  const drain = { type: 'drain', isOn: true } as const
   t.is(new Cluster(3, { balance: false }).ask('s1', drain), 'done')
   t.regex(new Cluster(2, { balance: false }).ask('s1', drain)!, /--min-in-sync is 2/)
+})
+
+for (const balance of [true, false]) {
+  const mode = balance ? 'with load balancing' : 'without load balancing'
+
+  for (const [drained, paused] of [
+    ['s0', 's1'],
+    ['s2', 's1'],
+    ['s2', 's0'],
+  ] as const)
+    test(`${drained} refuses to drain just after ${paused} is paused, ${mode}`, (t) => {
+      const cluster = new Cluster(3, { balance })
+      cluster.world.server(paused)!.pause()
+      t.regex(cluster.ask(drained, drain)!, /s1 does not answer|no root answers/)
+      t.false(cluster.world.server(drained)!.core.drainProgress.isOn)
+    })
+
+  for (const names of [
+    ['s1', 's2'],
+    ['s0', 's1'],
+  ])
+    test(`concurrent drains of ${names.join(' and ')} are not done until one is cancelled, ${mode}`, (t) => {
+      // With equal latencies, both pass the first check before either is draining.
+      const cluster = new Cluster(3, { balance, network: { latencyMs: [5, 5], jitter: 0 } })
+      const { world } = cluster
+      const servers = names.map((name) => world.server(name)!)
+      const isAnyDone = (): boolean => servers.some(({ core }) => core.drainProgress.isDone)
+      servers[1]!.receive({ ...drain, request: 0 })
+      // The root is already connected to the clock, which saves it a round trip.
+      if (names[0] === 's0') world.advance(10)
+      servers[0]!.receive({ ...drain, request: 0 })
+      t.false(world.advanceUntil(isAnyDone, 5_000, 5))
+      t.regex(
+        servers[0]!.core.drainProgress.waitsFor!,
+        new RegExp(`cannot commit .*: ${names[1]} is draining$`),
+      )
+      cluster.ask(names[1]!, { ...drain, isOn: false })
+      t.true(world.advanceUntil(isAnyDone, 2_000, 5))
+    })
+}
+
+test('a drained server is needed again while another one is paused', (t) => {
+  const cluster = new Cluster(3)
+  const { world } = cluster
+  const { core } = world.server('s2')!
+  cluster.ask('s2', drain)
+  t.true(world.advanceUntil(() => core.drainProgress.isDone, 500, 5))
+  world.server('s1')!.pause()
+  t.true(world.advanceUntil(() => !core.drainProgress.isDone, 5_000, 5))
+  t.true(core.status().strict!.isNeeded)
+  t.regex(cluster.warnings.join(), /no longer safe to stop: the cluster cannot commit/)
+  world.server('s1')!.resume()
+  t.true(world.advanceUntil(() => core.drainProgress.isDone, 5_000, 5))
+})
+
+test('a paused server does not delay a drain if the others suffice', (t) => {
+  const { world } = new Cluster(4)
+  const server = world.server('s2')!
+  world.server('s1')!.pause()
+  server.receive({ ...drain, request: 0 })
+  t.true(world.advanceUntil(() => server.core.drainProgress.isDone, 200, 5))
+})
+
+test('a server that cannot reach the root does not replace a drained member', (t) => {
+  const cluster = new Cluster(4, { minInSync: 3 })
+  const { world } = cluster
+  const { core } = world.server('s1')!
+  const heal = cluster.cut(['s3'], ['s0', 'clock'])
+  world.advance(8_000)
+  t.is(cluster.ask('s1', drain), 'done')
+  t.false(world.advanceUntil(() => core.drainProgress.isDone, 8_000, 5))
+  t.regex(core.drainProgress.waitsFor!, /s3 is not in sync/)
+  heal()
+  t.true(world.advanceUntil(() => core.drainProgress.isDone, 10_000, 5))
 })
 
 for (const how of ['is drained and leaves', 'crashes'])

@@ -305,6 +305,9 @@ export function createReplication(
       merge: merging,
       probe: merging,
       'liveness-probe': aloneCheck,
+      get 'quorum-check'() {
+        return strict!.quorumCheck
+      },
       get 'move-up'() {
         return strict!.moveUp
       },

@@ -23,6 +23,14 @@ const drainRoute = ({ core, handle, self, requests }: OperatorServer): OperatorR
     change: async (body) => {
       const action = oneOf(['drain', 'undo', 'leave'] as const, body['wish'], 'wish')
       if (action === 'leave') {
+        const { strict, draining, leaving } = core().status()
+        if (strict !== undefined && !leaving) {
+          if (draining === true) {
+            // Another server may have failed since the drain was reported as done.
+            const answer = await requests.ask({ type: 'drain', isOn: true })
+            if (answer[0] !== 200) return answer
+          } else if (body['afterDrain'] === true) return [409, { error: 'the drain was cancelled' }]
+        }
         const before = now()
         // After the response is sent.
         setImmediate(() => handle({ type: 'leave' }))

@@ -1,12 +1,22 @@
-/** A server that is drained ends up without clients and children, as long as there is another one for them. */
+/**
+ * A server that is drained ends up without clients and children, as long as there is another one for them.
+ * In strict mode, its drain is done only if `--min-in-sync` servers are not draining.
+ */
 import type { World } from '../world.js'
 
 /** What a drained server still has, in words; undefined: nothing that others could take. */
 export function whyNotDrained(world: World): string | undefined {
   const servers = world.alive().map(({ host, core }) => ({ host, ...core.drainProgress }))
+  const isQuorumLeft = servers.filter(({ isOn }) => !isOn).length >= (world.plan.minInSync ?? 0)
+  const early = isQuorumLeft ? undefined : servers.find(({ isDone }) => isDone)
+  if (early !== undefined)
+    return `${early.host} counts as drained, although the cluster cannot commit without it`
   // Where servers are full, clients stay; and the last one keeps everything.
   if (world.plan.growth !== undefined || servers.every(({ isOn }) => isOn)) return undefined
-  const late = servers.find(({ isOn, isDone }) => isOn && !isDone)
+  const late = servers.find(
+    ({ isOn, isDone, isRoot, clients, children }) =>
+      isOn && (isQuorumLeft ? !isDone : isRoot || clients + children > 0),
+  )
   if (late === undefined) return undefined
   const { host, clients, children, isRoot, waitsFor } = late
   const place = isRoot ? 'the root' : 'a child'

@@ -1,8 +1,10 @@
 /**
  * Drains a server so that it can be stopped without disruption. It stays in the tree, redirects its clients to reserved
  * slots, and hands off its children. New clients are served until they can be moved, so the last server keeps working
- * even when drained. A server whose disk has stalled drains without a request.
+ * even when drained. A server whose disk has stalled drains without a request. In strict mode, a drain is done only
+ * while the other servers can commit without this one.
  */
+import { earliest } from '../../base/earliest.js'
 import type { ClientState } from '../common/client-state.js'
 import type { Movable } from './movable.js'
 import { redirect } from './redirecting.js'
@@ -34,6 +36,9 @@ export interface DrainProgress {
 const maxPerRound = 500
 /** Pause between rounds. */
 const pauseMs = 200
+/** Strict mode: the pause between checks while the cluster needs this server, and while it does not. */
+const recheckMs = { needed: 500, spare: 2_000 }
+const unchecked = 'checking that the other servers can commit without it'
 
 export class Draining {
   /** Waiting for reservations from other servers. */
@@ -43,20 +48,26 @@ export class Draining {
   /** Why the last round moved no client. */
   #whyBlocked: string | undefined
   #spareSlots = 0
-  /** An undo also cancels the requests that still wait for the clock. */
+  /** An undo also cancels the requests that still wait for their check. */
   #undos = 0
+  /** Strict mode: the latest check of whether the cluster needs this server. `nextMs` is absent while it runs. */
+  #check: { readonly whyNeeded: string | undefined; readonly nextMs?: number } | undefined
 
   constructor(private readonly needs: DrainingNeeds) {}
 
-  /** @param request the shell's request id, repeated in the answer */
+  /**
+   * In strict mode, a repeated request is checked again. If it is refused, the drain continues but is not done.
+   * @param request the shell's request id, repeated in the answer
+   */
   set(request: number, isOn: boolean): void {
-    const { strict } = this.needs
+    const { strict, role } = this.needs
     const undos = isOn ? this.#undos : ++this.#undos
     if (!isOn || strict === undefined || this.#whyNot() !== undefined) return this.#set(request, isOn)
-    strict.checkReplaceable((trouble) => {
-      const info =
-        trouble && `the cluster cannot commit without this server until its record can be changed: ${trouble}`
-      this.#set(request, true, undos === this.#undos ? info : 'the drain was cancelled')
+    // An orphan has no root to ask, and is checked once it has one.
+    if (role.isOrphan && !role.isDrainRequested) return this.#set(request, true)
+    strict.checkReplaceable((whyNeeded) => {
+      if (whyNeeded !== undefined) this.#checked(whyNeeded)
+      this.#set(request, true, undos === this.#undos ? whyNeeded : 'the drain was cancelled')
     })
   }
 
@@ -67,7 +78,7 @@ export class Draining {
     if (info !== undefined || isOn === role.isDrainRequested) return
     role.drain(isOn)
     this.#isDone = false
-    this.#whyBlocked = undefined
+    this.#whyBlocked = this.#check = undefined
     this.#nextRoundMs = this.#spareSlots = 0
     membership.changed()
     outbox.report(isOn ? { event: 'draining', children: children.count } : { event: 'drain-ended' })
@@ -80,6 +91,7 @@ export class Draining {
     if (role.isLeaving) return
     if (!role.isDraining) return this.#stopAsking()
     childHandover.advance()
+    this.#checkIfDue()
     if (role.isOrphan) return this.#stopAsking()
     if (this.#isAsking) this.#redirectClients()
     else this.#startRound()
@@ -101,8 +113,13 @@ export class Draining {
   }
 
   nextDeadlineMs(): number | undefined {
-    const { role, sessions, drainTargets } = this.needs
+    const { role } = this.needs
     if (!role.isDraining || role.isLeaving || role.isOrphan) return undefined
+    return earliest(this.#roundDeadlineMs(), this.#check?.nextMs)
+  }
+
+  #roundDeadlineMs(): number | undefined {
+    const { sessions, drainTargets } = this.needs
     if (this.#isAsking) return drainTargets.nextDeadlineMs()
     if (sessions.count > 0) return this.#nextRoundMs
     return this.#isCopied ? this.needs.copier.servesUntilMs : undefined
@@ -113,11 +130,38 @@ export class Draining {
     const clients = this.#members().length
     const isOn = role.isDrainRequested
     const isEmpty = clients === 0 && children.count === 0 && !role.isRoot
-    const isDone = isOn && isEmpty && !role.isOrphan && !this.#isCopied
+    const isDone = isOn && isEmpty && !role.isOrphan && !this.#isCopied && this.whyNeeded === undefined
     const { isRoot } = role
     const waitsFor = isOn && !isDone ? this.#whyWaiting(clients) : undefined
     const about = { isOn, isDone, clients, children: children.count, isRoot }
     return waitsFor === undefined ? about : { ...about, waitsFor }
+  }
+
+  /** Strict mode: why this draining server must not be stopped, even if it is empty. */
+  get whyNeeded(): string | undefined {
+    const { strict, role } = this.needs
+    if (strict === undefined || !role.isDrainRequested) return undefined
+    return this.#check === undefined ? unchecked : this.#check.whyNeeded
+  }
+
+  /** A result counts only from the time when this server is a leaf, because its handover changes the tree. */
+  #checkIfDue(): void {
+    const { strict, role, children, time } = this.needs
+    if (strict === undefined) return
+    if (!role.isDrainRequested || role.parentLink === undefined || children.count > 0) this.#check = undefined
+    else if (this.#check === undefined || time.nowMs >= (this.#check.nextMs ?? Infinity)) {
+      const running = (this.#check = { whyNeeded: this.whyNeeded })
+      strict.checkReplaceable((whyNeeded) => {
+        if (this.#check === running) this.#checked(whyNeeded)
+      })
+    }
+  }
+
+  #checked(whyNeeded: string | undefined): void {
+    const { time, outbox } = this.needs
+    if (this.#isDone && whyNeeded !== undefined)
+      outbox.report({ event: 'warning', info: `no longer safe to stop: ${whyNeeded}` })
+    this.#check = { whyNeeded, nextMs: time.nowMs + recheckMs[whyNeeded === undefined ? 'spare' : 'needed'] }
   }
 
   /** This server may be the only one that has the history which another one is copying. */
@@ -144,16 +188,16 @@ export class Draining {
     if (role.isRoot && children.count === 0) return 'no other server is left in the cluster'
     if (clients > 0 && this.#whyBlocked !== undefined) return this.#whyBlocked
     if (role.isRoot) return 'it is the root, and no other server has the complete log yet'
-    return this.#isCopied ? 'another server is copying its history' : undefined
+    return this.#isCopied ? 'another server is copying its history' : this.whyNeeded
   }
 
   /** Starts a round: requests slots for the clients that can move. */
   #startRound(): void {
-    const { time, sessions, movable, drainTargets, children, role, outbox } = this.needs
+    const { time, sessions, movable, drainTargets, outbox } = this.needs
     if (sessions.count > 0 && time.nowMs < this.#nextRoundMs) return
     this.#nextRoundMs = time.nowMs + pauseMs
     const members = this.#members()
-    this.#noteDone(members.length === 0 && children.count === 0 && !role.isRoot && !this.#isCopied)
+    this.#noteDone(this.progress.isDone)
     for (const client of members) if (movable.isIdleVisitor(client)) sessions.close(client)
     const wanted = this.#ready().length + members.filter(({ id }) => outbox.adapter?.owns(id)).length
     if (wanted > 0) {
@@ -198,8 +242,7 @@ export class Draining {
   }
 
   #noteDone(isDone: boolean): void {
-    if (isDone && !this.#isDone && this.needs.role.isDrainRequested)
-      this.needs.outbox.report({ event: 'drained' })
+    if (isDone && !this.#isDone) this.needs.outbox.report({ event: 'drained' })
     this.#isDone = isDone
   }
 }

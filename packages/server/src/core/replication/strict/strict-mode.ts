@@ -10,6 +10,7 @@ import { Availability } from './availability.js'
 import { BlockedRoot } from './blocked-root.js'
 import { MemberSet } from './member-set.js'
 import { MoveUp, type MoveUpNeeds } from './move-up.js'
+import { QuorumCheck } from './quorum-check.js'
 import { Takeover } from './takeover.js'
 
 /** The feature level that introduced strict mode. */
@@ -33,6 +34,7 @@ export class StrictMode implements TreeListener {
   readonly availability: Availability
   readonly blockedRoot: BlockedRoot
   readonly moveUp: MoveUp
+  readonly quorumCheck: QuorumCheck
   /** The parent's last. */
   #above: Standing | undefined
   #announced: Standing | undefined
@@ -47,6 +49,7 @@ export class StrictMode implements TreeListener {
     this.availability = new Availability(needs)
     this.blockedRoot = new BlockedRoot({ ...needs, arbiter: this.arbiter, members: this.members })
     this.moveUp = new MoveUp(needs)
+    this.quorumCheck = new QuorumCheck({ ...needs, rootHasFreeSlot: () => this.#above?.hasFreeSlot === true })
     // Older releases would ignore the mode, so they must neither accept this server nor open its folder.
     needs.clusterLevel.saw(strictLevel)
   }
@@ -146,12 +149,20 @@ export class StrictMode implements TreeListener {
     } else if (hasEnded) this.takeover.asked()
   }
 
+  /** @param done gets why the cluster needs this server, or undefined if it can be stopped */
+  checkReplaceable(done: (whyNeeded: string | undefined) => void): void {
+    this.#checkRecord((trouble) => {
+      if (trouble === undefined) this.quorumCheck.begin(done)
+      else done(`the cluster cannot commit without this server until its record can be changed: ${trouble}`)
+    })
+  }
+
   /**
    * Only a change of the record can replace the root or one of its children. The clock is asked now, because the
    * root's last read may be seconds old.
    * @param done gets what would prevent that change
    */
-  checkReplaceable(done: (trouble: string | undefined) => void): void {
+  #checkRecord(done: (trouble: string | undefined) => void): void {
     const { role, deadpool } = this.needs
     if (role.isOrphan || deadpool.path.length > 1) return done(undefined)
     this.#checks.push(done)
@@ -188,6 +199,7 @@ export class StrictMode implements TreeListener {
       this.takeover.asked()
     }
     this.moveUp.tick()
+    this.quorumCheck.tick()
   }
 
   /** Each turn, after the commit index has advanced. */
@@ -221,7 +233,8 @@ export class StrictMode implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    const own = earliest(this.arbiter.nextDeadlineMs(), this.availability.nextDeadlineMs())
+    const requests = earliest(this.arbiter.nextDeadlineMs(), this.quorumCheck.nextDeadlineMs())
+    const own = earliest(requests, this.availability.nextDeadlineMs())
     if (!this.needs.role.isRoot) return earliest(own, this.moveUp.nextDeadlineMs())
     return earliest(own, earliest(this.members.nextDeadlineMs(), this.blockedRoot.nextDeadlineMs()))
   }

@@ -20,6 +20,8 @@ export type LinkPurpose =
   | 'liveness-probe'
   /** Strict mode: a deeper server asks whether the root would accept it. */
   | 'move-up'
+  /** Strict mode: we ask for the peer's status, to learn whether the cluster can commit without us. */
+  | 'quorum-check'
   /** Offers the peer some of our clients. */
   | 'offer'
   /** We are full, and ask whether the peer has capacity. */
