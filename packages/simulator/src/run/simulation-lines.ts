@@ -27,17 +27,33 @@ export function linesOfSummary(summary: SimulationSummary): string[] {
   return [
     `${seeds} runs (faults: ${faults}), ${summary.seedsPerSecond.toFixed(1)} per second`,
     `${deliveries} deliveries, ${acknowledgedChecked} acknowledged messages checked`,
-    `total order guaranteed throughout in ${order.holds}; suspended for a time in ${seeds - order.holds} ` +
+    `total order guaranteed and checked in ${order.holds}; not guaranteed in ${seeds - order.holds} ` +
       `(in-sync children died ${order['in-sync children died']}, crash inside an election ` +
       `${order['crash inside an election']}, partitioned too long ${order['partitioned too long']}, two ` +
       `trees founded ${order['two trees founded']}; orders differed in ${summary.orderBrokenUnpromised} of ` +
       'these)',
+    ...(order.holds < seeds
+      ? [
+          'where it was not guaranteed, order was still checked, except for deliveries from an abandoned branch of the log',
+        ]
+      : []),
     ...summary.coverage.flatMap(linesOfCoverage),
     `healed after ${Math.round(healedInMs.median)} ms (median), ${Math.round(healedInMs.most)} ms (max)`,
+    ...linesOfUnchecked(summary),
+    // Scripts may match this last line.
     failures.length === 0
       ? 'all guarantees held'
       : `${failures.length} ${failures.length === 1 ? 'seed' : 'seeds'} violated a guarantee: ${failures.map(({ seed }) => seed).join(' ')}`,
   ]
+}
+
+function linesOfUnchecked({ coverage, faults }: SimulationSummary): string[] {
+  const lines = coverage
+    .filter(({ checked }) => checked === 0)
+    .map(({ guarantee }) => `not checked, because every case was excused: ${guarantee}`)
+  if (faults !== 'outages' && faults !== 'strict-outages')
+    lines.push('not checked: liveness during faults, which only --faults outages and strict-outages check')
+  return [...lines, 'the verdict covers only what these runs checked:']
 }
 
 function linesOfCoverage({ guarantee, unit, checked, excused }: GuaranteeCoverage): string[] {

@@ -114,7 +114,13 @@ export class Liveness extends Checker implements Observer {
     for (const server of period.connectivity.healthy) {
       const servedMs = this.#servedMs.get(server.host)
       if (servedMs === undefined) continue
-      this.#count(period, resumes, 'servers', server.id, able.includes(server))
+      this.#count(
+        period,
+        resumes,
+        'cases, one per healthy server and period of unchanged faults',
+        server.id,
+        able.includes(server),
+      )
       if (able.includes(server) && servedMs < this.world.elapsedMs - longestGapMs)
         this.accuse(
           resumes,
@@ -127,7 +133,7 @@ export class Liveness extends Checker implements Observer {
     const { mesh } = period.connectivity
     if (mesh.length === 0) return
     const isAble = this.#ableToServe(period.connectivity).includes(mesh[0]!)
-    this.#count(period, growsBack, 'periods', '', isAble)
+    this.#count(period, growsBack, 'periods of unchanged faults', '', isAble)
     const expected = Math.min(mesh.length, this.world.plan.maxChildren + 1)
     const { length } = mesh.filter((server) => this.#isMember(server))
     if (isAble && length < expected) this.accuse(growsBack, `${length} of ${expected} servers are members`)
@@ -155,7 +161,7 @@ export class Liveness extends Checker implements Observer {
     const excuse =
       this.world.plan.minInSync === undefined
         ? 'a starting server waited for its paused -rp'
-        : 'no member with the clock and --min-in-sync servers was reachable'
+        : 'no quorum was reachable (a member, the clock and --min-in-sync servers)'
     this.run.coverage.of(guarantee, unit).checksUnless(isAble ? undefined : excuse)
   }
 }

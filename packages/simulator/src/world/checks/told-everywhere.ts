@@ -20,6 +20,8 @@ interface Step {
 /** What a client and its server need for the last word, and what the processes need in between. */
 const slackMs = 300
 
+const guarantee = 'an "everywhere" acknowledgement comes soon after all servers have the message'
+
 export class ToldEverywhere extends Checker implements Observer {
   readonly #applied = new Map<ServerProcess, number>()
   readonly #told = new Map<ClientProcess, number>()
@@ -83,8 +85,7 @@ export class ToldEverywhere extends Checker implements Observer {
     const { elapsedMs, queue, plan } = this.world
     const lasting = this.#isOver ? [] : plan.faults.filter((fault) => 'forMs' in fault || 'downMs' in fault)
     const excuse = isDisturbed(lasting, step.atMs, elapsedMs) ? delayedByFault : undefined
-    if (!this.run.coverage.of('everywhere is acknowledged in time', 'acknowledgements').checksUnless(excuse))
-      return
+    if (!this.run.coverage.of(guarantee, 'acknowledgements').checksUnless(excuse)) return
     this.judged++
     // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
     const waitedMs = Math.min(
