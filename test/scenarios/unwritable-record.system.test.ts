@@ -13,6 +13,7 @@ async function assertGuarded(
   network: RealNetwork,
   setWritable: (isWritable: boolean) => unknown,
   reason: RegExp,
+  whileUnwritable?: () => Promise<void>,
 ): Promise<void> {
   const flags = (letter: string): string[] => ['--strict', '--data', join(network.folder, letter)]
   const { port } = await network.startServer('a', undefined, flags('a'))
@@ -33,6 +34,7 @@ async function assertGuarded(
   t.is(await drain.ended, 1)
   t.regex(drain.printed(), reason)
   await audience.untilAcknowledged(10)
+  await whileUnwritable?.()
 
   await setWritable(true)
   await untilTrouble(0)
@@ -52,7 +54,16 @@ test.serial('with etcd at NOSPACE, the trouble is reported and a drain is refuse
     })
     t.true((await fetch(`${etcd.url}/v3/maintenance/alarm`, { method: 'POST', body })).ok)
   }
-  await assertGuarded(t, network, setWritable, /NOSPACE/)
+  await assertGuarded(t, network, setWritable, /NOSPACE/, async () => {
+    await eventually(
+      'the clock gives no timestamps',
+      async () => (await network.status('a'))?.clock.refusal !== undefined,
+    )
+    const doctor = network.start('doctor', 0, ['doctor', '-rp', String(network.server('a').port)])
+    t.is(await doctor.ended, 1)
+    t.regex(doctor.printed(), /NOSPACE[^]*a clock is running but gives no usable timestamps/)
+    t.notRegex(doctor.printed(), /is unreachable|jwp clock/)
+  })
 })
 
 test.serial(

@@ -23,6 +23,17 @@ test('a retention that differs is a risk, and so is a server whose options are u
   t.deepEqual(whats([first, child]), ['risk: b runs an older release: its options cannot be compared'])
 })
 
+test('the advice for an unreachable clock keeps its storage', (t) => {
+  const servers = [status('a', { role: 'root', children: 'b', clock: 'hybrid' }), child]
+  t.regex(findingsIn({ servers, silent: [] })[0]!.next, /previous flags.*--etcd/)
+})
+
+test('the advice for a drained server that the cluster needs is not to stop it', (t) => {
+  const strict = { minInSync: 2, term: 1, members: ['a', 'b'], service: 'on', isNeeded: true } as const
+  const servers = [{ ...child, draining: true, strict }]
+  t.regex(findingsIn({ servers, silent: [] })[0]!.next, /^do not stop it/)
+})
+
 const on = (machine: Partial<MachineFacts>): ServerStatus[] => [
   root,
   { ...child, times: { machineMs: 1e9 }, machine: { stoodStillMs: 0, hasFarClients: false, ...machine } },

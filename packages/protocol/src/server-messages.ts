@@ -466,6 +466,8 @@ export interface ServerStatus {
     readonly host: string
     readonly port: number
     readonly mode: 'clock' | 'hybrid' | 'not-root'
+    /** Why the mode is `hybrid` although a clock answers. Absent in releases before feature level 6. */
+    readonly refusal?: string | undefined
   }
   /** By the machine's calendar, and as the log shows it (absent: not yet), both in Unix milliseconds. */
   readonly times?: { readonly machineMs: number; readonly logMs?: number | undefined } | undefined

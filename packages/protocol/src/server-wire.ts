@@ -206,7 +206,7 @@ const status = record({
   users: count,
   online: count,
   contacts: count,
-  clock: record({ host, port, mode: oneOf(['clock', 'hybrid', 'not-root']) }),
+  clock: record({ host, port, mode: oneOf(['clock', 'hybrid', 'not-root']), refusal: maybe(info) }),
   times: maybe(record({ machineMs: finite, logMs: maybe(finite) })),
   parentLatencyMs: maybe(finite),
   search: maybe(record({ lost: id, tookMs: finite, agoMs: finite })),

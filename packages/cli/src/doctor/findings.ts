@@ -46,10 +46,15 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
       `the cluster is split into ${roots.length} trees that order messages independently: the roots are ${listed(roots)}`,
       'restore connectivity, or restart one root with the -rh and -rp of another',
     )
-  if (root?.clock.mode === 'hybrid')
+  if (root?.clock.refusal !== undefined)
+    wrong(
+      `a clock is running but gives no usable timestamps, so ${root.name} is using hybrid time: ${root.clock.refusal}`,
+      "check the clock's log for the cause, such as an etcd that is full or unreachable",
+    )
+  else if (root?.clock.mode === 'hybrid')
     wrong(
       `the clock ${root.clock.host}:${root.clock.port} is unreachable: ${root.name} is using hybrid time`,
-      `restart it: jwp clock -lp ${root.clock.port}`,
+      'restore connectivity, or restart it with its previous flags, including any --data or --etcd',
     )
   for (const server of servers.filter(({ pending }) => pending >= mostPending))
     wrong(

@@ -17,6 +17,7 @@ export function healthOf(status: ServerStatus): Health {
   const { service = 'on', trouble } = status.strict ?? {}
   if (service !== 'on') return { text: `not committing: ${trouble ?? 'starting'}`, style: 'red' }
   if (status.role === 'orphan') return { text: `looking for a parent${waiting(status)}`, style: 'yellow' }
+  if (status.clock.refusal !== undefined) return { text: 'clock gives no timestamps', style: 'yellow' }
   if (status.clock.mode === 'hybrid') {
     return { text: `clock ${status.clock.host}:${status.clock.port} unreachable`, style: 'yellow' }
   }

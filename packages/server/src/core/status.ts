@@ -175,7 +175,11 @@ export function statusOf(needs: Parts): ServerStatus {
     users: directory.size,
     online: presence.onlineCount,
     contacts: deadpool.contacts.length,
-    clock: { ...clocks.current, mode: role.isRoot ? sequencer.mode : 'not-root' },
+    clock: {
+      ...clocks.current,
+      mode: role.isRoot ? sequencer.mode : 'not-root',
+      ...(sequencer.refusal === undefined ? {} : { refusal: sequencer.refusal }),
+    },
     times: wallClock.times,
     parentLatencyMs: role.parentLink === undefined ? undefined : needs.links.get(role.parentLink)?.latencyMs,
     search: needs.lastSearch.latest,

@@ -42,7 +42,13 @@ export class ClockLine extends ClockConnection<Question> {
       this.handle({ type: 'clock-granted', nonce, start: message.start, count: message.count })
     else if (message.type === 'NOT_LEADER')
       this.handle({ type: 'clock-elsewhere', nonce, leader: message.leader })
-    else this.handle({ type: 'clock-refused', nonce, info: `the clock refused: ${message.info}` })
+    else
+      this.handle({
+        type: 'clock-refused',
+        nonce,
+        info: `the clock refused: ${message.info}`,
+        isAnswer: true,
+      })
   }
 
   protected failed({ nonce }: Question, info: string): void {

@@ -55,9 +55,18 @@ export type ClockAnswer =
       readonly count: number
     }
   /** The request was rejected, or the peer is not a clock server. */
-  | { readonly type: 'clock-refused'; readonly nonce: number; readonly info: string }
+  | {
+      readonly type: 'clock-refused'
+      readonly nonce: number
+      readonly info: string
+      /** The clock itself has refused, so it is running. */
+      readonly isAnswer?: boolean
+    }
   /** The clock server is a standby; `leader` is the leader that it knows of. */
   | { readonly type: 'clock-elsewhere'; readonly nonce: number; readonly leader: ClockAddress | undefined }
+
+/** A status with a very long text would be rejected as malformed. */
+const maxRefusalLength = 1_024
 
 type AnswerOf<Type extends ClockAnswer['type']> = Extract<ClockAnswer, { type: Type }>
 
@@ -79,6 +88,8 @@ export class Sequencer implements TreeListener {
   #clockAnswers = true
   /** The reasons reported during the current clock outage. */
   readonly #lossesReported = new Set<string>()
+  /** The latest answer without usable timestamps, until a grant or until that clock stops answering. */
+  #refusal: { readonly clock: ClockAddress; readonly info: string } | undefined
 
   constructor(private readonly needs: SequencerNeeds) {}
 
@@ -88,6 +99,11 @@ export class Sequencer implements TreeListener {
 
   get mode(): 'clock' | 'hybrid' {
     return this.#clockAnswers ? 'clock' : 'hybrid'
+  }
+
+  /** Why this root uses hybrid time although a clock is running. */
+  get refusal(): string | undefined {
+    return this.needs.role.isRoot && !this.#clockAnswers ? this.#refusal?.info : undefined
   }
 
   becameRoot(): void {
@@ -156,11 +172,12 @@ export class Sequencer implements TreeListener {
     if (this.#request === undefined || fact.nonce !== this.#request.nonce) return
     const fault = this.#faultOf(fact)
     if (fault !== undefined) {
+      this.#noteRefusal(fault)
       this.#fallBackToHybrid(fault)
       return
     }
     const { askedMs } = this.#request
-    this.#request = undefined
+    this.#request = this.#refusal = undefined
     this.needs.wallClock.granted(fact.start)
     this.needs.clocks.served(this.needs.time.nowMs - askedMs)
     if (!this.#clockAnswers) {
@@ -179,14 +196,26 @@ export class Sequencer implements TreeListener {
   }
 
   refused(fact: AnswerOf<'clock-refused'>): void {
-    if (fact.nonce === this.#request?.nonce) this.#askAnother(fact.info, undefined)
+    if (fact.nonce !== this.#request?.nonce) return
+    this.#noteRefusal(fact.isAnswer === true ? fact.info : undefined)
+    this.#askAnother(fact.info, undefined)
   }
 
   /** The clock that we asked is a standby. */
   elsewhere(fact: AnswerOf<'clock-elsewhere'>): void {
     if (fact.nonce !== this.#request?.nonce) return
     const { host, port } = this.needs.clocks.current
-    this.#askAnother(`the clock at ${host}:${port} is on standby, and no leader is reachable`, fact.leader)
+    const info = `the clock at ${host}:${port} is on standby, and no leader is reachable`
+    this.#noteRefusal(info)
+    this.#askAnother(info, fact.leader)
+  }
+
+  /** @param info undefined if the current clock did not answer */
+  #noteRefusal(info: string | undefined): void {
+    const clock = this.needs.clocks.current
+    if (info !== undefined) this.#refusal = { clock, info: info.slice(0, maxRefusalLength) }
+    else if (clock.host === this.#refusal?.clock.host && clock.port === this.#refusal.clock.port)
+      this.#refusal = undefined
   }
 
   tick(): void {
@@ -200,6 +229,7 @@ export class Sequencer implements TreeListener {
     }
     const { limitMs, isBackoff } = this.#request
     if (!isBackoff) {
+      this.#noteRefusal(undefined)
       clocks.ranOut()
       // This clock is hung or distant: try another, if any.
       clocks.pass()
