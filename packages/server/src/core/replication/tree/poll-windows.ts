@@ -1,4 +1,5 @@
 /** How long a poll waits for each server; those with known high latency get longer. */
+import { latencyCapMs } from './latency-samples.js'
 import type { Candidate, Poll } from './parent-poll.js'
 import type { TreeParts } from '../parts.js'
 
@@ -32,8 +33,18 @@ export class PollWindows {
     const endsMs =
       askedMs === undefined || peer === undefined
         ? dialledMs + retry.openingMs(address)
-        : askedMs + retry.answerMs(peer)
+        : askedMs + Math.min(retry.answerMs(peer), this.#longestWindowMs())
     return Math.max(this.leastEndsMs(poll), endsMs)
+  }
+
+  /**
+   * A handshake that a partition has delayed looks like a high latency, so a paused server could hold up the election
+   * for many seconds. A server that really is distant gets two of the longest round trips, and may still answer
+   * in a later poll.
+   */
+  #longestWindowMs(): number {
+    const { timers } = this.needs
+    return Math.max(4 * latencyCapMs, timers.graceMs(), timers.attachTimeoutMs())
   }
 
   /** When an unanswered request times out, regardless of polls; undefined: its link is closed. */
