@@ -93,6 +93,9 @@ export class IdleEnd {
     if (role.isOrphan) return true
     // The last server has the only copy of the data, so only an operator stops it.
     if (role.isRoot && children.count === 0) return this.#isKeptAsLast()
+    const strict = this.needs.strict?.status
+    if (strict && (strict.trouble !== undefined || this.needs.loads.totals.servers <= strict.minInSync))
+      return true
     return provisioning.isStarting || capacity.waitingCount > 0 || capacity.count > this.#roomElsewhere()
   }
 
