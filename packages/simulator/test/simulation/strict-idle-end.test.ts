@@ -7,7 +7,7 @@ test('idle autoscaled servers leave a strict cluster only down to --min-in-sync'
   const plan: WorldPlan = {
     seed: 1,
     servers: [
-      { ...server, name: 's0', startAtMs: 0 },
+      { ...server, name: 's0', remote: undefined, startAtMs: 0 },
       ...['s1', 's2'].map((name) => ({ ...server, name, remote: 's0', startAtMs: 200, isGrown: true })),
     ],
     clients: [],
