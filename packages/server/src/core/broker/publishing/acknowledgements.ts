@@ -192,8 +192,9 @@ export class Acknowledgements implements LogProjection, SessionListener {
     let reached = 0
     while (reached < progress.waiting.length && progress.waiting[reached]![0] <= index) reached++
     if (reached === 0) return
-    progress.everywhere = Math.max(progress.everywhere, progress.waiting[reached - 1]![1])
-    progress.waiting.splice(0, reached)
+    // A late skip may name a lower number than the messages before it.
+    for (const [, n] of progress.waiting.splice(0, reached))
+      progress.everywhere = Math.max(progress.everywhere, n)
     this.#changed.add(progress)
   }
 }
