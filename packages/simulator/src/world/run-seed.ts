@@ -181,6 +181,8 @@ function watchPresence(world: World, judge: Judge): void {
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
   const connections = world.eventSources[0]?.connections
   world.advance(presenceWithinMs)
+  // On high-latency links, the last entry may still be on its way down the tree.
+  world.advanceUntil(() => whyNotConverged(world) === undefined, underWayShare * world.plan.healWithinMs)
   const lastIndexes = (): number[] => world.alive().map((server) => server.core.inspect().lastIndex)
   let before = lastIndexes()
   world.advance(presenceWithinMs)
