@@ -237,7 +237,7 @@ export class Subscribing implements SessionListener {
       })
       replay?.start()
     })
-    durableCursors.creating(client, filters)
+    durableCursors.creating(client, filters, at)
   }
 
   /** Unknown filters are not an error. */

@@ -80,9 +80,13 @@ export class DurableCursors {
     this.#serve(client, existing, 'reported')
   }
 
-  /** Call directly after publishing the entry that creates these filters. */
-  creating(client: ClientState, filters: readonly string[]): void {
-    if (!isShared(this.#rowOf(client))) return
+  /**
+   * Call directly after publishing the entry that creates these filters.
+   * @param at where they begin. A stream that serves a held filter may still be behind the device's cursor.
+   */
+  creating(client: ClientState, filters: readonly string[], at: LogIndex): void {
+    const row = this.#rowOf(client)
+    if (!isShared(row) && (row?.held === undefined || at >= row.cursor)) return
     const known = this.#known(client)
     const holds = filters
       .filter((filter) => known.get(filter)?.isHeld !== true && !this.#served.get(client)?.has(filter))
@@ -96,7 +100,7 @@ export class DurableCursors {
    */
   created(client: ClientState, filters: readonly string[], at: LogIndex): readonly DurableFilter[] {
     // Another connection may have logged in meanwhile.
-    this.creating(client, filters)
+    this.creating(client, filters, at)
     const row = this.#rowOf(client)
     const asked = new Set(filters.filter((filter) => !this.#served.get(client)?.has(filter)))
     const behind = (row === undefined ? [] : durableCursors(row)).filter(
