@@ -133,6 +133,8 @@ export class PastDelivery extends StreamChecker {
     }
     let came = late.got
       .filter(({ key, past }) => past !== 'retained' && excuseOf(key) === undefined)
+      // A second cluster orders resent messages anew, although they precede the subscription in the final log.
+      .filter((each) => this.run.forks.at(each) === undefined || due.includes(each.key))
       .map(({ key }) => key)
     // The subscriber is not told by which ACLs the last N messages were counted.
     if (wasReplayedWhileRulesChanged && late.from !== undefined && 'last' in late.from)
