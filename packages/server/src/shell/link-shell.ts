@@ -82,7 +82,7 @@ export class LinkShell {
     }
   }
 
-  /** Before deadlines are looked at: the links that have received something since the last time. */
+  /** Before deadlines are looked at: the links that have received part of a message since the last time. */
   reportProgress(): void {
     for (const [id, link] of this.#links) {
       const { progress } = link
@@ -124,6 +124,8 @@ export class LinkShell {
   #attach(id: LinkId, link: Link): void {
     this.#links.set(id, link)
     link.onMessages = (messages) => {
+      // If these bytes were reported again at the next tick, they would restart the heartbeat timeout.
+      this.#progress.set(link, link.progress)
       for (const raw of messages) if (!this.#received(id, link, raw)) return
     }
     link.onClosed = (info) => {
