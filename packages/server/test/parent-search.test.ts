@@ -210,6 +210,23 @@ test('an heir takes the first that would have it; who hung below others waits a 
   t.deepEqual(below.takenBy, ['root'])
 })
 
+test('in strict mode, an overestimated latency does not keep an heir from its new root for a whole poll', (t) => {
+  const bench = new Bench({ timing: { attachTimeoutMs: 400 } })
+  bench.links.slowestLatencyMs = () => 50
+  Object.assign(bench.search['needs'], {
+    strict: {
+      availability: { serverReached: () => undefined },
+      blockedRoot: { mayResume: () => false },
+      takeover: { judge: () => undefined },
+    },
+  })
+  bench.begin(['root'], ['h', 'me'], { root: silent, h: orphan({ epochNumber: 9 }) })
+  bench.replies.set('h', takesUs)
+  t.is(bench.timers.attachTimeoutMs(), 1_200)
+  bench.pass(950)
+  t.deepEqual(bench.takenBy, ['h'])
+})
+
 test('an ancestor that accepts the connection has the whole poll to answer, but the lost parent does not', (t) => {
   const timing = { nearerAncestorMs: 100, attachTimeoutMs: 400 }
   const busy = new Bench({ timing })

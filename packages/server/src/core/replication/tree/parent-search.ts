@@ -244,12 +244,7 @@ export class ParentSearch implements LinkOwner {
       // If the rooted server has since died, its deadline lies in the past and would cause a busy loop.
       isRooted ? this.#nearestAncestor(search, poll).untilMs : undefined,
     )
-    return earliest(
-      endsMs,
-      search.wasHeir && this.#onlyFarContactsMissing(search, poll)
-        ? windows.leastWaitEndsMs(poll)
-        : undefined,
-    )
+    return earliest(endsMs, this.#earlyEndMs(search, poll))
   }
 
   #refused(link: LinkId, message: ServerMessageOf<'REFUSE'>): void {
@@ -393,26 +388,28 @@ export class ParentSearch implements LinkOwner {
 
   #isOver(search: Search, poll: Poll): boolean {
     const { time, windows } = this.needs
-    if (windows.isOver(poll)) return true
-    return (
-      search.wasHeir &&
-      time.nowMs >= windows.leastWaitEndsMs(poll) &&
-      this.#onlyFarContactsMissing(search, poll)
-    )
+    return windows.isOver(poll) || time.nowMs >= (this.#earlyEndMs(search, poll) ?? Infinity)
   }
 
   /**
-   * Connected servers, ancestors and heirs are waited for. In strict mode, where a takeover is safe at any time, only the
-   * first poll waits for the lost root.
+   * An heir's poll ends early unless a connected server, an ancestor or another heir has yet to answer. In strict mode,
+   * where a takeover is safe at any time, only the first poll waits for the lost root. That wait is not scaled like the
+   * poll's window, because a server that has just rejoined overestimates its latency.
    */
-  #onlyFarContactsMissing({ pathKeys, heirKeys, hasWaited, picture }: Search, poll: Poll): boolean {
-    const skipsRoot = this.needs.strict !== undefined && (hasWaited || picture !== undefined)
-    return poll
+  #earlyEndMs({ wasHeir, pathKeys, heirKeys, hasWaited, picture }: Search, poll: Poll): number | undefined {
+    const { options, strict, windows } = this.needs
+    if (!wasHeir) return undefined
+    const awaited = poll
       .open()
-      .filter(({ key }) => !skipsRoot || key !== pathKeys.at(-1))
-      .every(
-        ({ key, answer }) => answer.is === 'dialling' && !pathKeys.includes(key) && !heirKeys.includes(key),
+      .filter(
+        ({ key, answer }) => answer.is !== 'dialling' || pathKeys.includes(key) || heirKeys.includes(key),
       )
+    if (awaited.some(({ key }) => strict === undefined || key !== pathKeys.at(-1))) return undefined
+    const waitsForRoot = awaited.length > 0 && !hasWaited && picture === undefined
+    return Math.max(
+      windows.leastWaitEndsMs(poll),
+      poll.startedMs + (waitsForRoot ? options.timing.attachTimeoutMs : 0),
+    )
   }
 
   #runElection(search: Search, poll: Poll): void {
