@@ -58,8 +58,24 @@ export class CutoffFloors {
         floor,
         upTo,
         messages === undefined ? 0 : this.#beyondCount(topic, messages, timestamp),
+        messages === undefined ? 0 : this.#beforeLoss(topic, timestamp),
       )
     return floor
+  }
+
+  /**
+   * A server that was away cannot count the newer messages that the others have dropped for lack of a policy. Those
+   * before such a loss may have expired, and no policy promises them either.
+   * @returns the timestamp of the newest of them up to `upTo`; 0: there is none
+   */
+  #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
+    const { archive, policies } = this.needs
+    if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
+    const lost = Math.max(
+      archive.topics.all.get(topic)?.removedTimestamp ?? 0,
+      archive.forgotten.of(topic || undefined).timestamp,
+    )
+    return this.#beyondCount(topic, 0, Math.min(upTo, lost))
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
