@@ -46,6 +46,8 @@ export function drawOutages(seed: number, isStrict: boolean): WorldPlan {
     atMs += forMs + 1_100
     faults.push({ kind: 'cut', atMs, forMs: longMs, target: root, from: named(names), direction: 'both' })
   } else faults.push(...drawOutage(random, names, atMs, longMs))
+  // An earlier crash may outlast the last outage, and its restart must still happen.
+  const endMs = Math.max(atMs + longMs, ...faults.map((fault) => fault.atMs))
   const client = { startAtMs: 1_000, ackLevel: 'logged', publishEveryMs: isRepeated ? 100 : 400 } as const
   const probes = names.map((name, k): ClientPlan => {
     return { ...client, name: `p${k}`, program: 'plain', servers: [name], isProbe: true }
@@ -65,7 +67,7 @@ export function drawOutages(seed: number, isStrict: boolean): WorldPlan {
     timing: defaultTiming,
     codec: random.chance(0.1),
     // Some runs go on without a fault, so that the in-sync set has to grow back.
-    harmMs: atMs + longMs + (isStrict && random.chance(0.3) ? longMs : 100),
+    harmMs: endMs + (isStrict && random.chance(0.3) ? longMs : 100),
     healWithinMs: 30_000,
   }
 }
