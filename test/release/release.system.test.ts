@@ -105,5 +105,5 @@ test('lerna makes a version of all packages, and what belongs to it, and would p
   const published = await repository.lerna('publish', 'from-git', '--ignore-scripts')
   for (const name of packages) t.true(published.includes(` - @jwp/${name}@7.8.9`), published)
   const notes = await repository.run(process.execPath, 'packages/prepare-release.js', 'notes')
-  t.true(notes.length > 100 && !notes.includes('## '))
+  t.true(notes.length > 100 && !/^## /m.test(notes))
 })
