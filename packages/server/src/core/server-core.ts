@@ -1,15 +1,16 @@
 /** A server without I/O. It only dispatches each input to its component. */
-import type {
-  AuditRow,
-  EntryRun,
-  Epoch,
-  GroupReport,
-  Lineage,
-  LogIndex,
-  Machine,
-  Platform,
-  PublisherId,
-  ServerStatus,
+import {
+  epochNumber,
+  type AuditRow,
+  type EntryRun,
+  type Epoch,
+  type GroupReport,
+  type Lineage,
+  type LogIndex,
+  type Machine,
+  type Platform,
+  type PublisherId,
+  type ServerStatus,
 } from '@jwp/protocol'
 import { backupMessages, type BackupMessage } from './replication/backup/backup-messages.js'
 import { LogUnreadable } from './replication/storage/log-store.js'
@@ -129,10 +130,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
   }
 
-  /** The log may still grow to include this position. */
+  /** The log may still grow to include this position. A root's may if a later term has replaced it unnoticed. */
   isBehind({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
     const { log, role } = this.#components
-    return !role.isRoot && index > 0 && log.lastOf(epoch, index) !== index
+    if (role.isRoot && epochNumber(epoch) <= epochNumber(log.lastEpoch ?? epoch)) return false
+    return index > 0 && log.lastOf(epoch, index) !== index
   }
 
   /** The log lacks this position and has no parent to bring it: resuming here would move a subscriber back. */

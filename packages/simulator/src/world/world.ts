@@ -217,7 +217,7 @@ export class World implements FaultScene {
     const options = {
       name: 'e0',
       from: plan.last === 0 ? undefined : { last: plan.last },
-      servers: () => new Map(this.alive().map(({ host, core }) => [this.#endpointsOf([host])[0]!, core])),
+      servers: () => new Map(this.alive().map((server) => [this.#endpointsOf([server.host])[0]!, server])),
     }
     this.queue.after(plan.startAtMs, () =>
       this.eventSources.push(new EventSourceClient(this.#parts, options)),

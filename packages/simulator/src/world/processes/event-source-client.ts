@@ -10,21 +10,16 @@ import {
   type ReplayStart,
   type ServerCommand,
 } from '@jwp/protocol'
-import {
-  EventSession,
-  parseEventId,
-  type LogPosition,
-  type ServerCore,
-  type ServerInputOf,
-} from '@jwp/server/core'
+import { EventSession, parseEventId, type LogPosition, type ServerInputOf } from '@jwp/server/core'
 import type { Surroundings } from '../surroundings.js'
 import { LineSocket } from './line-socket.js'
+import type { ServerProcess } from './server-process.js'
 
 export interface EventSourceOptions {
   readonly name: string
   readonly from: ReplayStart | undefined
   /** The running servers, by `host:port`. */
-  readonly servers: () => ReadonlyMap<string, Pick<ServerCore, 'isBehind' | 'isStranded' | 'lineageTo'>>
+  readonly servers: () => ReadonlyMap<string, Pick<ServerProcess, 'core' | 'state'>>
 }
 
 const retryMs = 100
@@ -70,7 +65,9 @@ export class EventSourceClient {
     const servers = this.options.servers()
     if (servers.size === 0) return this.#retry()
     const endpoint = wanted !== undefined && servers.has(wanted) ? wanted : random.pick([...servers.keys()])
-    const server = servers.get(endpoint)!
+    const { core: server, state } = servers.get(endpoint)!
+    // A paused server reads the request, and starts its timeout, only when it resumes.
+    if (state === 'paused') return queue.after(1, () => this.#connect(endpoint))
     const cursor = parseEventId(this.#lastEventId)
     if (cursor !== undefined && server.isBehind(cursor) && queue.nowMs < untilMs)
       return queue.after(20, () => this.#connect(endpoint, untilMs))

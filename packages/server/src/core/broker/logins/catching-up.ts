@@ -40,7 +40,7 @@ export class CatchingUp {
       decision: this.needs.decisions.of(client) ?? decide(),
       isReady: () => this.#knowsAsMuch(lineage),
       untilMs,
-      isFetching: () => this.needs.role.isOrphan || !this.needs.loads.hasCaughtUp(),
+      isFetching: () => this.#isFetching(lineage ?? []),
       go,
     })
   }
@@ -78,6 +78,12 @@ export class CatchingUp {
     let nextMs: number | undefined
     for (const { untilMs } of this.#waiting.values()) nextMs = earliest(nextMs, untilMs)
     return nextMs
+  }
+
+  /** More of the client's history may still arrive, or is in the log and waits for its commit. */
+  #isFetching(lineage: Lineage): boolean {
+    const { commit, loads, log, role } = this.needs
+    return role.isOrphan || !loads.hasCaughtUp() || commonPrefix(lineage, log.lineage) > commit.applied
   }
 
   #knowsAsMuch(lineage: Lineage | undefined): boolean {
