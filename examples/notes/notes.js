@@ -18,11 +18,9 @@ const notes = connection.subscribe(topic, { durable: true })
 await notes.ready
 console.log(`this is the ${device} of ${username}: type a note`)
 
-async function show() {
-  for await (const { user, activity } of notes) {
-    // Others may write to an inbox, too.
-    if (user === username) console.log(`${activity.device}: ${activity.text}`)
-  }
+function show({ user, activity }) {
+  // Others may write to an inbox, too.
+  if (user === username) console.log(`${activity.device}: ${activity.text}`)
 }
 
 async function write() {
@@ -31,4 +29,4 @@ async function write() {
   await connection.close()
 }
 
-await Promise.all([show(), write()])
+await Promise.all([notes.forEach(show), write()])

@@ -90,6 +90,17 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     return dropped
   }
 
+  /** A reader holds an item or waits for one. */
+  get hasReader(): boolean {
+    return this.#handedOut !== undefined || this.#readers.length > 0
+  }
+
+  /** The reader has not handled its item, so the next read returns it again. */
+  putBack(): void {
+    if (this.#handedOut !== undefined) this.#waiting.unshift({ item: this.#handedOut, bytes: 0 })
+    this.#handedOut = undefined
+  }
+
   /** The reader is done with what it has. */
   settle(): void {
     const item = this.#handedOut

@@ -28,7 +28,7 @@ import { ClientDriver } from './client-driver.js'
 import { emitReport, type ConnectionEvents, type Emit } from './connection-events.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { Consumers } from './consumers.js'
-import { inTime } from './deadline.js'
+import { inTime, timeLeftAfter } from './deadline.js'
 import { closeDefaults, connectDefaults, requestDefaults } from './defaults.js'
 import {
   credentialsFrom,
@@ -312,7 +312,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * continues from its own position
    * @throws BadOption for an invalid filter, or more than 1,024 filters
    * @example for await (const { topic, activity } of connection.subscribe('team/#')) console.log(topic, activity)
-   * @example connection.subscribe('chat/lobby', { durable: true })
+   * @example await connection.subscribe('orders/#', { durable: true }).forEach(({ activity }) => charge(activity))
    */
   subscribe<T = Activity>(
     filters: string | readonly string[],
@@ -498,7 +498,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   }
 
   /**
-   * Closes the connection, and resolves when it is closed. Unless `now` is set, it first stops its consumers and waits
+   * Closes the connection, and resolves when it is closed. Unless `now` is set, it first waits for running handlers and
    * until all sends are acknowledged. It then waits up to 5 s until the cluster has committed what a named user has
    * handled, and emits a `'warning'` if that fails.
    * @param options.withinMs the timeout in milliseconds, after which pending sends fail as described for `send`
@@ -508,9 +508,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     checkCloseOptions(options)
     const { now = closeDefaults.now, withinMs = closeDefaults.withinMs } = options
     this.#consumers.close()
-    if (now || this.#consumers.isEmpty) return this.#close(now, withinMs)
+    const { handlers } = this.#readers
+    if (now || (this.#consumers.isEmpty && !handlers.isBusy)) return this.#close(now, withinMs)
     // Running handlers may still publish.
-    const leftMs = await this.#consumers.stopAll(withinMs)
+    const leftMs = await timeLeftAfter(Promise.all([this.#consumers.stopAll(), handlers.stop()]), withinMs)
     return this.#close(false, leftMs)
   }
 

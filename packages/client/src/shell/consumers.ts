@@ -3,7 +3,6 @@ import { consumeLimits } from '@jwp/protocol'
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
 import { shownBroadcast } from './broadcast.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
-import { inTime } from './deadline.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
 import { afterThisTurn } from './platform.js'
 import { shown } from './shown.js'
@@ -108,16 +107,8 @@ export class Consumers {
     this.#flush()
   }
 
-  /** @returns what is left of the time */
-  async stopAll(withinMs: number): Promise<number> {
-    const untilMs = performance.now() + withinMs
-    return new Promise((resolve) => {
-      const met = inTime(withinMs, () => resolve(0))
-      void Promise.all([...this.#open.values()].map(({ consumer }) => consumer.stop())).then(() => {
-        met()
-        resolve(Math.max(0, untilMs - performance.now()))
-      })
-    })
+  async stopAll(): Promise<void> {
+    await Promise.all([...this.#open.values()].map(({ consumer }) => consumer.stop()))
   }
 
   /** The connection has ended. */

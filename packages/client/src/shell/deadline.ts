@@ -9,3 +9,15 @@ export function inTime(withinMs: number, missed: () => void): () => void {
     clearTimeout(timer)
   }
 }
+
+/** Waits up to `withinMs` for work that never rejects, and resolves with the remaining time. */
+export function timeLeftAfter(work: Promise<unknown>, withinMs: number): Promise<number> {
+  const untilMs = performance.now() + withinMs
+  return new Promise((resolve) => {
+    const met = inTime(withinMs, () => resolve(0))
+    void work.then(() => {
+      met()
+      resolve(Math.max(0, untilMs - performance.now()))
+    })
+  })
+}

@@ -10,6 +10,7 @@ import { afterThisCode, afterThisTurn } from './platform.js'
 import type { ReadingBrake } from './reading-brake.js'
 import { ResumedFilters } from './resumed-filters.js'
 import type { Subscription } from './subscription.js'
+import type { SubscriptionHandlers } from './subscription-handlers.js'
 import { Subscriptions, type SubscriptionsNeeds } from './subscriptions.js'
 import { Unread } from './unread.js'
 
@@ -95,6 +96,10 @@ export class Readers {
   /** Also those of a resumed session that the program has not opened yet. */
   get allFilters(): string[] {
     return [...new Set([...this.filters.keys(), ...this.#resumed.filters])]
+  }
+
+  get handlers(): Pick<SubscriptionHandlers, 'isBusy' | 'stop'> {
+    return this.#subscriptions.handlers
   }
 
   start(): void {
@@ -184,6 +189,7 @@ export class Readers {
     this.#isClosing = true
     if (hasBacklog) this.#queue.stop()
     this.#subscriptions.stopDurable()
+    void this.handlers.stop()
     this.#handled.flush()
   }
 

@@ -11,14 +11,21 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
   readonly ready: Promise<void>
   readonly #reader: AsyncIterator<Broadcast<T>>
   readonly #end: () => void
+  readonly #run: (handler: (message: Broadcast<T>) => unknown) => Promise<void>
   #resolve: () => void = () => undefined
   #reject: (error: Error) => void = () => undefined
 
   /** Use `connection.subscribe`. */
-  constructor(filters: readonly string[], reader: AsyncIterator<Broadcast<T>>, end: () => void) {
+  constructor(
+    filters: readonly string[],
+    reader: AsyncIterator<Broadcast<T>>,
+    end: () => void,
+    run: (handler: (message: Broadcast<T>) => unknown) => Promise<void>,
+  ) {
     this.filters = filters
     this.#reader = reader
     this.#end = end
+    this.#run = run
     this.ready = new Promise((resolve, reject) => {
       this.#resolve = resolve
       this.#reject = reject
@@ -34,8 +41,22 @@ export class Subscription<T = Activity> implements AsyncIterable<Broadcast<T>> {
   }
 
   /**
+   * Calls the handler for one message at a time, in order, and confirms a message only when its handler has succeeded.
+   * Resolves when the subscription ends or the connection closes. `close()` waits for a running handler, so a handler
+   * may call it but must not await it.
+   *
+   * @throws what the handler throws. A durable subscription keeps that message for the next `forEach`, loop or run of
+   * the device; any other subscription ends. It also throws the errors of a loop, and BadOption if another handler or
+   * loop is reading this subscription
+   * @example await connection.subscribe('orders/#', { durable: true }).forEach(({ activity }) => charge(activity))
+   */
+  forEach(handler: (message: Broadcast<T>) => unknown): Promise<void> {
+    return this.#run(handler)
+  }
+
+  /**
    * Each message goes to one iterator. Leaving the loop with `break` ends the subscription, unless it is durable: then
-   * the next loop continues from there.
+   * the next loop continues from there. A loop that throws confirms its current message; `forEach` does not.
    */
   [Symbol.asyncIterator](): AsyncIterator<Broadcast<T>> {
     return this.#reader

@@ -3,6 +3,7 @@ import { filterMatches } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import { Subscription } from './subscription.js'
+import { SubscriptionHandlers } from './subscription-handlers.js'
 
 export interface SubscriptionsNeeds {
   /** Of what waits for each subscription. */
@@ -34,6 +35,7 @@ interface Reader {
 const maxRemembered = 10_000
 
 export class Subscriptions {
+  readonly handlers = new SubscriptionHandlers()
   readonly #needs: SubscriptionsNeeds
   /** By the number that the core knows them by. */
   readonly #readers = new Map<number, Reader>()
@@ -67,7 +69,12 @@ export class Subscriptions {
       },
     )
     const reader = isDurable ? keptOpen(queue, (hasLoop) => this.#looping(number, hasLoop)) : queue
-    const subscription = new Subscription(filters, reader, () => this.#remove(number))
+    const subscription = new Subscription(
+      filters,
+      this.handlers.guard(queue, reader),
+      () => this.#remove(number),
+      (handler) => this.handlers.run(queue, reader, handler),
+    )
     this.#readers.set(number, {
       subscription,
       queue,
@@ -135,9 +142,9 @@ export class Subscriptions {
     return oldest.filter((broadcast) => broadcast !== undefined)
   }
 
-  /** The program is done with what it has in its hands. */
+  /** Counts the current message of each loop as handled. That of a handler counts only if it succeeds. */
   settle(): void {
-    for (const { queue } of this.#readers.values()) queue.settle()
+    for (const { queue } of this.#readers.values()) if (!this.handlers.reads(queue)) queue.settle()
   }
 
   /** Durable loops get nothing more: what waits for them goes to the next run. */
