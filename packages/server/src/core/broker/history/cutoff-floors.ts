@@ -71,11 +71,9 @@ export class CutoffFloors {
   #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
     const { archive, policies } = this.needs
     if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
-    const lost = Math.max(
-      archive.topics.all.get(topic)?.removedTimestamp ?? 0,
-      archive.forgotten.of(topic || undefined).timestamp,
-    )
-    return this.#beyondCount(topic, 0, Math.min(upTo, lost))
+    const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
+    // The floor stays below the loss, so that readers are still told of it.
+    return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
