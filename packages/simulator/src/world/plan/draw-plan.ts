@@ -173,7 +173,8 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
     ...(disks === 'none' ? {} : { diskPaceMs: random.pick(diskPacesMs) }),
     codec: random.chance(0.1),
     harmMs: forgets ? harmMs + 2 * sessionLifetimeMs : harmMs,
-    healWithinMs: isFar ? 120_000 : 30_000,
+    // A client reads one window per round trip, which for the smallest is below 10 messages/s on a far link.
+    healWithinMs: isFar ? (named.some(({ window }) => window === 4) ? 600_000 : 120_000) : 30_000,
   }
   if (isAboutHistory) return withHistory(plan, ground)
   if (families.includes('absences')) return withAbsences(plan)
