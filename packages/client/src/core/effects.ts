@@ -185,6 +185,8 @@ export type ClientEvent =
     }
   | { readonly event: 'offline'; readonly server: Endpoint | undefined; readonly info: string }
   | { readonly event: 'redirected'; readonly to: Endpoint }
+  /** The server's log lacks what this client has read beyond `index`. */
+  | { readonly event: 'rewound'; readonly index: LogIndex }
   /** Activities that are no longer kept anywhere: we missed these. */
   | { readonly event: 'gap'; readonly from: LogIndex; readonly to: LogIndex; readonly missed: number }
   /** A user has come or gone; `timestamp` undefined: we learned it from a list, and cannot tell when that was. */

@@ -16,7 +16,7 @@ type LogPosition = Pick<LogPlace, 'epoch' | 'index'>
 export interface LogProgressNeeds {
   readonly options: Pick<ClientOptions, 'username' | 'resumes' | 'limits' | 'cursors'>
   readonly time: { readonly nowMs: number }
-  readonly outbox: Pick<Outbox, 'send'>
+  readonly outbox: Pick<Outbox, 'report' | 'send'>
   readonly search: Pick<ServerSearch, 'isOnline'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
 }
@@ -81,7 +81,7 @@ export class LogProgress {
   begin(lineage: Lineage, isUnconfirmed: boolean, serverHasCursors = false): void {
     this.#serverHasCursors = serverHasCursors
     this.#furthest = this.furthest
-    if (lineageEnd(lineage) < this.#seen.end) this.#rewoundAtMs = this.#needs.time.nowMs
+    if (lineageEnd(lineage) < this.#seen.end) this.#rewound(lineageEnd(lineage))
     this.#seen.startAt(lineage)
     this.#handled.cutTo(this.#seen.end)
     this.cursors.cutTo(this.#seen.end)
@@ -167,11 +167,16 @@ export class LogProgress {
     return this.#confirmations.nextDeadlineMs()
   }
 
+  #rewound(index: LogIndex): void {
+    this.#rewoundAtMs = this.#needs.time.nowMs
+    this.#needs.outbox.report({ event: 'rewound', index })
+  }
+
   /** What we had seen from this place on, if anything, is in the log no longer. */
   #cutFrom(index: LogIndex): void {
     if (index > this.#seen.end) return
     this.#furthest = this.furthest
-    this.#rewoundAtMs = this.#needs.time.nowMs
+    this.#rewound(index - 1)
     this.#handled.cutTo(index - 1)
     this.cursors.cutTo(index - 1)
     this.#confirmations.cutTo(index - 1)

@@ -19,6 +19,11 @@ export interface ConnectionEvents {
    * unread. Directly after `connect`, it reports the expired part of this user's backlog.
    */
   gap: [{ from: number; to: number; missed: number }]
+  /**
+   * Delivery continues after `index`, although this client had read further, as after a partition. The messages beyond
+   * it are not delivered again, but may get new timestamps and cursors. Emitted ahead of buffered messages.
+   */
+  rewound: [{ index: number }]
   /** A user came online or went offline. `time` is undefined if unknown. Needs `presence: true`. */
   presence: [{ username: string; online: boolean; time: Date | undefined }]
   warning: [string]
@@ -46,6 +51,9 @@ export function emitReport(event: ClientEvent, emit: Emit): void {
       afterThisTurn(() => emit('gap', gap))
       return
     }
+    case 'rewound':
+      emit('rewound', { index: event.index })
+      return
     case 'presence': {
       const { username, online, timestamp } = event
       const time = timestamp === undefined ? undefined : new Date(unixMsOfTimestamp(timestamp))
