@@ -33,6 +33,7 @@ export const suites = {
       openssl: 'openssl',
       pgrep: 'procps',
       '/usr/lib/python3/dist-packages/paho/mqtt': 'python3-paho-mqtt',
+      'redis-server': 'redis-server',
       script: 'bsdutils',
       'systemd-analyze': 'systemd',
     },

@@ -23,7 +23,9 @@ const released = (category: string): string[] => [
 const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
-const additions: Surface = {}
+const additions: Surface = {
+  '@jwp/socket.io-adapter': ['ClusterAdapter', 'Emitter', 'createEmitter'],
+}
 
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {
   unchecked.delete(category)

@@ -4,11 +4,13 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { fileURLToPath } from 'node:url'
 import { connect, type Connection } from '@jwp/client'
-import { createAdapter } from '@jwp/socket.io-adapter'
+import { createAdapter, type AdapterOptions } from '@jwp/socket.io-adapter'
 import { eventually, freePort, until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { Server } from 'socket.io'
 import { io as dial, type Socket } from 'socket.io-client'
+import { flood } from '../support/flood.js'
+import { LongLine } from '../support/long-line.js'
 import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 
 const program = fileURLToPath(new URL('../support/socket-io-process.js', import.meta.url))
@@ -147,12 +149,16 @@ async function connectionTo(t: ExecutionContext, { port }: JwpProcess): Promise<
   return connection
 }
 
-async function nodeOn(t: ExecutionContext, connection: Connection, prefix = 'socket.io'): Promise<Node> {
+async function nodeOn(
+  t: ExecutionContext,
+  connection: Connection,
+  options: AdapterOptions = {},
+): Promise<Node> {
   const errors: string[] = []
   const onError = ({ message }: Error): void => void errors.push(message)
   const http = createServer()
   const io = new Server(http, {
-    adapter: createAdapter(connection, { prefix, onError, requestTimeoutMs: 30_000 }),
+    adapter: createAdapter(connection, { onError, requestTimeoutMs: 30_000, ...options }),
     connectionStateRecovery: {},
   })
   await once(http.listen(0, '127.0.0.1'), 'listening')
@@ -178,7 +184,7 @@ test('denied topics are reported, and other prefixes on the connection keep work
   const connection = await connectionTo(t, await network.startServer('a'))
   for (const action of ['publish', 'subscribe']) {
     await operate(t, network, 'access', 'deny', action, `no-${action}/#`)
-    const { io, errors } = await nodeOn(t, connection, `no-${action}`)
+    const { io, errors } = await nodeOn(t, connection, { prefix: `no-${action}` })
     await until(() => errors.some((message) => message.includes(`cannot join no-${action}/#`)))
     await t.throwsAsync(io.fetchSockets(), { message: /may not|permission/ })
     io.emit('say', 'denied')
@@ -242,4 +248,116 @@ test('an adapter that starts while JWP is down delivers once it is back', async 
   t.is((await io.fetchSockets()).length, 1)
   await until(() => heard.length > 0)
   t.deepEqual([heard, errors], [['early'], []])
+})
+
+for (const fate of ['SIGCONT', 'SIGKILL'] as const)
+  test(`a new login does not get the session that a stalled server holds (${fate})`, async (t) => {
+    const { network, nodes, clients } = await threeOfEach(t)
+    const { socket } = clients[0]!
+    await socket.emitWithAck('count')
+    const events = (await connectionTo(t, network.server('a'))).subscribe('socket.io/events')
+    await events.ready
+    nodes[0]!.child.kill('SIGSTOP')
+    socket.auth = { user: 'bob' }
+    socket.disconnect()
+    const reconnected = reconnect(clients[0]!, nodes[1]!.port)
+    for await (const { activity } of events) if (String(activity['text']).includes('handover')) break
+    nodes[0]!.child.kill(fate)
+    await reconnected
+    t.false(socket.recovered)
+  })
+
+test('a client recovers after its server has crashed together with its JWP server', async (t) => {
+  const { network, nodes, clients } = await threeOfEach(t)
+  const stop = chatter(t, clients.slice(0, 1))
+  await untilMore(clients[2]!)
+  nodes[2]!.child.kill('SIGSTOP')
+  await network.kill('c')
+  nodes[2]!.child.kill('SIGKILL')
+  await reconnect(clients[2]!, nodes[1]!.port)
+  t.true(clients[2]!.socket.recovered)
+  await judge(t, clients, stop())
+})
+
+test('after a crash, a session has all of its many rooms', async (t) => {
+  const { nodes, clients } = await threeOfEach(t)
+  const [orphan, speaker] = clients as [Client, Client]
+  const rooms = Array.from({ length: 40 }, (_, k) => `room ${k}`)
+  for (const room of rooms)
+    await new Promise((resolve) => orphan.socket.emit('join', room).once('joined', resolve))
+  await orphan.socket.emitWithAck('count')
+  nodes[0]!.child.kill('SIGKILL')
+  await nodes[0]!.ended
+  for (const room of rooms) speaker.socket.emit('say', room, room)
+  await speaker.socket.emitWithAck('count')
+  await reconnect(orphan, nodes[2]!.port)
+  t.deepEqual(orphan.heard, rooms)
+})
+
+test('requests fail during a partition, and a recovery after the merge repeats nothing', async (t) => {
+  const network = new RealNetwork(t, { productTimeouts: true })
+  await network.startClock()
+  const lines = [
+    await LongLine.to(t, await network.portFor('a'), 0),
+    await LongLine.to(t, await network.portFor('b'), 0),
+  ] as const
+  const a = await network.startServer('a', undefined, ['--advertise', `localhost:${lines[0].port}`])
+  const b = await network.startServer('b', 'a', ['--advertise', `localhost:${lines[1].port}`], {
+    throughPort: lines[0].port,
+  })
+  const winner = await nodeOn(t, await connectionTo(t, a), { partitionTimeoutMs: 600_000 })
+  const impatient = await nodeOn(t, await connectionTo(t, a), { partitionTimeoutMs: 1 })
+  const loser = await nodeOn(t, await connectionTo(t, b))
+  const away = await greeted(t, loser)
+  const client = await greeted(t, loser)
+  t.is((await winner.io.fetchSockets()).length, 2)
+
+  for (const line of lines) line.part()
+  await until(() => impatient.errors.some((message) => message.includes('requests leave it out')))
+  t.deepEqual(await impatient.io.fetchSockets(), [])
+  await t.throwsAsync(winner.io.timeout(500).fetchSockets(), { message: /timeout reached/ })
+  loser.io.to('secret').emit('say', 'before joining')
+  const five = ['1', '2', '3', '4', '5']
+  for (const text of five) loser.io.to(client.socket.id!).emit('say', text)
+  await until(() => client.heard.includes('5'))
+  loser.io.socketsJoin('secret')
+  away.socket.io.engine.close()
+  await until(() => loser.io.sockets.sockets.size === 1)
+  winner.io.emit('say', 'other side')
+  // The longer log wins the merge.
+  await flood(a.port, { count: 500, textBytes: 10 })
+
+  for (const line of lines) line.heal()
+  await until(() => client.heard.includes('other side'))
+  t.is((await winner.io.fetchSockets()).length, 1)
+  client.socket.io.engine.close()
+  await until(() => loser.io.sockets.sockets.size === 0)
+  loser.io.to('secret').emit('say', 'missed')
+  await loser.io.fetchSockets()
+  for (const each of [client, away]) await reconnect(each, winner.port)
+  t.deepEqual(client.heard, ['hello', ...five, 'other side', 'missed'])
+  t.deepEqual([client.socket.recovered, away.socket.recovered], [true, false])
+  t.deepEqual([...winner.errors, ...loser.errors], [])
+})
+
+test('a burst of sixty 1 MB events arrives, and beyond the limit its client must reconnect', async (t) => {
+  const network = new RealNetwork(t)
+  const node = await nodeOn(t, await connectionTo(t, await network.startServer('a')))
+  const bystander = await greeted(t, node)
+  const client = await greeted(t, node)
+  const remote = node.io.sockets.sockets.get(client.socket.id!)!
+  const got: number[] = []
+  client.socket.on('large', (k: number) => got.push(k))
+  const text = 'x'.repeat(1_000_000)
+  for (let k = 0; k < 60; k++) remote.emit('large', k, text)
+  await until(() => got.length === 60)
+  t.deepEqual(node.errors, [])
+
+  for (let k = 60; k < 360; k++) remote.emit('large', k, text)
+  remote.emit('large', 360)
+  await new Promise((resolve) => client.socket.once('disconnect', resolve))
+  t.deepEqual(got, [...got.keys()])
+  t.regex(node.errors[0]!, /more than 256 MiB are waiting/)
+  await reconnect(client, node.port)
+  t.deepEqual([client.socket.recovered, bystander.socket.connected], [false, true])
 })

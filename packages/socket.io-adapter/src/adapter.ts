@@ -1,21 +1,14 @@
-/** Socket.IO's adapter contract for one namespace. Every node, the sender too, applies commands in log order. */
+/** Socket.IO's adapter contract for one namespace. A command selects this node's sockets at the call. */
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
-import { corkBatches } from './corking.js'
+import { Broadcasts, type Emit } from './broadcasts.js'
+import { emitOnServer, recoveryDurationOf, selectSockets } from './internals.js'
 import type { Link, Receiver } from './link.js'
-import {
-  isRecoverable,
-  withOffset,
-  type Command,
-  type Entry,
-  type Message,
-  type Packet,
-  type Target,
-} from './messages.js'
+import type { Seen } from './merges.js'
+import { topicOf, type Command, type Entry, type Message, type Packet, type Target } from './messages.js'
 import { Recovery } from './recovery.js'
 
-const retryMs = 1_000
-const maxLostRooms = 1_000
+const everyone: Target = { rooms: [], except: [] }
 
 const targetOf = ({ rooms, except = new Set(), flags }: BroadcastOptions): Target => ({
   rooms: [...rooms],
@@ -28,8 +21,6 @@ const optionsOf = ({ rooms, except, flags = {} }: Target): BroadcastOptions => (
   flags,
 })
 
-const acksOf = (socket: Socket): Map<unknown, unknown> => socket['acks'] as Map<unknown, unknown>
-
 /** The session store that express-session adds to a handshake is circular. */
 const detailsOf = ({ id, handshake, rooms, data }: Socket): object => ({
   ...{ id, rooms: [...rooms], data: data as unknown },
@@ -41,33 +32,36 @@ export class JwpAdapter extends Adapter implements Receiver {
   /** Named as in Socket.IO's own adapters, whose conformance tests check that both end up empty. */
   readonly requests: ReadonlyMap<string, unknown>
   readonly ackRequests: ReadonlyMap<string, unknown>
+  readonly #openLink: () => Link
   readonly #link: Link
   readonly #topic: string
+  readonly #broadcasts: Broadcasts
   readonly #recovery: Recovery | undefined
   /** Server-side events that the application has not acknowledged yet. */
   readonly #unanswered = new Set<Message>()
-  /** Whom a failed publish has affected, until the log says so. */
-  #lost: Target | undefined
   #isClosed = false
 
-  constructor(nsp: Namespace, link: Link) {
+  constructor(nsp: Namespace, openLink: () => Link) {
     super(nsp)
-    this.#link = link
-    this.#topic = link.topicOf(nsp.name)
+    this.#openLink = openLink
+    const link = (this.#link = openLink())
+    this.#topic = topicOf(link.settings.prefix, nsp.name)
     this.requests = link.requests.open
     this.ackRequests = link.acks
-    const { connectionStateRecovery: recovery } = nsp.server._opts
-    if (recovery)
-      this.#recovery = new Recovery(link, this.#topic, recovery.maxDisconnectionDuration ?? 120_000)
+    const durationMs = recoveryDurationOf(nsp)
+    if (durationMs !== undefined) this.#recovery = new Recovery(nsp, link, this.#topic, durationMs)
+    this.#broadcasts = new Broadcasts(nsp, link, durationMs !== undefined)
     link.receivers.set(this.#topic, this)
   }
 
   override async close(): Promise<void> {
+    const link = this.#link
     this.#isClosed = true
-    for (const message of this.#unanswered) this.#link.answer(message, [])
+    for (const message of this.#unanswered) link.answer(message, [])
     this.#unanswered.clear()
     this.#recovery?.close()
-    await this.#link.remove(this.#topic, this)
+    if (link.receivers.get(this.#topic) === this) link.receivers.delete(this.#topic)
+    await link.closeIfUnused()
   }
 
   /** Socket.IO does not handle a rejection, and the link reports a failure to join. */
@@ -77,23 +71,27 @@ export class JwpAdapter extends Adapter implements Receiver {
   }
 
   override broadcast(packet: Packet, opts: BroadcastOptions): void {
-    if (opts.flags?.local) super.broadcast(packet, opts)
-    else this.#publish({ kind: 'emit', to: targetOf(opts), packet })
+    const sockets = selectSockets(this, opts)
+    // A packet with an id is `socket.emit` with an acknowledgement, which no other node or replay could use.
+    if (opts.flags?.local || packet.id !== undefined)
+      return this.#broadcasts.local(sockets, packet, opts.flags)
+    const command: Emit = { kind: 'emit', to: targetOf(opts), packet }
+    this.#broadcasts.own(this.#topic, sockets, command, undefined, (seq) => this.#publish(command, seq))
   }
 
   override addSockets(opts: BroadcastOptions, rooms: string[]): void {
-    if (opts.flags?.local) super.addSockets(opts, rooms)
-    else this.#publish({ kind: 'join', to: targetOf(opts), rooms })
+    this.#tellOthers({ kind: 'join', to: targetOf(opts), rooms })
+    super.addSockets(opts, rooms)
   }
 
   override delSockets(opts: BroadcastOptions, rooms: string[]): void {
-    if (opts.flags?.local) super.delSockets(opts, rooms)
-    else this.#publish({ kind: 'leave', to: targetOf(opts), rooms })
+    this.#tellOthers({ kind: 'leave', to: targetOf(opts), rooms })
+    super.delSockets(opts, rooms)
   }
 
   override disconnectSockets(opts: BroadcastOptions, close: boolean): void {
-    if (opts.flags?.local) super.disconnectSockets(opts, close)
-    else this.#publish({ kind: 'disconnect', to: targetOf(opts), close })
+    this.#tellOthers({ kind: 'disconnect', to: targetOf(opts), close })
+    super.disconnectSockets(opts, close)
   }
 
   override broadcastWithAck(
@@ -102,69 +100,69 @@ export class JwpAdapter extends Adapter implements Receiver {
     onCount: (count: number) => void,
     ack: (value: unknown) => void,
   ): void {
+    const sockets = selectSockets(this, opts)
+    const timeoutMs = opts.flags?.timeout ?? this.#link.settings.requestTimeoutMs
+    const id = this.#broadcasts.expectAcks(sockets, timeoutMs, ack)
     // Socket.IO is about to ask for the same number, and waits for that many counts, whichever nodes answer.
     const servers = this.serverCount()
-    const counted = (clients: number): void =>
+    const counted = (remote: number): void =>
       void servers.then((count) => {
-        for (let k = 0; k < count; k++) onCount(k === 0 ? clients : 0)
+        for (let k = 0; k < count; k++) onCount(k === 0 ? sockets.length + remote : 0)
       })
-    if (opts.flags?.local) return super.broadcastWithAck(packet, opts, counted, ack)
-    const link = this.#link
-    const timeoutMs = opts.flags?.timeout ?? link.settings.requestTimeoutMs
-    let counts: ReadonlyMap<string, unknown> | undefined
-    const id = link.ask(
-      this.#topic,
-      { kind: 'emit-with-ack', to: targetOf(opts), packet },
-      timeoutMs,
-      (error, answers) => {
-        counts = answers
-        if (error !== null) link.report('a broadcast with acknowledgements has failed', error)
-        else counted([...answers.values()].flat().reduce((sum: number, count) => sum + Number(count), 0))
-      },
+    if (opts.flags?.local) {
+      this.#broadcasts.local(sockets, { ...packet, id }, opts.flags)
+      return counted(0)
+    }
+    const command: Emit = { kind: 'emit-with-ack', to: targetOf(opts), packet }
+    this.#broadcasts.own(this.#topic, sockets, command, id, (seq) =>
+      this.#collectAcks(command, { seq, timeoutMs }, counted, ack),
     )
-    link.acks.set(id, (node, value) => counts?.has(node) !== false && ack(value))
-    setTimeout(() => link.acks.delete(id), timeoutMs).unref()
   }
 
-  override fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
-    if (opts.flags?.local) return super.fetchSockets(opts)
-    const timeoutMs = opts.flags?.timeout ?? this.#link.settings.requestTimeoutMs
-    return new Promise((resolve, reject) => {
-      this.#link.ask(this.#topic, { kind: 'fetch', to: targetOf(opts) }, timeoutMs, (error, answers) =>
-        error === null ? resolve([...answers.values()].flat()) : reject(error),
-      )
-    })
+  override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
+    const sockets = selectSockets(this, opts)
+    if (opts.flags?.local) return sockets
+    return [...sockets, ...(await this.#fetch({ kind: 'fetch', to: targetOf(opts) }))]
   }
 
   override async sockets(rooms: Set<string>): Promise<Set<string>> {
     return new Set(((await this.fetchSockets({ rooms })) as Socket[]).map(({ id }) => id))
   }
 
+  async allRooms(): Promise<Set<string>> {
+    const own = [...this.rooms.keys()]
+    const answers = (await this.#fetch({ kind: 'fetch', to: everyone, roomsOnly: true })) as {
+      rooms: string[]
+    }[]
+    return new Set([...own, ...answers.flatMap(({ rooms }) => rooms)])
+  }
+
   override serverSideEmit(args: unknown[]): void {
     const ack = args.at(-1) as (error: Error | null, responses: unknown[]) => void
     if (typeof ack !== 'function') return this.#publish({ kind: 'server-emit', args })
-    this.#link.ask(
+    this.#linkForRequest().ask(
       this.#topic,
       { kind: 'server-emit', args: args.slice(0, -1) },
-      this.#link.settings.requestTimeoutMs,
+      {},
       (error, answers) => ack(error, [...answers.values()].flat()),
     )
   }
 
+  /** The listeners of `join-room` may emit, so the session learns of a change before they do. */
   override addAll(id: string, rooms: Set<string>): void {
-    void super.addAll(id, rooms)
     const socket = this.nsp.sockets.get(id)
-    if (socket !== undefined) corkBatches(socket.conn)
+    if (socket !== undefined && rooms.has(id)) this.#link.writer.connected(socket)
     // An empty dynamic namespace may be removed while a client is joining it. The next attempt gets a new one.
     if (this.#isClosed && rooms.has(id)) {
       if (!this.#link.isOpen) this.#link.report('this server was closed: create a new one')
       socket?.conn.close()
     } else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
+    void super.addAll(id, rooms)
   }
 
   override del(id: string, room: string): void {
-    void super.del(id, room)
     this.#recovery?.left(id, room)
+    void super.del(id, room)
   }
 
   override delAll(id: string): void {
@@ -178,7 +176,8 @@ export class JwpAdapter extends Adapter implements Receiver {
 
   override async restoreSession(pid: string, offset: string): Promise<Session> {
     try {
-      if (this.#lost === undefined) return (await this.#recovery?.restore(pid, offset)) as Session
+      if (!this.#link.losses.unannounced.has(this.#topic))
+        return (await this.#recovery?.restore(pid, offset)) as Session
     } catch (error) {
       this.#link.report('cannot recover a session', error)
     }
@@ -188,92 +187,131 @@ export class JwpAdapter extends Adapter implements Receiver {
   missedMessages(): void {
     const sockets = [...this.nsp.sockets.values()]
     // After a restore from a backup, the history looks complete to the clients that are away.
-    if (this.#recovery) this.#publish({ kind: 'gap', to: { rooms: [], except: [] } })
+    if (this.#recovery) this.#publish({ kind: 'gap', to: everyone })
     // The sessions must have ended before their clients arrive at other nodes.
     void Promise.resolve(this.#recovery?.endAll()).then(() => sockets.forEach(({ conn }) => conn.close()))
+  }
+
+  merged(seen: Seen): void {
+    this.#recovery?.merged(seen)
   }
 
   receive(entry: Entry): void {
     this.#recovery?.observe(entry)
     const { message } = entry
     const link = this.#link
-    switch (message?.kind) {
-      case 'emit': {
-        const { packet, to, node } = message
-        if (packet.id !== undefined && node !== link.node) return
-        const data = this.#recovery && isRecoverable(message) ? withOffset(packet, entry) : packet.data
-        return super.broadcast({ ...packet, data }, optionsOf(to))
+    if (message?.kind === 'lost') {
+      this.#recovery?.endMatching(message.to)
+      if (message.reconnect) for (const { conn } of selectSockets(this, optionsOf(message.to))) conn.close()
+    } else if (message?.kind === 'fetch' && message.handover !== undefined)
+      void Promise.resolve(this.#recovery?.handOver(message.handover)).finally(() => link.answer(message, []))
+    else if (message?.node === link.node) link.answer(message, [])
+    else if (message?.kind === 'server-emit') this.#emitOnServer(message)
+    else if (message !== undefined && 'to' in message) this.#applyToSockets(message, entry)
+  }
+
+  /** Applies another node's command. */
+  #applyToSockets(message: Extract<Message, { to: Target }>, entry: Entry): void {
+    const link = this.#link
+    const selected = selectSockets(this, optionsOf(message.to))
+    const sockets = this.#recovery?.unseenBy(selected, entry) ?? selected
+    switch (message.kind) {
+      case 'emit':
+        // The first release also logs a `socket.emit` with an acknowledgement.
+        return message.packet.id === undefined ? this.#broadcasts.foreign(sockets, entry) : undefined
+      case 'emit-with-ack': {
+        const timeoutMs = message.to.flags?.timeout ?? link.settings.requestTimeoutMs
+        const id = this.#broadcasts.expectAcks(sockets, timeoutMs, (value) =>
+          link.answer(message, [value], 'ack'),
+        )
+        link.answer(message, [sockets.length])
+        return this.#broadcasts.foreign(sockets, entry, id)
       }
-      case 'emit-with-ack':
-        return this.#emitWithAck(message)
       case 'join':
-        return super.addSockets(optionsOf(message.to), message.rooms)
+        return sockets.forEach((socket) => void socket.join(message.rooms))
       case 'leave':
-        return super.delSockets(optionsOf(message.to), message.rooms)
+        return sockets.forEach((socket) => message.rooms.forEach((room) => void socket.leave(room)))
       case 'disconnect':
-        return super.disconnectSockets(optionsOf(message.to), message.close)
+        return sockets.forEach((socket) => socket.disconnect(message.close))
       case 'fetch':
-        return void super.fetchSockets(optionsOf(message.to)).then((sockets: Socket[]) => {
-          link.answer(message, message.node === link.node ? sockets : sockets.map(detailsOf))
-        })
-      case 'server-emit':
-        return this.#emitOnServer(message)
+        return link.answer(
+          message,
+          message.roomsOnly ? [{ rooms: [...this.rooms.keys()] }] : selected.map(detailsOf),
+        )
       default:
     }
   }
 
-  #emitWithAck(message: Message & { packet: Packet; to: Target }): void {
-    const { packet, to } = message
-    let awaited = 0
-    const onCount = (count: number): void => this.#link.answer(message, [(awaited = count)])
-    super.broadcastWithAck(packet, optionsOf(to), onCount, (value) => {
-      awaited--
-      this.#link.answer(message, [value], 'ack')
-    })
-    // Sockets would keep the callback for as long as their client does not answer.
-    setTimeout(() => {
-      if (awaited > 0) for (const socket of this.nsp.sockets.values()) acksOf(socket).delete(packet.id)
-    }, to.flags?.timeout).unref()
-  }
-
   #emitOnServer(message: Message & { args: unknown[] }): void {
     const link = this.#link
-    const args = message.args as [string, ...unknown[]]
-    if (message.node === link.node) return link.answer(message, [])
-    if (message.request === undefined) return this.nsp._onServerSideEmit(args)
+    if (message.request === undefined) return emitOnServer(this.nsp, message.args)
     this.#unanswered.add(message)
     setTimeout(() => this.#unanswered.delete(message), link.settings.requestTimeoutMs).unref()
-    this.nsp._onServerSideEmit([
-      ...args,
+    emitOnServer(this.nsp, [
+      ...message.args,
       (value: unknown) => this.#unanswered.delete(message) && link.answer(message, [value]),
     ])
   }
 
-  #publish(command: Command): void {
-    this.#link.publish(this.#topic, command).catch((error) => {
-      this.#link.report(`cannot publish "${command.kind}" in ${this.nsp.name}`, error)
-      if (this.#recovery === undefined || !('to' in command) || command.to.flags?.volatile) return
-      this.#recovery.endMatching(command.to)
-      const { rooms, except } = command.to
-      const earlier = this.#lost?.rooms
-      // One announcement covers all failures so far. Without rooms it means everyone.
-      const union = earlier?.length && rooms.length ? [...new Set([...earlier, ...rooms])] : []
-      this.#lost = earlier
-        ? { rooms: union.length > maxLostRooms ? [] : union, except: [] }
-        : { rooms, except }
-      if (!earlier) void this.#announceLoss()
+  /** Each other node answers with the number of its receivers, and then with their acknowledgements. */
+  #collectAcks(
+    command: Emit,
+    asking: { seq: number | undefined; timeoutMs: number },
+    onCount: (count: number) => void,
+    ack: (value: unknown) => void,
+  ): void {
+    const link = this.#linkForRequest()
+    let counts: ReadonlyMap<string, unknown> | undefined
+    let awaited = 0
+    const id = link.ask(this.#topic, command, asking, (error, answers) => {
+      counts = answers
+      const count = [...answers.values()].flat().reduce((sum: number, each) => sum + Number(each), 0)
+      if ((awaited += count) === 0) link.acks.delete(id)
+      if (error !== null) link.report('a broadcast with acknowledgements has failed', error)
+      else onCount(count)
+    })
+    link.acks.set(id, (node, value) => {
+      if (counts?.has(node) === false) return
+      if (--awaited === 0) link.acks.delete(id)
+      ack(value)
+    })
+    setTimeout(() => link.acks.delete(id), asking.timeoutMs).unref()
+  }
+
+  #fetch(command: Extract<Command, { kind: 'fetch' }>): Promise<unknown[]> {
+    return new Promise((resolve, reject) => {
+      this.#linkForRequest().ask(
+        this.#topic,
+        command,
+        { timeoutMs: command.to.flags?.timeout },
+        (error, answers) => (error === null ? resolve([...answers.values()].flat()) : reject(error)),
+      )
     })
   }
 
-  /** Other nodes, and later replays, learn from the log who has missed something. */
-  async #announceLoss(): Promise<void> {
-    for (let to; (to = this.#lost) && this.#link.isOpen;) {
-      try {
-        await this.#link.publish(this.#topic, { kind: 'lost', to })
-        if (this.#lost === to) this.#lost = undefined
-      } catch {
-        await new Promise((resolve) => setTimeout(resolve, retryMs).unref())
-      }
-    }
+  /** An asynchronous `disconnect` handler may outlast `io.close()`. The server then rejoins for its request. */
+  #linkForRequest(): Link {
+    const link = this.#openLink()
+    if (this.#isClosed) void link.closeIfUnused()
+    return link
+  }
+
+  #tellOthers(command: Extract<Command, { to: Target }>): void {
+    if (command.to.flags?.local) return
+    const { order, outbox, isOpen } = this.#link
+    this.#publish(
+      command,
+      isOpen && !outbox.isFull ? order.add(this.#topic, command, [], undefined) : undefined,
+    )
+  }
+
+  #publish(command: Command, seq?: number): void {
+    const { outbox, order, losses, report } = this.#link
+    outbox.publish(this.#topic, command, { seq }).catch((error) => {
+      report(`cannot publish "${command.kind}" in ${this.nsp.name}`, error)
+      const loss = losses.add(this.#topic, command, error)
+      if (loss !== undefined) this.#recovery?.endMatching(loss.to)
+      if (seq !== undefined) order.failed(seq)
+    })
   }
 }

@@ -1,20 +1,24 @@
 /** Messages as JSON text with binary attachments, in parts that fit JWP's line limit. */
+import { types } from 'node:util'
 import type { Broadcast } from '@jwp/client'
 import type { Message } from './messages.js'
 
-type Part = { text: string; part: number; parts: number }
+export type Part = { text: string; part: number; parts: number }
 type Attachment = [path: string[], base64: string]
+/** Values that JSON has flattened, innermost first. */
+type Flattened = [path: string[], type: 'Date' | 'Map' | 'Set']
+type Found = { attachments: Attachment[]; flattened: Flattened[]; kind: Message['kind'] }
 type Tree = Record<string, unknown>
 
 /** A character takes at most three bytes on the wire, and a line has 1 MiB. */
 const partLength = 300_000
 const maxLength = 16 * 1_024 * 1_024
 const abandonedAfterMs = 3_600_000
+const keepsDates = new Set<Message['kind']>(['ack', 'emit', 'emit-with-ack', 'session'])
 
 /** @throws if the message is too large, or not serialisable */
 export function encode(message: Message): Part[] {
-  const attachments: Attachment[] = []
-  const text = JSON.stringify([detach(message, [], attachments), attachments])
+  const text = textOf(message, message.kind)
   if (text.length > maxLength) throw new RangeError(`its JSON exceeds ${maxLength} characters`)
   const parts = Math.ceil(text.length / partLength)
   if (parts === 1) return [{ text, part: 1, parts }]
@@ -22,24 +26,38 @@ export function encode(message: Message): Part[] {
   return Array.from({ length: parts }, (_, k) => ({ text: slice(k), part: k + 1, parts }))
 }
 
+export function textOf(value: unknown, kind: Message['kind']): string {
+  const found: Found = { attachments: [], flattened: [], kind }
+  const tree = detach(value, [], found)
+  return JSON.stringify([tree, found.attachments, ...found.flattened])
+}
+
 /** Attachments are located by path, since a payload could imitate a placeholder. Copies only what it changes. */
-function detach(value: unknown, path: string[], attachments: Attachment[]): unknown {
+function detach(value: unknown, path: string[], found: Found): unknown {
   if (typeof value !== 'object' || value === null) return value
-  const view = value instanceof ArrayBuffer ? new Uint8Array(value) : value
+  const view = types.isArrayBuffer(value) ? new Uint8Array(value) : value
   if (ArrayBuffer.isView(view)) {
-    attachments.push([
+    found.attachments.push([
       [...path],
       Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString('base64'),
     ])
     return null
   }
+  // Recovery in memory returns the very same `socket.data`, and a parser other than JSON may know dates.
+  if (found.kind === 'session' && (types.isMap(value) || types.isSet(value))) {
+    const items = detach([...(value as Iterable<unknown>)], path, found)
+    found.flattened.push([[...path], types.isMap(value) ? 'Map' : 'Set'])
+    return items
+  }
   const { toJSON } = value as Tree
+  if (toJSON !== undefined && types.isDate(value) && keepsDates.has(found.kind))
+    found.flattened.push([[...path], 'Date'])
   const tree = (typeof toJSON === 'function' ? toJSON.call(value) : value) as Tree | null
   if (typeof tree !== 'object' || tree === null) return tree
   let copy: Tree | undefined
   for (const key of Object.keys(tree)) {
     path.push(key)
-    const item = detach(tree[key], path, attachments)
+    const item = detach(tree[key], path, found)
     path.pop()
     if (item !== tree[key]) (copy ??= (Array.isArray(tree) ? tree.slice() : { ...tree }) as Tree)[key] = item
   }
@@ -67,15 +85,20 @@ export class Decoder {
 }
 
 function decode(text: string): Message {
-  const [message, attachments] = JSON.parse(text) as [Message, Attachment[]]
-  for (const [path, base64] of attachments)
-    path.reduce(
-      (tree, key, depth) => {
-        if (!Object.hasOwn(tree, key)) throw new TypeError('an attachment has no place')
-        if (depth === path.length - 1) tree[key] = Buffer.from(base64, 'base64')
-        return tree[key] as Tree
-      },
-      message as unknown as Tree,
-    )
-  return message
+  const [message, attachments, ...flattened] = JSON.parse(text) as [Tree, Attachment[], ...Flattened[]]
+  for (const [path, base64] of attachments) replace(message, path, () => Buffer.from(base64, 'base64'))
+  for (const [path, type] of flattened)
+    replace(message, path, (flat) => {
+      if (type === 'Date') return new Date(String(flat))
+      return type === 'Set' ? new Set(flat as unknown[]) : new Map(flat as [unknown, unknown][])
+    })
+  return message as Message
+}
+
+function replace(root: Tree, path: string[], valueFor: (old: unknown) => unknown): void {
+  path.reduce((tree, key, depth) => {
+    if (!Object.hasOwn(tree, key)) throw new TypeError('an attachment has no place')
+    if (depth === path.length - 1) tree[key] = valueFor(tree[key])
+    return tree[key] as Tree
+  }, root)
 }

@@ -4,14 +4,15 @@ import type { Namespace, Server } from 'socket.io'
 import type { Adapter } from 'socket.io-adapter'
 import { JwpAdapter } from './adapter.js'
 import { Link } from './link.js'
+import { settingsOf, type AdapterOptions } from './settings.js'
 
-export interface AdapterOptions {
-  /** The topic below which the adapter works. Servers with one prefix form one application (default: `socket.io`). */
-  readonly prefix?: string | undefined
-  /** How long requests and the steps of a recovery wait for the cluster (default: 5,000). */
-  readonly requestTimeoutMs?: number | undefined
-  /** Called for each failure that has no caller to reject (default: `process.emitWarning`). */
-  readonly onError?: ((error: Error) => void) | undefined
+export { createEmitter, type Emitter } from './emitter.js'
+export type { AdapterOptions }
+
+/** The type of `io.of('/').adapter`. */
+export interface ClusterAdapter extends Adapter {
+  /** The namespace's rooms on all servers, including the room that each socket has under its id. */
+  allRooms(): Promise<Set<string>>
 }
 
 /**
@@ -22,24 +23,14 @@ export interface AdapterOptions {
 export function createAdapter(
   connection: Connection,
   options: AdapterOptions = {},
-): (nsp: Namespace) => Adapter {
-  const { prefix = 'socket.io', requestTimeoutMs = 5_000 } = options
-  const { onError = (error: Error): void => process.emitWarning(error) } = options
-  if (typeof (connection as Partial<Connection> | undefined)?.subscribe !== 'function')
-    throw new TypeError('createAdapter: pass the result of `await connect()`')
-  if (typeof prefix !== 'string' || !/^[\w.:-]{1,48}(\/[\w.:-]{1,48}){0,3}$/.test(prefix))
-    throw new TypeError(
-      'createAdapter: prefix must be 1 to 4 topic levels of up to 48 letters, digits or _.:-',
-    )
-  if (!Number.isInteger(requestTimeoutMs) || requestTimeoutMs < 1 || requestTimeoutMs >= 2 ** 31)
-    throw new TypeError('createAdapter: requestTimeoutMs must be a positive 32-bit integer')
-  if (typeof onError !== 'function') throw new TypeError('createAdapter: onError must be a function')
-
+): (nsp: Namespace) => ClusterAdapter {
+  const settings = settingsOf('createAdapter', connection, options)
   const links = new WeakMap<Server, Link>()
   // Socket.IO calls it with `new`, which rules out an arrow function.
-  return function (nsp: Namespace): Adapter {
-    if (links.get(nsp.server)?.isOpen !== true)
-      links.set(nsp.server, new Link(connection, { prefix, requestTimeoutMs, onError }))
-    return new JwpAdapter(nsp, links.get(nsp.server)!)
+  return function (nsp: Namespace): ClusterAdapter {
+    return new JwpAdapter(nsp, () => {
+      if (links.get(nsp.server)?.isOpen !== true) links.set(nsp.server, new Link(connection, settings))
+      return links.get(nsp.server)!
+    })
   }
 }

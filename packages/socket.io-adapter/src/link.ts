@@ -1,166 +1,251 @@
 /** One Socket.IO server's traffic with the cluster. Its namespaces share one subscription, so they cost no filters. */
-import { createHash, randomUUID } from 'node:crypto'
-import type { Connection, Subscription } from '@jwp/client'
-import { Decoder, encode } from './codec.js'
-import type { Command, Entry, Message } from './messages.js'
+import { randomUUID } from 'node:crypto'
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
+import type { Broadcast, Connection, Subscription } from '@jwp/client'
+import { Decoder } from './codec.js'
+import { Losses } from './losses.js'
+import { LostNodes } from './lost-nodes.js'
+import { Merges, type Seen } from './merges.js'
+import type { Command, Entry, Message, Point } from './messages.js'
 import { Nodes } from './nodes.js'
+import { Outbox } from './outbox.js'
+import { ProgramOrder } from './program-order.js'
 import { Requests, type Done } from './requests.js'
+import type { Settings } from './settings.js'
+import { Writer } from './writer.js'
 
 export interface Receiver {
   receive(entry: Entry): void
   missedMessages(): void
+  /** Called before the first entry of the log that has replaced this node's. */
+  merged(seen: Seen): void
 }
 
-type Settings = { prefix: string; requestTimeoutMs: number; onError: (error: Error) => void }
+interface Asking {
+  readonly timeoutMs?: number | undefined
+  readonly seq?: number | undefined
+  /** The only node whose answer is awaited. */
+  readonly only?: string
+}
 
-export const hashOf = (...texts: string[]): string =>
-  createHash('sha256').update(JSON.stringify(texts)).digest('hex')
+const closingPollMs = 5
 
 export class Link {
-  readonly node = randomUUID()
+  readonly node: string
   readonly nodes: Nodes
-  readonly requests = new Requests(() => this.nodes.all)
+  readonly outbox: Outbox
+  readonly order: ProgramOrder
+  readonly writer: Writer
+  readonly losses: Losses
+  readonly merges = new Merges()
+  readonly report: Settings['report']
+  readonly requests = new Requests((only) => (only === undefined ? this.nodes.all : this.nodes.reachable))
   /** The receivers of clients' acknowledgements, by request. */
   readonly acks = new Map<string, (node: string, value: unknown) => void>()
   /** By the topic of their namespace. */
   readonly receivers = new Map<string, Receiver>()
-  /** The timestamp of the last entry applied. */
-  position = 0
   isOpen = true
+  /** The timestamp of the last entry applied. */
+  #position = 0
   readonly #echoes = new Map<string, (entry: Entry) => void>()
   readonly #subscription: Subscription
-  #lastSend: Promise<unknown> = Promise.resolve()
-  #deafness: Error | undefined
+  readonly #lostNodes: LostNodes
+  #closing: Promise<void> | undefined
 
   constructor(
     readonly connection: Connection,
     readonly settings: Settings,
   ) {
-    const { prefix } = settings
+    const { prefix, partitionTimeoutMs, report } = settings
+    this.report = report
+    this.outbox = new Outbox(connection)
+    this.node = this.outbox.node
+    this.order = new ProgramOrder(this.outbox)
+    this.writer = new Writer(this.order, this.outbox, settings)
+    this.losses = new Losses(this.outbox, () => this.isOpen)
     this.#subscription = connection.subscribe([
       `${prefix}/events/#`,
       `${prefix}/sessions/+/claims`,
       `${prefix}/answers/${this.node}`,
+      `$members/${prefix}/nodes/+`,
     ])
     // Marks where this node's subscription has begun. If that is denied, so is joining, which reports it.
-    this.publish(`${prefix}/events`, { kind: 'hello' }).catch(() => undefined)
-    // Presence overtakes buffered messages, among which may be the last answer of a node that has left.
-    const onChange = (): void =>
-      void setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
-    this.nodes = new Nodes(connection, `${prefix}/nodes`, this.node, onChange, (error) => {
-      if (this.isOpen) this.report(`cannot join ${prefix}/#`, this.#deafness ?? error)
+    this.#announce('hello')
+    this.#lostNodes = new LostNodes(partitionTimeoutMs, () => {
+      report(`a server has been cut off for ${partitionTimeoutMs} ms; requests leave it out until it returns`)
+      this.#checkRequests()
     })
-    connection.on('gap', this.#onGap)
+    this.nodes = new Nodes(
+      connection,
+      `${prefix}/nodes`,
+      this.node,
+      this.#lostNodes,
+      this.#checkRequests,
+      (error) => {
+        if (this.isOpen) report(`cannot join ${prefix}/#`, this.outbox.failure ?? error)
+      },
+    )
+    connection.on('gap', this.#onGap).on('rewound', this.#onRewound)
     void this.#read()
   }
 
-  topicOf(namespace: string): string {
-    const isPlain = /^(\/[\w-]{1,48}){1,4}$/.test(namespace)
-    return `${this.settings.prefix}/events${namespace === '/' ? '' : isPlain ? namespace : `/~${hashOf(namespace)}`}`
-  }
-
-  async publish(topic: string, command: Command, request?: string): Promise<void> {
-    if (this.#deafness !== undefined) throw this.#deafness
-    const sends = encode({ ...command, node: this.node, request }).map((part) =>
-      this.connection.send(part, { topic }),
-    )
-    await (this.#lastSend = sends.length === 1 ? sends[0]! : Promise.all(sends))
+  get now(): Point {
+    const { last } = this.order
+    return last === undefined ? [this.#position] : [this.#position, [this.node, last.seq]]
   }
 
   /** Resolves once this node has applied the command, and so everything before it. */
   echo(
     topic: string,
     command: Command,
-    id: string = randomUUID(),
-    timeoutMs = this.settings.requestTimeoutMs,
+    request: string = randomUUID(),
+    { timeoutMs, seq }: Asking = {},
   ): Promise<Entry> {
     if (!this.isOpen) return Promise.reject(new Error('the adapter is closed'))
     let timer: NodeJS.Timeout
     return new Promise<Entry>((resolve, reject) => {
-      timer = setTimeout(() => reject(new Error('timeout reached: JWP has not answered')), timeoutMs)
-      this.#echoes.set(id, resolve)
-      this.publish(topic, command, id).catch(reject)
+      timer = setTimeout(
+        () => reject(new Error('timeout reached: JWP has not answered')),
+        timeoutMs ?? this.settings.requestTimeoutMs,
+      )
+      this.#echoes.set(request, resolve)
+      this.outbox.publish(topic, command, { request, seq }).catch((error: Error) => {
+        if (seq !== undefined) this.order.failed(seq)
+        reject(error)
+      })
     }).finally(() => {
       clearTimeout(timer)
-      this.#echoes.delete(id)
+      this.#echoes.delete(request)
     })
   }
 
-  ask(topic: string, command: Command, timeoutMs: number, done: Done): string {
-    return this.requests.ask(
-      (id) => this.echo(topic, command, id, timeoutMs).then(() => this.nodes.ready),
-      timeoutMs,
-      done,
-    )
+  ask(topic: string, command: Command, asking: Asking, done: Done): string {
+    const { timeoutMs = this.settings.requestTimeoutMs, only } = asking
+    const publish = (id: string): Promise<unknown> =>
+      this.echo(topic, command, id, asking).then(() => this.nodes.ready)
+    return this.requests.ask(publish, timeoutMs, done, only)
   }
 
   answer({ node, request }: Message, values: unknown[], kind: 'answer' | 'ack' = 'answer'): void {
     if (node === this.node) return this.#answered({ kind, values, node, request })
-    this.publish(`${this.settings.prefix}/answers/${node}`, { kind, values }, request).catch((error) => {
-      this.report('cannot answer another server', error)
-    })
+    this.outbox
+      .publish(`${this.settings.prefix}/answers/${node}`, { kind, values }, { request })
+      .catch((error) => {
+        this.report('cannot answer another server', error)
+      })
   }
 
-  report(what: string, cause?: unknown): void {
-    const why = cause instanceof Error ? `: ${cause.message}` : ''
-    // A handler that throws must not end the reading loop.
-    process.nextTick(this.settings.onError, new Error(`@jwp/socket.io-adapter: ${what}${why}`, { cause }))
+  /** Leaves the cluster once no namespace is left and the program's last calls have finished, or the timeout. */
+  async closeIfUnused(): Promise<void> {
+    if (this.receivers.size === 0) await (this.#closing ??= this.#close())
   }
 
-  /** With the last namespace, leaves the cluster and waits, for a limited time, for what is still being sent. */
-  async remove(topic: string, receiver: Receiver): Promise<void> {
-    if (this.receivers.get(topic) === receiver) this.receivers.delete(topic)
-    if (this.receivers.size > 0 || !this.isOpen) return
+  async #close(): Promise<void> {
+    const untilMs = performance.now() + this.settings.requestTimeoutMs
+    const isBusy = (): boolean =>
+      this.requests.open.size + this.acks.size > 0 || this.order.last !== undefined
+    // A `disconnect` handler may await a request, and then emit.
+    await nextTurn()
+    while (isBusy() && this.receivers.size === 0 && performance.now() < untilMs) await sleep(closingPollMs)
+    if (this.receivers.size > 0) return void (this.#closing = undefined)
     this.isOpen = false
-    this.connection.off('gap', this.#onGap)
+    this.connection.off('gap', this.#onGap).off('rewound', this.#onRewound)
     this.#subscription.unsubscribe()
-    for (const request of this.requests.open.values()) request.end(new Error('the adapter is closed'))
+    this.#abandon(new Error('timeout reached: the adapter is closed'))
+    this.#announce('bye')
     await new Promise((resolve) => {
-      const timer = setTimeout(resolve, this.settings.requestTimeoutMs)
-      void Promise.allSettled([this.#lastSend, this.nodes.leave()])
+      const timer = setTimeout(resolve, Math.max(0, untilMs - performance.now()))
+      void Promise.allSettled([this.outbox.lastSend, this.nodes.leave()])
         .then(resolve)
         .then(() => clearTimeout(timer))
     })
   }
 
+  #abandon(error: Error): void {
+    if (this.order.last !== undefined)
+      this.report("this server's clients may have missed its last events", error)
+    this.order.abandonUpTo()
+    for (const request of this.requests.open.values()) request.end(error)
+  }
+
+  #announce(kind: 'hello' | 'bye'): void {
+    this.outbox.publish(`${this.settings.prefix}/events`, { kind }).catch(() => undefined)
+  }
+
+  /** Presence overtakes buffered messages, among which may be the last answer of a node that has left. */
+  readonly #checkRequests = (): void => {
+    setImmediate(() => this.requests.open.forEach((request) => this.requests.check(request)))
+  }
+
   readonly #onGap = ({ missed }: { missed: number }): void => {
     this.report(`this server has missed up to ${missed} messages; its clients must reconnect`)
+    this.order.abandonUpTo()
     for (const receiver of this.receivers.values()) receiver.missedMessages()
+  }
+
+  /** The event overtakes buffered messages. The echo comes after all of the replaced log's. */
+  readonly #onRewound = ({ index }: { index: number }): void => {
+    const request = randomUUID()
+    const end = this.merges.expect(index)
+    this.#echoes.set(request, () => {
+      this.#echoes.delete(request)
+      end()
+    })
+    this.outbox
+      .publish(`${this.settings.prefix}/events`, { kind: 'sync' }, { request })
+      .catch(() => undefined)
   }
 
   async #read(): Promise<void> {
     const decoder = new Decoder()
     try {
-      for await (const raw of this.#subscription) {
-        if (raw.past !== undefined) continue
-        this.position = raw.timestamp
+      for await (const raw of this.#subscription)
         try {
-          this.#apply({ raw, message: decoder.take(raw) ?? undefined })
+          this.#take(raw, decoder)
         } catch (error) {
           this.report(`cannot apply a message on ${raw.topic}`, error)
         }
-      }
+      this.#abandon(new Error('the connection is closed'))
     } catch (error) {
-      this.#deafness = error as Error
+      this.outbox.failure = error as Error
       this.report('this server no longer receives messages', error)
-      for (const request of this.requests.open.values()) request.end(this.#deafness)
+      this.#abandon(error as Error)
       // The others must not wait for its answers. If leaving fails, the connection has ended, which also leaves.
       await this.nodes.leave().catch(() => undefined)
     }
+  }
+
+  #take(raw: Broadcast, decoder: Decoder): void {
+    if (raw.topic!.startsWith('$')) {
+      this.#lostNodes.observe(raw)
+      return this.#checkRequests()
+    }
+    if (raw.past !== undefined) return
+    const seen = this.merges.take(raw)
+    this.#position = raw.timestamp
+    if (seen !== undefined) for (const receiver of this.receivers.values()) receiver.merged(seen)
+    this.#apply({ raw, message: decoder.take(raw) ?? undefined })
   }
 
   #apply(entry: Entry): void {
     const { raw, message } = entry
     if (message?.kind === 'answer' || message?.kind === 'ack') return this.#answered(message)
     if (message?.kind === 'hello') this.requests.started(message.node)
+    if (message?.kind === 'bye') {
+      this.#lostNodes.ended(message.node)
+      this.#checkRequests()
+    }
     if (message?.request !== undefined) {
       this.requests.logged(message.request)
       this.#echoes.get(message.request)?.(entry)
     }
-    const receiver = this.receivers.get(message?.kind === 'session' ? message.topic : raw.topic!)
+    const receiver = this.receivers.get(
+      message !== undefined && 'topic' in message ? message.topic : raw.topic!,
+    )
     if (receiver !== undefined) receiver.receive(entry)
     else if (message?.request !== undefined && message.kind !== 'sync' && message.kind !== 'session')
       this.answer(message, [])
+    if (message?.node === this.node && message.seq !== undefined) this.order.arrived(message.seq, entry)
   }
 
   #answered({ kind, values, node, request = '' }: Message & { values: unknown[] }): void {

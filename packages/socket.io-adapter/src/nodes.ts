@@ -1,5 +1,6 @@
 /** The running Socket.IO servers, from room presence. */
 import type { Connection, Room } from '@jwp/client'
+import type { LostNodes } from './lost-nodes.js'
 
 type State = { nodes: string[] }
 
@@ -22,17 +23,27 @@ export class Nodes {
     connection: Connection,
     topic: string,
     private readonly self: string,
+    private readonly lost: LostNodes,
     private readonly onChange: () => void,
     private readonly onFailed: (error: unknown) => void,
   ) {
     this.#room = connection.presence<State>(topic, { graceMs })
     this.#local = (sharing.get(this.#room) ?? new Set<string>()).add(self)
     sharing.set(this.#room, this.#local)
-    this.#room.on('change', onChange).on('leave', this.#onLeave).on('closed', this.#onClosed)
+    this.#room
+      .on('change', onChange)
+      .on('join', this.#onJoin)
+      .on('leave', this.#onLeave)
+      .on('closed', this.#onClosed)
     this.#join(false)
   }
 
+  /** The nodes that may be running. */
   get all(): Set<string> {
+    return new Set([...this.reachable, ...this.lost.all])
+  }
+
+  get reachable(): Set<string> {
     const members = [...this.#room.members.values()]
     return new Set([this.self, ...this.#local, ...members.flatMap(({ state }) => state?.nodes ?? [])])
   }
@@ -55,12 +66,26 @@ export class Nodes {
 
   #stop(): void {
     this.#isWatching = false
+    for (const node of this.lost.all) this.lost.forget(node)
     clearTimeout(this.#retry)
-    this.#room.off('change', this.onChange).off('leave', this.#onLeave).off('closed', this.#onClosed)
+    this.#room
+      .off('change', this.onChange)
+      .off('join', this.#onJoin)
+      .off('leave', this.#onLeave)
+      .off('closed', this.#onClosed)
   }
 
-  readonly #onLeave = (id: string): void => {
+  readonly #onLeave = (id: string, { state }: { state: State }): void => {
     if (id === this.#room.id) this.#join(false)
+    else
+      this.lost.left(
+        id,
+        (state?.nodes ?? []).filter((node) => !this.reachable.has(node)),
+      )
+  }
+
+  readonly #onJoin = (_id: string, { state }: { state: State }): void => {
+    for (const node of state?.nodes ?? []) this.lost.forget(node)
   }
 
   /** Otherwise requests would succeed with this node's answer alone. */

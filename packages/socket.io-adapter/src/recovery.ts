@@ -1,204 +1,254 @@
-/** Connection state recovery for one namespace: saves the sessions of its sockets, and takes over saved ones. */
-import type { Socket } from 'socket.io'
+/** Connection state recovery for one namespace: holds the sessions of its sockets, and takes over saved ones. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { Namespace, Socket } from 'socket.io'
 import type { Session } from 'socket.io-adapter'
 import { Backlog } from './backlog.js'
-import { hashOf, type Link } from './link.js'
-import type { Entry, SavedSession, Target } from './messages.js'
-import { Rooms } from './rooms.js'
+import { HeldSession } from './held-session.js'
+import { encodePacket, pidOf } from './internals.js'
+import type { Link } from './link.js'
+import { Logins } from './logins.js'
+import type { Seen } from './merges.js'
+import { eventPacket, hashOf, isRecoverable, type Entry, type Handover, type Target } from './messages.js'
+import { decodeAll, Rooms } from './rooms.js'
 import { SessionReader, topicOfSession, type Found } from './saved-sessions.js'
 
-interface Held extends Pick<SavedSession, 'data' | 'generation' | 'key' | 'offset' | 'position' | 'sid'> {
-  readonly rooms: Rooms
-  /** Undefined from the claim until Socket.IO has connected the socket. */
-  socket?: Socket
-  timer?: NodeJS.Timeout
-  isDirty?: boolean
-  isEnded?: boolean
-}
-
-/** Private in Socket.IO's types. */
-type Internals = { pid: string; packet(packet: { type: number; data: unknown[] }): void }
-const eventPacket = 2
+/** Before a handover, the holder reads what the client has sent last, which may be a logout. */
+const lastPacketsMs = 50
+/** Room presence needs over 5 s to drop a holder that has crashed together with its JWP server. */
+const leastHandoverMs = 10_000
 
 export class Recovery {
-  readonly #held = new Map<string, Held>()
+  readonly #held = new Map<string, HeldSession>()
+  /** Recovered sessions that may have had a message which this node has yet to get. */
+  readonly #merged = new Map<string, Rooms>()
   readonly #backlog: Backlog
-  /** A killed node saves no disconnect, so sessions are saved this often. */
+  readonly #logins: Logins
   readonly #refreshMs: number
 
   constructor(
+    nsp: Namespace,
     private readonly link: Link,
     private readonly topic: string,
     private readonly durationMs: number,
   ) {
     this.#backlog = new Backlog(link.connection, topic, link.settings.requestTimeoutMs)
+    this.#logins = new Logins(nsp)
     this.#refreshMs = Math.min(60_000, Math.max(1_000, durationMs / 2))
   }
 
   observe(entry: Entry): void {
     const { message } = entry
-    if (message?.kind !== 'session') this.#backlog.add(entry)
-    if (message?.kind === 'lost') this.endMatching(message.to)
-    if (message?.kind !== 'session') return
-    // The client has returned before this node noticed that it was gone.
-    const held = this.#held.get(message.sid)
-    if (held === undefined || held.generation >= message.generation) return
-    this.#forget(held)
+    if (message?.kind !== 'session') return this.#backlog.add(entry)
+    // The client has returned at a node that took this one for dead.
+    const held = 'sid' in message ? this.#held.get(message.sid) : undefined
+    if (held === undefined || held.identity.generation >= message.generation) return
+    this.#release(held)
     held.socket?.disconnect()
+  }
+
+  /** Leaves out the sockets that got this entry at another node, before a merge. */
+  unseenBy(sockets: Socket[], { raw }: Entry): Socket[] {
+    return this.#merged.size === 0 ? sockets : sockets.filter(({ id }) => !this.#merged.get(id)?.hasSeen(raw))
   }
 
   joined(socket: Socket, rooms: Iterable<string>): void {
     const known = this.#held.get(socket.id)
-    const held = known?.socket === socket ? known : this.#adopt(socket, known)
+    const held =
+      known?.socket === socket ? known : socket.recovered ? this.#resume(socket, known) : this.#begin(socket)
     if (held === undefined) return void socket.conn.close()
-    for (const room of rooms) held.rooms.join(room, this.link.position)
-    this.#saveSoon(held)
+    for (const room of rooms) held.change('join', room, this.link.now)
   }
 
   left(sid: string, room: string): void {
-    const held = this.#held.get(sid)
-    held?.rooms.leave(room, this.link.position)
-    if (held?.socket !== undefined) this.#saveSoon(held)
+    this.#held.get(sid)?.change('leave', room, this.link.now)
   }
 
   /** By default the session ends, unless its client was lost in the middle of a recovery. */
   release(sid: string, state?: 'disconnected'): void {
     const held = this.#held.get(sid)
-    if (held === undefined) return
-    this.#forget(held)
-    void this.#save(held, state ?? (held.socket === undefined ? 'disconnected' : 'ended'))
+    if (held !== undefined)
+      this.#release(held, state ?? (held.socket === undefined ? 'disconnected' : 'ended'))
   }
 
   endMatching(to: Target): void {
-    for (const held of this.#held.values()) if (held.rooms.matches(to, Infinity)) void this.#end(held)
+    for (const held of this.#held.values()) if (held.rooms.matches(to)) void held.end()
   }
 
   endAll(): Promise<unknown> {
     this.#backlog.clear()
-    return Promise.all([...this.#held.values()].map((held) => this.#end(held)))
+    return Promise.all([...this.#held.values()].map((held) => held.end()))
+  }
+
+  merged(seen: Seen): void {
+    const { link } = this
+    this.#backlog.clear()
+    // This outdates the saves of the clients that are away, whose timestamps are those of the replaced log.
+    link.outbox.publish(this.topic, { kind: 'merged', merges: link.merges.count }).catch((error) => {
+      link.report('cannot announce a merge', error)
+    })
+    for (const held of this.#held.values())
+      if (held.socket !== undefined && held.rooms.merged(link.now, seen)) held.refresh()
+      else void held.end()
   }
 
   close(): void {
-    for (const { sid } of this.#held.values()) this.release(sid, 'disconnected')
+    for (const sid of this.#held.keys()) this.release(sid, 'disconnected')
+  }
+
+  /** The client has returned before this node noticed that it was gone. Closing its old transport saves the session. */
+  async handOver({ sid, offset, login }: Handover): Promise<void> {
+    if (this.#held.has(sid)) await sleep(lastPacketsMs)
+    const held = this.#held.get(sid)
+    // A second client with the same offset must not displace the first.
+    if (held?.identity.login === login && offset > held.offset) held.socket?.conn.close(true)
   }
 
   async restore(pid: string, offsetText: string): Promise<Session | null> {
     if (!/^\d{1,20}$/.test(offsetText)) return null
     const { link, topic } = this
-    const [key, offset] = [hashOf(topic, pid), Number(offsetText)]
+    const [key, offset, login] = [hashOf(topic, pid), Number(offsetText), this.#logins.of(pid)]
     this.#backlog.use()
     try {
       // This node may lag behind the one that the client has left.
       const nowMs = (await link.echo(topic, { kind: 'sync' })).raw.time.getTime()
       const reader = new SessionReader(link, key, nowMs - this.durationMs - this.#refreshMs)
-      const saved = await reader.read()
-      if (saved === undefined || !this.#mayClaim(saved, offset, nowMs)) return null
-      await this.#backlog.reach(offset)
-      if (this.#backlog.after(offset) === undefined) return null
+      const saved = await this.#findReleased(reader, { offset, login }, nowMs)
+      if (saved === undefined) return null
 
-      const claim: SavedSession = { ...saved, state: 'claimed', generation: saved.generation + 1, offset }
-      const { message } = await link.echo(`${topicOfSession(link, key)}/claims`, claim)
+      const { sid, rooms, data } = saved
+      const held = new HeldSession(link, { key, topic, sid, login, generation: saved.generation + 1 }, rooms)
+      Object.assign(held, { data, offset, position: [saved.position, saved.positionSent] })
+      const { message } = await link.echo(`${topicOfSession(link, key)}/claims`, held.whole('claimed'))
       if ((await reader.read())?.request !== message?.request) return null
 
-      const held: Held = { ...claim, rooms: new Rooms(saved.membership) }
       const missedPackets = this.#catchUp(held, offset)
       if (missedPackets === undefined) return null
       this.#backlog.use()
-      this.#held.set(held.sid, held)
+      this.#held.set(sid, held)
       // A middleware that never answers must not keep the backlog for ever.
-      held.timer = setTimeout(() => this.release(held.sid), 60_000).unref()
-      return { sid: held.sid, pid, rooms: [...held.rooms.joined.keys()], data: held.data, missedPackets }
+      held.timer = setTimeout(() => this.release(sid), 60_000).unref()
+      return { sid, pid, rooms: [...rooms.joined.keys()], data, missedPackets }
     } finally {
       this.#backlog.release()
     }
   }
 
-  #mayClaim(saved: Found, offset: number, nowMs: number): boolean {
-    if (saved.state === 'ended' || offset < saved.membership.since) return false
-    if (saved.state === 'disconnected') return nowMs - saved.atMs <= this.durationMs
-    // A second client with the same offset must not displace the first.
-    return offset > saved.offset || !this.link.nodes.all.has(saved.node)
+  /** The session, if it can be recovered and its holder has given it up or is gone. */
+  async #findReleased(
+    reader: SessionReader,
+    client: Omit<Handover, 'sid'>,
+    nowMs: number,
+  ): Promise<Found | undefined> {
+    const { nodes } = this.link
+    const isCurrent = ({ state, rooms, atMs }: Found): boolean =>
+      state !== 'ended' &&
+      client.offset >= rooms.oldestOffset &&
+      (state !== 'disconnected' || nowMs - atMs <= this.durationMs)
+    await nodes.ready.catch(() => undefined)
+    const running = nodes.all
+    const first = await reader.read()
+    if (first === undefined || !isCurrent(first)) return undefined
+    await this.#backlog.reach(client.offset)
+    if (!this.#canReplay(first, client.offset)) return undefined
+    if (first.state === 'disconnected') return first
+    // Without presence, every holder would seem dead.
+    await nodes.ready
+    if (!running.has(first.node) && !nodes.all.has(first.node)) return first
+
+    const hasAnswered = await this.#askHolder(first, client)
+    const saved = await reader.read()
+    if (saved?.generation !== first.generation || !isCurrent(saved) || !this.#canReplay(saved, client.offset))
+      return undefined
+    if (saved.state === 'disconnected') return saved
+    // A holder that has crashed just now, or is cut off, may have missed a logout or be unable to save it.
+    return !hasAnswered && (saved.login ?? client.login) === client.login ? saved : undefined
   }
 
-  #catchUp(held: Held, after: number): unknown[][] | undefined {
-    const entries = this.#backlog.after(after)
-    const events = entries && held.rooms.replay(entries, held.position)
-    held.position = entries?.at(-1)?.raw.timestamp ?? after
-    return events
+  #canReplay({ node, merges = 0 }: Found, offset: number): boolean {
+    const entries = this.#backlog.after(offset)
+    if (entries === undefined || !decodeAll(entries)) return false
+    return !entries.some(
+      ({ message }) => message?.kind === 'merged' && message.node === node && message.merges > merges,
+    )
   }
 
-  /** Live delivery begins now, so a recovered socket first gets what has arrived since `restore`. */
-  #adopt(socket: Socket, claimed: Held | undefined): Held | undefined {
-    const { id: sid, pid } = socket as unknown as Internals & { id: string }
-    const { position } = this.link
-    if (!socket.recovered) {
-      const rooms = new Rooms({
-        since: position,
-        joined: [...socket.rooms].map((room) => [room, position]),
-        left: [],
-      })
-      const held = {
-        sid,
-        key: hashOf(this.topic, pid),
-        generation: 0,
-        offset: 0,
-        position,
-        data: null,
-        rooms,
-        socket,
-      }
-      this.#held.set(sid, held)
-      return held
-    }
-    if (claimed === undefined || claimed.isEnded) return undefined
-    const before = [...claimed.rooms.joined.keys()]
-    const events = this.#catchUp(claimed, claimed.position)
-    this.#forget(claimed)
-    this.#held.set(sid, Object.assign(claimed, { socket, timer: undefined }))
-    if (events === undefined) return void this.#end(claimed)
-    for (const data of events) (socket as unknown as Internals).packet({ type: eventPacket, data })
-    for (const room of before) if (!claimed.rooms.joined.has(room)) void socket.leave(room)
-    void socket.join([...socket.rooms, ...claimed.rooms.joined.keys()])
-    return claimed
-  }
-
-  #forget(held: Held): void {
-    this.#held.delete(held.sid)
-    clearTimeout(held.timer)
-    if (held.socket === undefined) this.#backlog.release()
-  }
-
-  /** After the current handler, so that one save has all its changes, including those to `socket.data`. */
-  #saveSoon(held: Held): void {
-    if (held.isDirty || held.isEnded) return
-    held.isDirty = true
-    clearTimeout(held.timer)
-    held.timer = setTimeout(() => this.#saveSoon(held), this.#refreshMs).unref()
-    queueMicrotask(() => {
-      held.isDirty = false
-      if (this.#held.get(held.sid) === held) void this.#save(held, 'connected')
+  /** @returns false if it has left room presence instead of answering */
+  #askHolder({ node, sid }: Found, client: Omit<Handover, 'sid'>): Promise<boolean> {
+    const { link, topic } = this
+    const nobody = { rooms: [sid], except: [sid] }
+    const asking = { only: node, timeoutMs: Math.max(leastHandoverMs, link.settings.requestTimeoutMs) }
+    return new Promise((resolve, reject) => {
+      link.ask(
+        topic,
+        { kind: 'fetch', to: nobody, handover: { sid, ...client } },
+        asking,
+        (error, answers) => (error === null ? resolve(answers.has(node)) : reject(error)),
+      )
     })
   }
 
-  async #end(held: Held): Promise<void> {
-    if (held.isEnded) return
-    held.isEnded = true
-    await this.#save(held, 'ended')
+  #catchUp(held: HeldSession, after: number): unknown[][] | undefined {
+    const entries = this.#backlog.after(after)
+    const events = entries && held.rooms.replay(entries, held.position)
+    held.position = [entries?.at(-1)?.raw.timestamp ?? after]
+    return events
   }
 
-  async #save(held: Held, wanted: SavedSession['state']): Promise<void> {
+  #begin(socket: Socket): HeldSession {
     const { link, topic } = this
-    const { key, sid, generation, offset, socket, rooms } = held
-    const state = held.isEnded ? 'ended' : wanted
-    const data: unknown = state === 'ended' ? null : socket ? socket.data : held.data
-    const position = socket ? link.position : held.position
-    const saved = { state, key, topic, sid, generation, offset, position, membership: rooms.membership, data }
-    try {
-      await link.publish(topicOfSession(link, key), { kind: 'session', ...saved })
-    } catch (error) {
-      link.report(`cannot save the session of ${sid}`, error)
-      // An earlier save must not be recovered in its place.
-      await this.#end(held)
+    const [pid, { now }] = [pidOf(socket), link]
+    const rooms = new Rooms({ since: now[0], sinceSent: now[1], joined: [], left: [] })
+    for (const room of socket.rooms) rooms.join(room, now)
+    const login = this.#logins.of(pid, socket)
+    const held = new HeldSession(
+      link,
+      { key: hashOf(topic, pid), topic, sid: socket.id, login, generation: 0 },
+      rooms,
+    )
+    this.#held.set(socket.id, held)
+    held.connected(socket, this.#refreshMs)
+    return held
+  }
+
+  /** Live delivery begins now, so a recovered socket first gets what has arrived since `restore`. */
+  #resume(socket: Socket, held: HeldSession | undefined): HeldSession | undefined {
+    if (held === undefined || held.isEnded) return undefined
+    const { joined } = held.rooms
+    const before = [...joined.keys()]
+    const events = this.#catchUp(held, held.position[0])
+    if (held.socket === undefined) this.#backlog.release()
+    held.connected(socket, this.#refreshMs)
+    if (events === undefined || !this.#applyPending(socket, held.rooms)) return void held.end()
+    if (held.rooms.hasMerged) this.#merged.set(socket.id, held.rooms)
+    for (const data of events)
+      this.link.writer.write(socket, encodePacket(socket.nsp, { type: eventPacket, data }))
+    for (const room of before) if (!joined.has(room)) void socket.leave(room)
+    void socket.join([...socket.rooms, ...joined.keys()])
+    return held
+  }
+
+  /**
+   * This node's latest commands were too early to find the socket, and are too late for its replay.
+   * @returns false if one of them was to disconnect it
+   */
+  #applyPending(socket: Socket, rooms: Rooms): boolean {
+    const { node, now, order, writer } = this.link
+    for (const { topic, command, receivers, seq } of order.pending) {
+      if (topic !== this.topic || !('to' in command) || !rooms.matches(command.to)) continue
+      if (command.kind === 'disconnect') return false
+      if ('rooms' in command)
+        for (const room of command.rooms) rooms[command.kind](room, [now[0], [node, seq]])
+      if (command.kind !== 'emit' || !isRecoverable(command)) continue
+      receivers.push(socket)
+      writer.await(socket, seq)
     }
+    return true
+  }
+
+  #release(held: HeldSession, state?: 'disconnected' | 'ended'): void {
+    this.#held.delete(held.identity.sid)
+    this.#merged.delete(held.identity.sid)
+    if (held.socket === undefined) this.#backlog.release()
+    held.release(state)
   }
 }

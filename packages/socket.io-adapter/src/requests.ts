@@ -7,6 +7,8 @@ interface Request {
   expected?: string[]
   /** The nodes that have started after it, and may never see it; undefined until it has come back. */
   latecomers?: Set<string>
+  /** The only node that is awaited. */
+  readonly only: string | undefined
   end(error: Error | null): void
 }
 
@@ -15,16 +17,17 @@ export type Done = (error: Error | null, answers: ReadonlyMap<string, unknown[]>
 export class Requests {
   readonly open = new Map<string, Request>()
 
-  constructor(private readonly nodes: () => Set<string>) {}
+  constructor(private readonly nodes: (only?: string) => Set<string>) {}
 
   /** @param publish resolves once this node has applied the request. @returns the request's id */
-  ask(publish: (id: string) => Promise<unknown>, timeoutMs: number, done: Done): string {
+  ask(publish: (id: string) => Promise<unknown>, timeoutMs: number, done: Done, only?: string): string {
     const id = randomUUID()
     const timer = setTimeout(() => {
       request.end(new Error(`timeout reached: missing ${this.#missing(request)} responses`))
     }, timeoutMs)
     const request: Request = {
       answers: new Map(),
+      only,
       end: (error) => {
         clearTimeout(timer)
         if (this.open.delete(id)) process.nextTick(done, error, request.answers)
@@ -59,10 +62,10 @@ export class Requests {
     if (request.expected !== undefined && this.#missing(request) === 0) request.end(null)
   }
 
-  #missing({ expected, answers, latecomers }: Request): number {
-    const nodes = this.nodes()
+  #missing({ expected, answers, latecomers, only }: Request): number {
+    const nodes = this.nodes(only)
     return (expected ?? [...nodes]).filter(
-      (node) => nodes.has(node) && !answers.has(node) && !latecomers?.has(node),
+      (node) => nodes.has(node) && !answers.has(node) && !latecomers?.has(node) && node === (only ?? node),
     ).length
   }
 }

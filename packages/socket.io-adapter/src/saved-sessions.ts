@@ -1,9 +1,11 @@
 /** Sessions as ordinary messages, so that retention removes them. Topics cost the broker memory, so sessions share 256. */
 import { Decoder } from './codec.js'
 import type { Link } from './link.js'
-import type { Message, SavedSession } from './messages.js'
+import type { Message, SavedSession, SessionUpdate } from './messages.js'
+import { Rooms } from './rooms.js'
 
-export type Found = Message & SavedSession & { atMs: number }
+export type Found = Omit<SavedSession, 'membership'> &
+  Pick<Message, 'node' | 'request'> & { rooms: Rooms; atMs: number }
 
 export const topicOfSession = (link: Link, key: string): string =>
   `${link.settings.prefix}/sessions/${key.slice(0, 2)}`
@@ -39,12 +41,20 @@ export class SessionReader {
         const saved = decoder.take(raw)
         if (saved?.kind !== 'session' || saved.key !== this.key) continue
         const lead = saved.generation - (this.#current?.generation ?? -1)
-        if (lead > 0 || (lead === 0 && saved.state !== 'claimed'))
-          this.#current = { ...saved, atMs: raw.time.getTime() }
+        if ('changes' in saved) this.#update(saved, lead)
+        else if (lead > 0 || (lead === 0 && saved.state !== 'claimed'))
+          this.#current = { ...saved, rooms: new Rooms(saved.membership), atMs: raw.time.getTime() }
       }
       this.#after = page.cursor
       more = page.more
     }
     return this.#current
+  }
+
+  #update({ changes, changedData, position, positionSent }: SessionUpdate, lead: number): void {
+    const current = this.#current
+    if (lead !== 0 || current?.state !== 'connected') return
+    for (const [kind, room, at] of changes) current.rooms[kind](room, at)
+    Object.assign(current, { position, positionSent }, changedData && { data: changedData[0] })
   }
 }

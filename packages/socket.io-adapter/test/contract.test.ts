@@ -1,7 +1,7 @@
 /** Socket.IO's API across three servers. */
 import { isDeepStrictEqual } from 'node:util'
 import type { Connection } from '@jwp/client'
-import { createAdapter } from '@jwp/socket.io-adapter'
+import { createAdapter, createEmitter, type ClusterAdapter } from '@jwp/socket.io-adapter'
 import { eventually, until } from '@jwp/transport'
 import test from 'ava'
 import { Server } from 'socket.io'
@@ -237,7 +237,8 @@ test('servers are counted, also those that share a connection', async (t) => {
   t.is((await first.io.fetchSockets()).length, 2)
   await third.io.close()
   await untilCount(1)
-  await t.throwsAsync(third.io.fetchSockets(), { message: 'the adapter is closed' })
+  t.is((await third.io.fetchSockets()).length, 1, 'a closed server rejoins for a late request')
+  await untilCount(1)
   t.deepEqual(cluster.errors, [])
 })
 
@@ -291,4 +292,94 @@ test('a server that is removed from the others, or cannot join them, reports it 
     t.is((await eventually('it answers', () => io.fetchSockets().catch(() => undefined))).length, 2)
   }
   t.is(cluster.errors.length, 2)
+})
+
+test('an idle client gets every volatile event of a batch', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  await settle(nodes[0], clients)
+  const moves = [1, 2, 3, 4, 5, 6, 7, 8]
+  for (const move of moves) nodes[0].io.volatile.emit('say', move)
+  await settle(nodes[0], clients)
+  for (const { heard } of clients) t.deepEqual(heard, moves)
+})
+
+test('the order of calls holds across the namespaces of one connection, with the values at the call', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  const { socket, heard } = await cluster.client(node)
+  node.io.of('/side').on('connection', (side) => {
+    const value = [1]
+    node.io.emit('say', value)
+    value[0] = 2
+    side.emit('say', value)
+    value[0] = 3
+    side.conn.close()
+  })
+  socket.io
+    .socket('/side')
+    .on('say', (value) => heard.push(value))
+    .connect()
+  await until(() => socket.disconnected)
+  t.deepEqual(heard, [[1], [2]])
+})
+
+test('a failed broadcast does not hold up what follows it', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  const { remote, heard } = await cluster.client(node)
+  node.io.emit('say', 1)
+  node.io.emit('say', 2n)
+  remote.emit('say', 3)
+  await until(() => heard.length === 2)
+  t.deepEqual(heard, [1, 3])
+})
+
+test('a disconnect handler can make requests and emit while its server closes, and afterwards', async (t) => {
+  const cluster = new Cluster(t)
+  const [a, b] = await cluster.three()
+  const [leaving, staying] = await cluster.clients([a, b] as const)
+  const announce = async (): Promise<boolean> => a.io.emit('say', (await a.io.fetchSockets()).length)
+  leaving.remote.on('disconnect', () => void announce().then(announce))
+  await a.io.close()
+  await announce()
+  await a.connection.close()
+  await settle(b, [staying])
+  t.deepEqual([staying.heard, cluster.errors], [[1, 1, 1], []])
+  await t.throwsAsync(announce(), { message: /closed/ })
+  t.regex(String(await new Promise((resolve) => a.io.serverSideEmit('late', resolve))), /closed/)
+})
+
+test('an emitter commands the servers without being one', async (t) => {
+  const cluster = new Cluster(t)
+  const nodes = await cluster.three()
+  const clients = await cluster.clients(nodes)
+  const ids = clients.map(({ remote }) => remote.id)
+  const notes: unknown[] = []
+  nodes[1].io.of('/side').on('note', (value) => notes.push(value))
+  const errors: Error[] = []
+  const emitter = createEmitter(await cluster.connection(), {
+    prefix: cluster.prefix,
+    onError: (error) => errors.push(error),
+  })
+  emitter.socketsJoin(['red', 'blue'])
+  emitter.in(ids[0]!).socketsLeave(['red', 'blue'])
+  emitter.to('red').except(ids[2]!).compress(false).emit('say', Buffer.of(1))
+  emitter.of('side').emit('say', 'elsewhere')
+  emitter.of('side').serverSideEmit('note', 7)
+  emitter.in(ids[2]!).disconnectSockets()
+  await emitter.flush()
+  await settle(nodes[0], clients.slice(0, 2))
+  t.deepEqual([...clients.map(({ heard }) => heard), notes], [[], [Buffer.of(1)], [], [7]])
+  const adapter = nodes[0].io.sockets.adapter as ClusterAdapter
+  t.deepEqual([...(await adapter.allRooms())], [ids[0], ids[1], 'red', 'blue'])
+  t.is(await adapter.serverCount(), 3)
+
+  t.throws(() => emitter.emit('disconnect'), { message: /reserved/ })
+  t.throws(() => emitter.emit('ask', () => undefined), { message: /acknowledgements/ })
+  emitter.emit('say', 1n)
+  await t.throwsAsync(emitter.flush(), { message: /BigInt/ })
+  await emitter.flush()
+  await until(() => errors.length === 1)
 })

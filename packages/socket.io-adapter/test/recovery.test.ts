@@ -240,3 +240,69 @@ test('the clients of a server that shuts down recover at another', async (t) => 
   t.deepEqual(back.heard, ['meanwhile'])
   t.deepEqual(cluster.errors, [])
 })
+
+test('a connected session is not given to another login, even if the logout has yet to arrive', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const [a, b] = await cluster.three()
+  const ann = await cluster.client(a, { user: 'ann' })
+  await settle(a, [ann])
+  for (const node of [a, b])
+    t.false((await cluster.client(node, { auth: authOf(ann), user: 'bob' })).socket.recovered)
+  t.true(ann.remote.connected)
+  t.true((await cluster.client(b, { auth: await drop(a, ann), user: 'ann, renewed' })).socket.recovered)
+})
+
+test('a handover has the latest data', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const [a, b] = await cluster.three()
+  const client = await cluster.client(a)
+  await settle(a, [client])
+  const data = { since: new Date(7), seats: new Map([['a', new Set([Buffer.of(1), new Date(8)])]]) }
+  client.remote.data = data
+  t.deepEqual((await cluster.client(b, { auth: authOf(client) })).remote.data, data)
+})
+
+test("a replay selects a server's own events by the rooms at the call", async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const [a, b] = await cluster.three()
+  const client = await cluster.client(a)
+  await settle(a, [client])
+  const auth = authOf(client)
+  a.io.to('red').emit('say', 'before joining')
+  a.io.socketsJoin('red')
+  a.io.to('red').emit('say', 'member')
+  a.io.except('red').emit('say', 'others')
+  void client.remote.leave('red')
+  a.io.to('red').emit('say', 'after leaving')
+  client.remote.conn.close(true)
+  const back = await cluster.client(b, { auth })
+  t.deepEqual([back.heard, back.remote.rooms.has('red')], [['member'], false])
+})
+
+test('a recovering socket gets the commands that its new server has just sent', async (t) => {
+  const cluster = new Cluster(t, { connectionStateRecovery: { skipMiddlewares: false } })
+  const [a, b] = await cluster.three()
+  const auth = await drop(a, await cluster.client(a))
+  b.io.use((_socket, next) => {
+    b.io.to('red').emit('say', 'before joining')
+    b.io.socketsJoin('red')
+    b.io.to('red').emit('say', 1)
+    next()
+  })
+  b.io.on('connection', () => b.io.local.to('red').emit('say', 2))
+  const back = await cluster.client(b, { auth })
+  await settle(b, [back])
+  t.deepEqual(back.heard, [1, 2])
+})
+
+test('a join logs the same amount however many rooms and data the session has', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const node = await cluster.node()
+  const client = await cluster.client(node)
+  client.remote.data = { profile: 'x'.repeat(5_000) }
+  for (let k = 0; k < 900; k++) await client.remote.join(`room ${k}`)
+  await settle(node, [client])
+  const { messages, more } = await node.connection.history(`${cluster.prefix}/sessions/#`, { limit: 1_000 })
+  t.false(more)
+  t.true(messages.map(({ activity }) => activity['text']).join('').length < 900 * 400)
+})

@@ -58,6 +58,8 @@ export interface Auth {
 export class Cluster {
   readonly prefix = randomUUID()
   readonly errors: Error[] = []
+  /** For the nodes that start from now on. */
+  libraries = { Server, createAdapter }
   readonly #nodes: Node[] = []
   readonly #sockets: ClientSocket[] = []
   readonly #connections: Connection[] = []
@@ -82,14 +84,14 @@ export class Cluster {
   async node(options: AdapterOptions = {}, shared?: Connection): Promise<Node> {
     const connection = shared ?? (await this.connection())
     const onError = (error: Error): void => void this.errors.push(error)
-    const adapter = createAdapter(connection, {
+    const adapter = this.libraries.createAdapter(connection, {
       prefix: this.prefix,
       requestTimeoutMs: 60_000,
       onError,
       ...options,
     })
     const http = createServer()
-    const io = new Server(http, { ...this.serverOptions, adapter })
+    const io = new this.libraries.Server(http, { ...this.serverOptions, adapter })
     await once(http.listen(0, '127.0.0.1'), 'listening')
     await io.sockets.adapter.serverCount()
     const node = { io, connection, port: (http.address() as AddressInfo).port }
@@ -114,11 +116,12 @@ export class Cluster {
   /** With `auth` it presents a session, as a client does when it reconnects. */
   async client(
     { io, port }: Node,
-    { namespace = '/', auth }: { namespace?: string; auth?: Auth } = {},
+    { namespace = '/', auth, user }: { namespace?: string; auth?: Auth; user?: string } = {},
   ): Promise<Client> {
     const socket = dial(`http://127.0.0.1:${port}`, {
       ...{ transports: ['websocket'], reconnection: false, forceNew: true, autoConnect: false },
     }).io.socket(namespace)
+    socket.auth = { user }
     if (auth !== undefined) Object.assign(socket, { _pid: auth.pid, _lastOffset: auth.offset })
     this.#sockets.push(socket)
     const heard: unknown[] = []

@@ -1,0 +1,122 @@
+/** A session at the node that holds it, and its saves. */
+import type { Socket } from 'socket.io'
+import { textOf } from './codec.js'
+import type { Link } from './link.js'
+import { hashOf, type Point, type RoomChange, type SavedSession, type SessionUpdate } from './messages.js'
+import type { Rooms } from './rooms.js'
+import { topicOfSession } from './saved-sessions.js'
+
+type Identity = Pick<SavedSession, 'generation' | 'key' | 'login' | 'sid' | 'topic'>
+
+/** Up to these sizes, every save has the whole session. Beyond them, a room change saves only the difference. */
+const [smallRooms, smallData] = [16, 1_000]
+
+export class HeldSession {
+  /** Undefined from the claim until Socket.IO has connected the socket. */
+  socket: Socket | undefined
+  /** Until then: its `socket.data`, and how far the log has been replayed. */
+  data: unknown
+  position: Point = [0]
+  /** The offset that this generation has recovered from. */
+  offset = 0
+  isEnded = false
+  timer: NodeJS.Timeout | undefined
+  #isReleased = false
+  /** Undefined: no save is scheduled. */
+  #changes: RoomChange[] | undefined
+  /** A hash of the saved `socket.data`; undefined: the next save must be whole. */
+  #savedData: string | undefined
+
+  constructor(
+    private readonly link: Link,
+    readonly identity: Identity,
+    readonly rooms: Rooms,
+  ) {}
+
+  /** A killed node saves no disconnect, so sessions are saved whole at this interval. */
+  connected(socket: Socket, refreshMs: number): void {
+    this.socket = socket
+    clearTimeout(this.timer)
+    this.timer = setInterval(() => this.refresh(), refreshMs).unref()
+    this.refresh()
+  }
+
+  change(kind: 'join' | 'leave', room: string, at: Point): void {
+    this.rooms[kind](room, at)
+    if (this.socket !== undefined) this.#saveSoon().push([kind, room, at])
+  }
+
+  refresh(): void {
+    this.#savedData = undefined
+    this.#saveSoon()
+  }
+
+  /** Without a state, another node has the session now. */
+  release(state?: 'disconnected' | 'ended'): void {
+    this.#isReleased = true
+    clearTimeout(this.timer)
+    if (state === undefined) return
+    const saved = this.whole(state)
+    // A `disconnect` handler may still change `socket.data`.
+    queueMicrotask(() => void this.#save(() => saved))
+  }
+
+  async end(): Promise<void> {
+    if (this.isEnded) return
+    this.isEnded = true
+    await this.#save(() => this.whole('ended'))
+  }
+
+  whole(wanted: SavedSession['state']): SavedSession {
+    const { link, socket } = this
+    const state = this.isEnded ? 'ended' : wanted
+    const [position, positionSent] = socket ? link.now : this.position
+    return {
+      ...{
+        kind: 'session',
+        state,
+        ...this.identity,
+        offset: Number.MAX_SAFE_INTEGER,
+        position,
+        positionSent,
+      },
+      merges: link.merges.count,
+      membership: state === 'ended' ? { since: 0, joined: [], left: [] } : this.rooms.membership,
+      data: state === 'ended' ? null : socket ? socket.data : this.data,
+    }
+  }
+
+  /** After the current handler, so that one save has all its changes, including those to `socket.data`. */
+  #saveSoon(): RoomChange[] {
+    if (this.#changes !== undefined) return this.#changes
+    const changes = (this.#changes = [])
+    queueMicrotask(() => {
+      this.#changes = undefined
+      if (!this.#isReleased && !this.isEnded) void this.#save(() => this.#update(changes))
+    })
+    return changes
+  }
+
+  #update(changes: RoomChange[]): SavedSession | SessionUpdate {
+    const data: unknown = this.socket!.data
+    const [text, savedData] = [textOf(data, 'session'), this.#savedData]
+    this.#savedData = hashOf(text)
+    const isSmall = this.rooms.size <= smallRooms && text.length <= smallData
+    if (savedData === undefined || isSmall || changes.length > this.rooms.size) return this.whole('connected')
+    const { key, generation } = this.identity
+    const [position, positionSent] = this.link.now
+    const update = { kind: 'session', state: 'ended', key, generation, position, positionSent } as const
+    return { ...update, changes, changedData: savedData === this.#savedData ? undefined : [data] }
+  }
+
+  async #save(build: () => SavedSession | SessionUpdate): Promise<void> {
+    const { link, identity } = this
+    try {
+      await link.outbox.publish(topicOfSession(link, identity.key), build())
+    } catch (error) {
+      link.report(`cannot save the session of ${identity.sid}`, error)
+      // An earlier save must not be recovered in its place.
+      await this.end()
+    }
+  }
+}

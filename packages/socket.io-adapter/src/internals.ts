@@ -1,0 +1,123 @@
+/**
+ * Every use of what Socket.IO and Engine.IO keep private. Hooks replace methods of single objects, never of prototypes.
+ * The differential test runs on the oldest and the newest supported Socket.IO.
+ */
+import type { Writable } from 'node:stream'
+import type { Namespace, Socket } from 'socket.io'
+import type { Adapter, BroadcastFlags, BroadcastOptions } from 'socket.io-adapter'
+import type { Packet } from './messages.js'
+
+type WriteOptions = { compress?: boolean | undefined; volatile?: boolean | undefined }
+export type Encoded = { frames: (string | Uint8Array)[]; options: WriteOptions; isVolatile: boolean }
+export type Engine = Socket['conn']
+
+interface PrivateSocket {
+  readonly pid: string
+  readonly acks: Map<unknown, unknown>
+  packet: (packet: Packet, flags?: BroadcastFlags) => void
+  ondisconnect: () => void
+  notifyOutgoingListeners(packet: Packet): void
+}
+
+interface PrivateAdapter {
+  apply(options: BroadcastOptions, visit: (socket: Socket) => void): void
+  _encode(packet: object, options: WriteOptions): Encoded['frames']
+}
+
+type PrivateNamespace = { _createSocket: (client: Socket['client'], auth: object) => Promise<Socket> }
+/** Long-polling, WebTransport and uWebSockets.js have no such stream, and need none. */
+type PrivateTransport = { socket?: { _socket?: Partial<Writable> } }
+
+const connectPacket = 0
+const privateOf = (socket: Socket): PrivateSocket => socket as unknown as PrivateSocket
+
+export const pidOf = (socket: Socket): string => privateOf(socket).pid
+export const acksOf = (socket: Socket): Map<unknown, unknown> => privateOf(socket).acks
+export const nextAckId = (nsp: Namespace): number => nsp._ids++
+
+export function notifyOutgoing(socket: Socket, packet: Packet): void {
+  privateOf(socket).notifyOutgoingListeners(packet)
+}
+
+export function emitOnServer(nsp: Namespace, args: unknown[]): void {
+  nsp._onServerSideEmit(args as [string, ...unknown[]])
+}
+
+/** Undefined without connection state recovery. */
+export function recoveryDurationOf(nsp: Namespace): number | undefined {
+  const { connectionStateRecovery: recovery } = nsp.server._opts
+  return recovery ? (recovery.maxDisconnectionDuration ?? 120_000) : undefined
+}
+
+export function selectSockets(adapter: Adapter, options: BroadcastOptions): Socket[] {
+  const sockets: Socket[] = []
+  ;(adapter as unknown as PrivateAdapter).apply(options, (socket) => void sockets.push(socket))
+  return sockets
+}
+
+/** Encodes a packet once for all receivers, including its WebSocket frame. */
+export function encodePacket(
+  { adapter, name }: Namespace,
+  packet: Packet,
+  flags: BroadcastFlags = {},
+): Encoded {
+  const options = { compress: flags.compress }
+  const frames = (adapter as unknown as PrivateAdapter)._encode({ ...packet, nsp: name }, options)
+  return { frames, options, isVolatile: flags.volatile === true }
+}
+
+export function writeFrames(socket: Socket, { frames, options }: Encoded): void {
+  ;(socket.client as unknown as { writeToEngine(...args: unknown[]): void }).writeToEngine(frames, options)
+}
+
+/**
+ * @param takesPacket gets the events, acknowledgements and disconnects that bypass the adapter; false: write it now
+ * @param onLeave the client has left the namespace
+ */
+export function hookSocket(
+  socket: Socket,
+  takesPacket: (packet: Packet, flags?: BroadcastFlags) => boolean,
+  onLeave: () => void,
+): void {
+  const hooked = privateOf(socket)
+  const { packet: write, ondisconnect } = hooked
+  hooked.packet = (packet, flags): void => {
+    if (packet.type === connectPacket || !takesPacket(packet, flags)) write.call(socket, packet, flags)
+  }
+  hooked.ondisconnect = (): void => {
+    onLeave()
+    ondisconnect.call(socket)
+  }
+}
+
+/** @param schedule decides when a graceful close happens */
+export function hookEngine(engine: Engine, schedule: (close: () => void) => void): void {
+  const close = engine.close.bind(engine)
+  engine.close = (discard): void => (discard === true ? close(true) : schedule(() => close()))
+  // JWP delivers in batches, and Engine.IO would write each packet of a batch with a system call of its own.
+  engine.on('flush', (packets: unknown[]) => {
+    const stream =
+      packets.length > 1 ? (engine.transport as unknown as PrivateTransport).socket?._socket : undefined
+    if (stream?.cork === undefined) return
+    stream.cork()
+    process.nextTick(() => stream.uncork?.())
+  })
+}
+
+/**
+ * `restoreSession` is not told who asks.
+ * @param onLogin is called just before it, and its result with the new socket, before any middleware
+ */
+export function hookLogins(
+  nsp: Namespace,
+  onLogin: (auth: object, request: Socket['request'] | undefined) => (socket: Socket) => void,
+): void {
+  const hooked = nsp as unknown as PrivateNamespace
+  const { _createSocket: create } = hooked
+  hooked._createSocket = (client, auth): Promise<Socket> => {
+    const onCreated = onLogin(auth, client.request)
+    const created = create.call(nsp, client, auth)
+    created.then(onCreated, () => undefined)
+    return created
+  }
+}

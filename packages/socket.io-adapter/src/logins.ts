@@ -1,0 +1,43 @@
+/** What clients log in with. A client keeps presenting its session after a logout, also with another user's login. */
+import { randomUUID } from 'node:crypto'
+import type { Namespace, Socket } from 'socket.io'
+import { hookLogins } from './internals.js'
+import { hashOf } from './messages.js'
+
+/** These change with each connection. */
+const engineParameters = ['EIO', 'b64', 'sid', 't', 'transport']
+
+function fingerprintOf(auth: object, request: Socket['request'] | undefined): string {
+  const { authorization, cookie } = request?.headers ?? {}
+  const query = new URLSearchParams(request?.url?.replace(/^[^?]*/, ''))
+  for (const name of engineParameters) query.delete(name)
+  try {
+    return hashOf(
+      JSON.stringify([{ ...auth, pid: undefined, offset: undefined }, authorization, cookie]),
+      String(query),
+    )
+  } catch {
+    // It is nested too deeply, and equals no other.
+    return randomUUID()
+  }
+}
+
+export class Logins {
+  readonly #bySocket = new WeakMap<Socket, string>()
+  #current = ''
+
+  constructor(nsp: Namespace) {
+    hookLogins(nsp, (auth, request) => {
+      const fingerprint = (this.#current = fingerprintOf(auth, request))
+      return (socket) => this.#bySocket.set(socket, fingerprint)
+    })
+  }
+
+  /**
+   * Salted with the private session id, since the log keeps it.
+   * @param socket by default, the one that Socket.IO is about to create
+   */
+  of(pid: string, socket?: Socket): string {
+    return hashOf(pid, socket === undefined ? this.#current : (this.#bySocket.get(socket) ?? ''))
+  }
+}

@@ -1,0 +1,12 @@
+/** Generated programs behave as with Socket.IO's in-memory adapter. `peers.system.test.ts` runs many more, and Redis. */
+import { createAdapter } from '@jwp/socket.io-adapter'
+import test from 'ava'
+import { Server } from 'socket.io'
+import { compareWithPeer } from './support/differential.js'
+
+for (const [servers, recovery] of [
+  [1, false],
+  [3, true],
+] as const)
+  test(`a program on ${servers} of JWP's adapters matches the in-memory adapter, recovery ${recovery}`, (t) =>
+    compareWithPeer(t, { Server, createAdapter }, { servers, recovery, peer: 'memory' }, 1))
