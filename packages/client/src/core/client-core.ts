@@ -87,7 +87,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       publisher: () => this.#login.session?.publisher,
     }
     const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#lineIsOver() }))
-    const progress = (this.#progress = new LogProgress({ ...shared, search }))
+    const progress = (this.#progress = new LogProgress({
+      ...shared,
+      search,
+      onRewound: (position): void => this.#subscribing.rewound(position),
+    }))
     this.#closing = new Closing({ ...shared, search, progress, stop: () => this.#stop(undefined) })
     const publishing = (this.#publishing = new Publishing({
       ...shared,

@@ -19,6 +19,8 @@ export interface LogProgressNeeds {
   readonly outbox: Pick<Outbox, 'report' | 'send'>
   readonly search: Pick<ServerSearch, 'isOnline'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
+  /** The log has been replaced after this position. */
+  readonly onRewound: (position: LogPosition) => void
 }
 
 /** A merge has appended the truncated messages again within this time. */
@@ -169,6 +171,8 @@ export class LogProgress {
 
   #rewound(index: LogIndex): void {
     this.#rewoundAtMs = this.#needs.time.nowMs
+    const epoch = this.#seen.epochAt(index)
+    if (epoch !== undefined) this.#needs.onRewound({ epoch, index })
     this.#needs.outbox.report({ event: 'rewound', index })
   }
 

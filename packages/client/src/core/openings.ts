@@ -25,6 +25,7 @@ export interface SubscriptionWish {
 }
 
 interface Opening extends SubscriptionWish {
+  from: ReplayStart | undefined
   /** How many servers have been asked. */
   asked: number
   /** Some server has answered: the program need not wait any more. */
@@ -114,6 +115,17 @@ export class Openings {
     for (const { filters, refreshes } of this.#all.values())
       if (refreshes === undefined && filters.includes(filter)) count++
     return count
+  }
+
+  /** A server replays its whole log for a position in a term that it does not know, so those move back to this one. */
+  rewound(common: Place): void {
+    const isLost = (start: ReplayStart | undefined): boolean =>
+      start !== undefined && 'index' in start && start.index! > common.index && start.epoch !== common.epoch
+    for (const opening of this.#all.values()) {
+      if (isLost(opening.since)) opening.since = common
+      if (isLost(opening.last)) opening.last = common
+      if (opening.isBacklog === true && isLost(opening.from)) opening.from = common
+    }
   }
 
   /** A connection begins: its server has been asked nothing. */

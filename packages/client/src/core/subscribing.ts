@@ -93,6 +93,10 @@ export class Subscribing {
     if (this.#needs.search.isOnline) this.#tellChanges()
   }
 
+  rewound(common: Pick<Broadcast, 'epoch' | 'index'>): void {
+    this.#openings.rewound(common)
+  }
+
   /** Messages are lost, and retained ones may be among them: every subscription gets the current ones. */
   missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
     this.#needs.progress.cursors.missed(from, to, isOfLogin)
