@@ -309,10 +309,19 @@ export class Backlog extends Checker implements Observer {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
       }
+      const hasOneCursor = this.world.servers.some(
+        (each) => (each.options.newestLevel ?? Infinity) < 3 && (each.endedAtMs ?? Infinity) > confirmedMs,
+      )
+      const byLevel = (index: number): string | undefined =>
+        hasOneCursor && behind.some(([, at]) => index > at)
+          ? "below feature level 3, a device's one cursor waits for its slowest filter"
+          : undefined
       const had = new Set(
         visit.had
           .filter(({ key, index }) => index <= confirmed && !isWaiting(key, index))
-          .filter(({ key }) => counter.checksUnless(excuse ?? excuseOnEitherSide(forks, key)))
+          .filter(({ key, index }) =>
+            counter.checksUnless(excuse ?? excuseOnEitherSide(forks, key) ?? byLevel(index)),
+          )
           .map(({ key }) => key),
       )
       this.once += had.size

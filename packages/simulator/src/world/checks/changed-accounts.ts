@@ -110,8 +110,13 @@ export class ChangedAccounts extends Checker implements Observer {
       .map(({ publisher, n, body }) => ({ mark: [publisher, n] as const, ...bodyOf(body) }))
     for (const { mark, said, by, witnesses, writers } of this.#promised) {
       if (!writers.some(livesOn) && !witnesses.some((server) => server.isAlive)) continue
-      this.judged.changes++
       const { does, username, account } = said
+      const isScreened =
+        this.run.forks.holding(mark.join(':'))?.first === 1 &&
+        ![undefined, account].includes(this.#modelOf(this.world.alive()[0]!).model.find(username)?.account)
+      const excuse = isScreened ? 'a second cluster made it under the name of another account' : undefined
+      if (!this.run.coverage.of('changes to accounts persist', 'changes').checksUnless(excuse)) continue
+      this.judged.changes++
       const isThere = all
         .filter((other) => other.username === username)
         .some(

@@ -63,7 +63,9 @@ export class Redirects extends Checker implements Observer {
       this.#sent.add(name)
     }
     const deadForMs = nowMs - (this.#endedMs.get(target) ?? Infinity)
-    if (this.world.serverAt(target) === undefined && !(deadForMs <= noticedWithinMs))
+    // A drain uses an answer once all the servers that it has asked have answered or timed out.
+    const limitMs = server.core.drainProgress.isOn ? simulatedTiming.attachTimeoutMs : noticedWithinMs
+    if (this.world.serverAt(target) === undefined && !(deadForMs <= limitMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
     if (!this.#goesOn(name)) return
     const told = [...(this.#toldMs.get(name) ?? []), nowMs].filter((ms) => nowMs - ms < rowMs)
