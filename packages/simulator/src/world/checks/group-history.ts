@@ -12,6 +12,7 @@ export interface LoggedJob {
 }
 
 interface Operation {
+  readonly group: string
   readonly name?: string
   readonly isLost?: boolean
   readonly outcome?: string
@@ -35,6 +36,7 @@ export class GroupHistory {
   readonly #lastDone = new Map<LogIndex, LogIndex>()
 
   constructor({ entries }: ShadowLog, { name, filter }: GroupPlan) {
+    let id: string | undefined
     for (const [k, { kind, key, publisher, topic, body }] of entries.entries()) {
       const index = k + 1
       if (kind === 'marker') this.terms++
@@ -44,7 +46,8 @@ export class GroupHistory {
           if (operation.outcome === 'done')
             for (const key of operation.indexes?.map((job) => `${job} ${publisher}`) ?? [])
               if (!this.#done.has(key)) this.#done.set(key, index)
-          if (operation.outcome === 'done')
+          if (operation.name === name) id = operation.group
+          if (operation.outcome === 'done' && operation.group === id)
             for (const job of operation.indexes ?? []) this.#lastDone.set(job, index)
           if (operation.name === name) this.createdAt = Math.min(this.createdAt, index)
           if (operation.outcome === 'lacked' || operation.outcome === 'denied') this.hasObstacles = true
