@@ -70,7 +70,7 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
 }
 
 /** By name; of several versions the one that our packages get. */
-function versionsInUse(): Record<string, string> {
+export function versionsInUse(): Record<string, string> {
   const { packages } = JSON.parse(
     readFileSync(new URL('../../../package-lock.json', import.meta.url), 'utf8'),
   ) as Lock

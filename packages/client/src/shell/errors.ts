@@ -1,4 +1,5 @@
 /** The client's errors. Those of a send say whether the message may have been published. */
+/// <reference lib="es2022.error" preserve="true" />
 
 import { visibleText, type NotPublishedReason, type RefusalCode } from '@jwp/protocol'
 
