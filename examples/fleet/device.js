@@ -25,6 +25,8 @@ for await (const command of connection.subscribe(`fleet/${name}/command`)) {
   const isFine = Number.isInteger(wanted) && wanted >= 5 && wanted <= 30
   if (isFine) target = wanted
   // Only the program that has asked gets the answer.
-  await connection.respond(command, isFine ? { target } : { refused: 'a heater goes from 5° to 30°' })
+  await connection
+    .respond(command, isFine ? { target } : { refused: 'a heater goes from 5° to 30°' })
+    .catch((error) => console.error(error.message))
   await report()
 }

@@ -24,6 +24,7 @@ const unchecked = new Set(categories)
 
 /** Exports that users need and that no release has yet. The next release makes them permanent. */
 const additions: Surface = {
+  '@jwp/client': ['MessageProperties'],
   '@jwp/socket.io-adapter': ['ClusterAdapter', 'Emitter', 'createEmitter'],
 }
 

@@ -7,6 +7,7 @@ import { ChatHistory, numbers, smallLog, until } from '../support/chat-history.j
 import { LineClient } from '../support/line-client.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
 import { RealNetwork } from '../support/real-network.js'
+import { mqttAt } from '../support/request-clients.js'
 
 /** Three servers with the user ann, the banned user bob, and a denied topic. */
 class Cluster {
@@ -238,3 +239,18 @@ test.serial(
     t.is((await device.take('puback')).reasonCode, 0x87)
   },
 )
+
+test.serial('a request whose Response Topic the cluster denies does not enter', async (t) => {
+  const cluster = new Cluster(t)
+  await cluster.begin()
+  await cluster.emptyFirst()
+  const requester = await mqttAt(t, cluster.port('a'), 'replies')
+  await requester.publish('ask/denied', 'x', { responseTopic: 'secret/a' })
+  await requester.publish('ask/allowed', 'x', { responseTopic: 'replies' })
+  await cluster.merge()
+  await until(
+    'the allowed request has entered',
+    async () => (await cluster.history('b', 'ask/allowed')).length > 0,
+  )
+  t.deepEqual(await cluster.history('b', 'ask/#'), ['anonymous ask/allowed'])
+})

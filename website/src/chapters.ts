@@ -30,6 +30,7 @@ export const chapters: readonly Chapter[] = [
       'docs/build/topics.md',
       'docs/build/rooms.md',
       'docs/build/groups.md',
+      'docs/build/requests.md',
       'docs/build/browser.md',
       'docs/build/http.md',
       'docs/build/socket-io.md',

@@ -84,7 +84,10 @@ test('send and close name their bad options in the same way, and have done nothi
   for (const [options, says] of [
     [5_000, /^send takes an options object, such as \{"withinMs":5000\}, not 5000$/],
     [null, /^send takes an options object/],
-    [{ within: 5 }, /^send has no option within; it has topic, retain, ifLast, withinMs$/],
+    [
+      { within: 5 },
+      /^send has no option within; it has topic, retain, ifLast, withinMs, contentType, userProperties$/,
+    ],
     [{ withinMs: 'x' }, /^withinMs must be a number of milliseconds/],
   ] as const)
     await t.throwsAsync(connection.send({}, options as never), { instanceOf: BadOption, message: says })

@@ -34,6 +34,7 @@ test('the first login asks for the features and shows no session', (t) => {
         'groups',
         'logout',
         'rooms',
+        'properties',
       ],
       versions: [1, 1],
       ackLevel: 'held',

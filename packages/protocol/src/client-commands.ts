@@ -7,6 +7,7 @@ import type { Epoch, LogIndex, PublisherId, SessionToken, Timestamp } from './id
 import type { Lineage } from './lineage.js'
 import type { RefusalCode } from './refusal-codes.js'
 import type { VersionRange } from './versions.js'
+import type { MessageProperties } from './message-properties.js'
 
 export const features = [
   'ack',
@@ -24,6 +25,7 @@ export const features = [
   'groups',
   'logout',
   'rooms',
+  'properties',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -149,6 +151,8 @@ export type ClientCommand =
       readonly retain?: boolean
       /** With a topic: it is a request, and no responder gets it later than this after its timestamp. */
       readonly timeoutMs?: number
+      /** With the feature `properties` and a topic. */
+      readonly properties?: MessageProperties
       /** With `retain`, `ack` and `places`, in strict mode: only if this is the retained message's cursor; null: if there is none. */
       readonly ifLast?: string | null
     }
@@ -158,6 +162,8 @@ export type ClientCommand =
       readonly id?: number
       readonly topic: string
       readonly retain?: boolean
+      readonly timeoutMs?: number
+      readonly properties?: MessageProperties
       readonly base64: string
     }
   /** With `refusals` and `ack`: no message comes under this number. The answer to NOT_PUBLISHED. */

@@ -27,3 +27,11 @@ export { isMemberTopic, memberTopicOf, roomLimits, roomOf } from './rooms.js'
 export { whyNoRoom } from './room-names.js'
 export { depthOf } from './json-depth.js'
 export { levelSix } from './level-six.js'
+export {
+  decodeProperties,
+  encodeProperties,
+  isBase64,
+  whyNoProperties,
+  type MessageProperties,
+  type StoredProperties,
+} from './message-properties.js'

@@ -16,6 +16,8 @@ export interface MessageMeta {
   readonly qos?: number
   /** Content type, response topic, correlation data and user properties: base64 of their MQTT 5 encoding. */
   readonly props?: string
+  /** With a response topic in `props`: whether the publisher may direct a reply there. Absent: it was not checked. */
+  readonly mayReply?: boolean
   /** It expires this many seconds after its timestamp. */
   readonly ttl?: number
   /** With `ttl`: the Unix second by which it was received, since a merge gives it a later timestamp. */

@@ -21,9 +21,12 @@ const envelopeBytes = 1_024
 /** And for a topic, each of whose bytes may be escaped. */
 const topicBytes = 2 * maxTopicBytes
 
-/** A copy, as JSON sees it; `bytes` is the length of its JSON, exact for ASCII. */
-export function copyActivity(original: unknown, hasTopic: boolean): ActivityCopy {
-  const limitBytes = maxLineBytes - envelopeBytes - (hasTopic ? topicBytes : 0)
+/**
+ * A copy, as JSON sees it; `bytes` is the length of its JSON, exact for ASCII.
+ * @param propertyBytes the size of the message's properties, which share its line and count in `bytes`
+ */
+export function copyActivity(original: unknown, hasTopic: boolean, propertyBytes = 0): ActivityCopy {
+  const limitBytes = maxLineBytes - envelopeBytes - (hasTopic ? topicBytes : 0) - propertyBytes
   let text: string | undefined
   try {
     text = JSON.stringify(original)
@@ -33,14 +36,17 @@ export function copyActivity(original: unknown, hasTopic: boolean): ActivityCopy
     )
   }
   if (text?.startsWith('{') !== true) return refused('an activity must be a JSON object')
-  if (isLongerThan(text, limitBytes)) return refused(`the activity exceeds ${limitBytes} bytes`)
+  if (isLongerThan(text, limitBytes))
+    return refused(
+      `the activity exceeds ${limitBytes} bytes${propertyBytes > 0 ? ', the space that its properties leave' : ''}`,
+    )
   const whyNot = whyTooLong(finishedBytes(text), envelopeBytes + 6 * maxUsernameBytes)
   if (whyNot !== undefined) return refused(whyNot)
   const activity = JSON.parse(text) as Activity
   // The line around it is one level more.
   if (text.length > 2 * maxJsonDepth && depthOf(activity) >= maxJsonDepth)
     return refused(`the activity is nested deeper than ${maxJsonDepth - 1} levels`)
-  return { ok: true, activity, bytes: text.length }
+  return { ok: true, activity, bytes: text.length + propertyBytes }
 }
 
 const refused = (info: string): ActivityCopy => ({ ok: false, info })

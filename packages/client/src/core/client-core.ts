@@ -97,6 +97,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       ...shared,
       search,
       serverHasRaw: () => this.#login.serverHasRaw,
+      serverHasProperties: () => this.#login.serverHasProperties,
       isServerStrict: () => this.#login.isServerStrict,
       beginAnew: () => this.#login.beginAnew(),
       onSettled: () => this.#closing.advance(),

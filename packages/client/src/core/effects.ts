@@ -37,6 +37,9 @@ export interface Broadcast {
   /** Why it comes although it was said before the subscription began; undefined: it is new. */
   readonly past: PastMark | undefined
   readonly deadLetter?: DeadLetter
+  /** Its encoded properties, and the verdict on their response topic, as in `MessageMeta`. */
+  readonly props?: string
+  readonly mayReply?: boolean
 }
 
 /** Where a message stands in the log. */

@@ -1,5 +1,6 @@
 /** Every fact that can change a client's core. */
 import type { Activity, ClientCommand, Epoch, LinePosition, LogIndex, ReplayStart } from '@jwp/protocol'
+import type { MessageProperties } from '@jwp/protocol/internal'
 
 /** The caller's own number for one message, which later effects name. Later ones are higher. */
 export type Ticket = number
@@ -85,6 +86,8 @@ export type ClientInput =
       readonly ifLast?: string | null | undefined
       /** With a topic: it is a request, whose caller waits for this long. */
       readonly timeoutMs?: number | undefined
+      /** With a topic. The caller must not change them afterwards. */
+      readonly properties?: MessageProperties | undefined
     }
   /** The program takes topics that match. Each `subscribe` is undone by one `unsubscribe` of the same filters. */
   | {

@@ -40,7 +40,14 @@ export interface LoginNeeds {
   readonly search: ServerSearch
   readonly own: Pick<
     OwnMessages,
-    'hasTopics' | 'hasRawFrom' | 'hasWithdrawnFrom' | 'settledUpTo' | 'canResumeAt' | 'resumeAt' | 'renumber'
+    | 'hasTopics'
+    | 'hasRawFrom'
+    | 'hasPropertiesFrom'
+    | 'hasWithdrawnFrom'
+    | 'settledUpTo'
+    | 'canResumeAt'
+    | 'resumeAt'
+    | 'renumber'
   >
   readonly ownSecret: Pick<OwnSecret, 'hasAnother' | 'loggedIn' | 'now' | 'takeTicket' | 'ticket'>
   readonly history: Pick<HistoryPages, 'loggedIn'>
@@ -67,6 +74,7 @@ export class Login {
   #wasOnline = false
   #serverHasTopics = false
   #serverHasRaw = false
+  serverHasProperties = false
   isServerStrict = false
   serverConfirmsLogout = false
 
@@ -130,6 +138,7 @@ export class Login {
     this.#needs.ownSecret.takeTicket(fields)
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw
+    this.serverHasProperties = welcome.hasProperties === true
     this.serverConfirmsLogout = welcome.hasLogout === true
     this.isServerStrict = welcome.isStrict === true
     const lacking = this.#lacking(welcome)
@@ -145,10 +154,11 @@ export class Login {
   }
 
   /** What we cannot do without, and this server does not know. */
-  #lacking({ hasTopics, hasRefusals, hasRaw, expect }: Welcome): string | undefined {
+  #lacking({ hasTopics, hasRefusals, hasRaw, hasProperties, expect }: Welcome): string | undefined {
     const { own, subscribing, options } = this.#needs
     if (!hasRefusals && own.hasWithdrawnFrom(expect)) return 'refusals'
     if (!hasRaw && own.hasRawFrom(expect)) return 'raw payloads'
+    if (!hasProperties && own.hasPropertiesFrom(expect)) return 'message properties'
     if (hasTopics) return undefined
     // There, a message for a few would go to everybody.
     if (own.hasTopics || !subscribing.isEmpty) return 'topics'

@@ -7,6 +7,7 @@
  * a new session numbers anew what was never sent.
  */
 import type { Activity, NotPublishedReason } from '@jwp/protocol'
+import type { MessageProperties } from '@jwp/protocol/internal'
 import type { Ticket } from './inputs.js'
 import type { ClientLimits } from './options.js'
 
@@ -30,6 +31,7 @@ export interface OwnMessage {
   /** A request: when its caller stops waiting. */
   readonly untilMs?: number | undefined
   readonly ifLast?: string | null | undefined
+  readonly properties?: MessageProperties | undefined
   /** Length of its JSON. */
   readonly bytes: number
   readonly refusal?: Refusal
@@ -43,6 +45,7 @@ export interface NumberedMessage {
   readonly isRaw?: true
   readonly untilMs?: number
   readonly ifLast?: string | null
+  readonly properties?: MessageProperties
   /** Nothing is published under this number any more. */
   readonly isWithdrawn: boolean
 }
@@ -105,6 +108,11 @@ export class OwnMessages {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ isRaw }) => isRaw)
   }
 
+  /** Such a server must be sent properties. */
+  hasPropertiesFrom(expect: number): boolean {
+    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ properties }) => properties)
+  }
+
   /** All up to here are acknowledged. */
   get settledUpTo(): number {
     return this.#settledUpTo
@@ -150,7 +158,17 @@ export class OwnMessages {
     const taken: NumberedMessage[] = []
     while (this.#sentUpTo < end && (this.#flyingBytes < windowBytes || !this.isInFlight)) {
       const id = ++this.#sentUpTo
-      const { activity, topic, retain = false, isRaw, untilMs, ifLast, bytes, refusal } = this.#messageOf(id)
+      const {
+        activity,
+        topic,
+        retain = false,
+        isRaw,
+        untilMs,
+        ifLast,
+        properties,
+        bytes,
+        refusal,
+      } = this.#messageOf(id)
       this.#flyingBytes += bytes
       if (id > this.#everSentUpTo) {
         this.#everSentUpTo = id
@@ -163,6 +181,7 @@ export class OwnMessages {
         retain,
         isWithdrawn: refusal !== undefined,
         ...(isRaw && { isRaw }),
+        ...(properties && { properties }),
         ...(untilMs !== undefined && { untilMs }),
         ...(ifLast !== undefined && { ifLast }),
       })

@@ -1,6 +1,7 @@
 /** Our own messages on their way: from the program into the server's window, and back as settled or failed. */
 import {
   ackLevels,
+  utf8Length,
   whyNoTopic,
   type AckLevel,
   type MessagePlace,
@@ -29,12 +30,16 @@ export interface PublishingNeeds {
   /** The server that we are at knows topics. */
   readonly serverHasTopics: () => boolean
   readonly serverHasRaw: () => boolean
+  readonly serverHasProperties: () => boolean
   readonly isServerStrict: () => boolean
   /** The session is given up, and another one begins. */
   readonly beginAnew: () => void
   /** Some message waits no more. */
   readonly onSettled: () => void
 }
+
+/** The timeout marks a message as a request, so one without a timeout gets this one, about 35 years. */
+const maxTimeoutMs = 2 ** 40
 
 const conflictInfo = "conflict: the topic's retained message is not the one in ifLast"
 
@@ -52,16 +57,32 @@ export class Publishing {
     retain = false,
     isRaw,
     ifLast,
-    timeoutMs = Infinity,
+    timeoutMs,
+    properties,
   }: Extract<ClientInput, { type: 'publish' }>): void {
     const { outbox, own, time } = this.#needs
-    const untilMs = timeoutMs < Infinity ? time.nowMs + timeoutMs : undefined
-    const copy = copyActivity(activity, topic !== undefined)
-    const whyNot = topic === undefined ? undefined : this.#whyNotTo(topic, isRaw)
+    const untilMs = timeoutMs === undefined ? undefined : time.nowMs + Math.min(timeoutMs, maxTimeoutMs)
+    const copy = copyActivity(
+      activity,
+      topic !== undefined,
+      properties && utf8Length(JSON.stringify(properties)),
+    )
+    const whyNot =
+      topic === undefined ? undefined : this.#whyNotTo(topic, isRaw === true, properties !== undefined)
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
     else if (
-      !own.add({ ticket, activity: copy.activity, topic, retain, isRaw, untilMs, ifLast, bytes: copy.bytes })
+      !own.add({
+        ticket,
+        activity: copy.activity,
+        topic,
+        retain,
+        isRaw,
+        untilMs,
+        ifLast,
+        properties,
+        bytes: copy.bytes,
+      })
     )
       outbox.failed(ticket, false, 'too many pending messages')
     else this.fillWindow()
@@ -77,7 +98,8 @@ export class Publishing {
   fillWindow(): void {
     const { search, own, outbox, liveness, time } = this.#needs
     if (!search.isOnline) return
-    for (const { id, topic, retain, activity, isRaw, untilMs, ifLast, isWithdrawn } of own.takeForWindow()) {
+    for (const message of own.takeForWindow()) {
+      const { id, topic, retain, activity, isRaw, untilMs, ifLast, properties, isWithdrawn } = message
       if (isWithdrawn) {
         outbox.send({ command: 'WITHDRAW', id })
         continue
@@ -87,12 +109,23 @@ export class Publishing {
         this.#withdraw(id, 'malformed', 'ifLast needs a cluster in strict mode')
         continue
       }
-      const about = { ...(topic === undefined ? {} : { topic }), ...(retain ? { retain } : {}) }
+      const about = {
+        ...(topic === undefined ? {} : { topic }),
+        ...(retain ? { retain } : {}),
+        ...(properties && { properties }),
+      }
       // What is left of the wait, so that no clocks need to agree.
       const timeout = untilMs !== undefined && { timeoutMs: Math.max(0, Math.ceil(untilMs - time.nowMs)) }
       outbox.send(
         isRaw
-          ? { command: 'RAW_MESSAGE', id, ...about, topic: topic!, base64: activity['base64'] as string }
+          ? {
+              command: 'RAW_MESSAGE',
+              id,
+              ...about,
+              ...timeout,
+              topic: topic!,
+              base64: activity['base64'] as string,
+            }
           : {
               command: 'ACTIVITY_MESSAGE',
               id,
@@ -198,7 +231,9 @@ export class Publishing {
     for (const { ticket } of unsent) outbox.failed(ticket, false, info, code)
   }
 
-  #whyNotTo(topic: string, isRaw = false): string | undefined {
+  #whyNotTo(topic: string, isRaw: boolean, hasProperties: boolean): string | undefined {
+    if (hasProperties && this.#needs.search.isOnline && !this.#needs.serverHasProperties())
+      return 'this server does not support message properties: upgrade it'
     if (isRaw && this.#needs.search.isOnline && !this.#needs.serverHasRaw())
       return 'this server does not support raw payloads: upgrade it'
     if (this.#needs.search.isOnline && !this.#needs.serverHasTopics())

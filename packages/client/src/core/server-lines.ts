@@ -54,6 +54,7 @@ export interface Welcome {
   /** It confirms a logout once that is committed. */
   readonly hasLogout?: true
   readonly hasRooms?: true
+  readonly hasProperties?: true
   readonly isStrict?: true
   /** Backlog to us, and kept no longer. */
   readonly missed: number
@@ -99,6 +100,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     hasGroups: has('groups'),
     ...(has('logout') && { hasLogout: true }),
     ...(has('rooms') && { hasRooms: true }),
+    ...(has('properties') && { hasProperties: true }),
     ...(fields['strict'] === true && { isStrict: true }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
@@ -137,6 +139,7 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
     return undefined
   const user = (activity as Fields)['authenticated_user']
   const deadLetter = deadLetterIn(fields['meta'])
+  const { props, mayReply } = (fields['meta'] ?? {}) as Fields
   return {
     activity: activity as Fields,
     topic: typeof topic === 'string' ? topic : undefined,
@@ -149,6 +152,7 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
     own: own !== undefined && isSameSession(publisher, own),
     past: pastMarkOf(fields),
     ...(deadLetter && { deadLetter }),
+    ...(typeof props === 'string' && { props, ...(typeof mayReply === 'boolean' && { mayReply }) }),
   }
 }
 

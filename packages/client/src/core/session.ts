@@ -42,6 +42,7 @@ export function loginCommand(
       'groups',
       'logout',
       'rooms',
+      'properties',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

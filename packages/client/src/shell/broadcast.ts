@@ -2,6 +2,7 @@
 import { anonymous, unixMsOfTimestamp, type Activity, type DeadLetter } from '@jwp/protocol'
 import type { Broadcast as PositionedBroadcast } from '@jwp/client/core'
 import { cursorAt } from '@jwp/protocol/internal'
+import { receivedProperties, type MessageProperties, type ReplyTo } from './properties.js'
 
 /** What can be published: a JSON object, also one whose type is an `interface`. Not an array or a function. */
 export type Payload =
@@ -11,7 +12,7 @@ export type Payload =
  * A received message. All clients see messages in the same order.
  * @typeParam T the type that the program expects of the payload. It is not checked at run time
  */
-export interface Broadcast<T = Activity> {
+export interface Broadcast<T = Activity> extends MessageProperties {
   readonly activity: T
   /** Only subscribers of this topic receive the message. Undefined: it goes to all clients. */
   readonly topic: string | undefined
@@ -38,6 +39,8 @@ export interface Broadcast<T = Activity> {
   readonly past: 'replayed' | 'retained' | undefined
   /** Only under `$dead/`: why the job has failed, and which message it was. */
   readonly deadLetter?: DeadLetter
+  /** Only on a request: where `respond` sends the reply. */
+  readonly replyTo?: ReplyTo | undefined
 }
 
 /** Converts the core's broadcast to the public type. */
@@ -59,5 +62,6 @@ export function shownBroadcast(positioned: PositionedBroadcast): Broadcast {
     own,
     past,
     ...(deadLetter && { deadLetter }),
+    ...(positioned.props !== undefined && receivedProperties(positioned.props, positioned.mayReply)),
   }
 }

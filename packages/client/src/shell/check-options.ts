@@ -49,7 +49,7 @@ export const checkSendOptions = (options: unknown): void => {
   checkAll(
     'send',
     { withinMs: 5_000 },
-    { topic: topicName, retain: flag, ifLast: condition, withinMs: milliseconds },
+    { topic: topicName, retain: flag, ifLast: condition, withinMs: milliseconds, ...propertyChecks },
     options,
   )
   const { topic, retain, ifLast } = options as { topic?: string; retain?: boolean; ifLast?: unknown }
@@ -63,12 +63,22 @@ export const checkSendOptions = (options: unknown): void => {
 /** @throws BadOption */
 export function checkRawOptions(topic: unknown, options: unknown): void {
   topicName(topic, 'sendRaw')
-  checkAll('sendRaw', { withinMs: 5_000 }, { retain: flag, withinMs: milliseconds }, options)
+  checkAll(
+    'sendRaw',
+    { withinMs: 5_000 },
+    { retain: flag, withinMs: milliseconds, ...propertyChecks },
+    options,
+  )
 }
 
 /** @throws BadOption */
 export const checkRequestOptions = (options: unknown): void =>
-  checkAll('request', { withinMs: 5_000 }, { topic: topicName, withinMs: milliseconds }, options)
+  checkAll(
+    'request',
+    { withinMs: 5_000 },
+    { topic: topicName, withinMs: milliseconds, ...propertyChecks },
+    options,
+  )
 
 /** @throws BadOption */
 export const checkCloseOptions = (options: unknown): void =>
@@ -192,6 +202,16 @@ const topicName: Check = (value, option) => {
   const whyNot = whyNoTopic(value)
   if (whyNot !== undefined) throw new BadOption(`${option}: invalid topic ${shown(value)}: ${whyNot}`)
 }
+
+const userProperties: Check = (value, option) => {
+  // A Map or Headers has no enumerable entries, so its values would be dropped without an error.
+  if (!isObject(value) || Symbol.iterator in value)
+    throw new BadOption(`${option} must be a plain object, such as ${shown({ unit: 'K' })}`)
+  for (const [name, values] of Object.entries(value))
+    for (const each of [values].flat()) text(each, `${option}[${shown(name)}]`)
+}
+
+const propertyChecks = { contentType: text, userProperties }
 
 const deviceName: Check = (value, option) => {
   filledText(value, option)

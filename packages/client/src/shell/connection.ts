@@ -1,13 +1,6 @@
 /** The public connection to a cluster, which survives the loss of its server. */
 import type { ClientTls } from '@jwp/lines'
-import {
-  anonymous,
-  answerTopicOf,
-  inboxKindOf,
-  visibleText,
-  type Activity,
-  type Endpoint,
-} from '@jwp/protocol'
+import { anonymous, inboxKindOf, visibleText, type Activity, type Endpoint } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import { defaultClientLimits, textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
 import { endpointsFrom } from './addresses.js'
@@ -43,16 +36,21 @@ import { emitGuarded, watchNewListeners } from './listeners.js'
 import { BadOption, LoginFailed, Refused, SecretNotChanged, SessionTakenOver } from './errors.js'
 import { afterThisTurn, EventEmitter, randomSeed, randomText } from './platform.js'
 import { OpenSends, type Receipt } from './open-sends.js'
-import { rawActivityOf } from './raw-payload.js'
+import { wirePropertiesOf, type MessageProperties } from './properties.js'
+import { isRawPayload, rawActivityOf } from './raw-payload.js'
 import { Readers } from './readers.js'
 import { ReadingBrake } from './reading-brake.js'
+import { replyAddressOf } from './reply-address.js'
 import { Requests } from './requests.js'
 import type { Room, RoomOptions } from './room.js'
 import { OpenRooms } from './rooms.js'
 import { replayStartFrom, type SubscribeOptions } from './subscribe-options.js'
 import type { Subscription } from './subscription.js'
 
-interface SendOptions {
+/** A request or reply is an activity, or raw as for `sendRaw`. */
+type AnyPayload = Payload | string | Uint8Array
+
+interface SendOptions extends MessageProperties {
   topic?: string
   retain?: boolean
   ifLast?: string | null
@@ -90,12 +88,6 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#brake.report()
       return this.#readers.subscribe([filter], false)
     },
-    publish: (activity, topic, timeoutMs) => ({
-      ticket: this.#sends.nextTicket,
-      receipt: new Promise((resolve, reject) =>
-        this.#publish({ resolve, reject }, activity, { topic }, false, timeoutMs),
-      ),
-    }),
     awaitAnswers: (areAwaited) => this.#driver.handle({ type: 'answers', areAwaited }),
     ticketOf: (id) => this.#driver.ticketOf(id),
     giveUp: (ticket, info) => this.#driver.handle({ type: 'give-up', ticket, info }),
@@ -249,6 +241,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * false)
    * @param options.ifLast in strict mode, with `retain`: publish only if this is the cursor of the topic's retained
    * message, or with null if there is none. Otherwise it throws MessageRefused with the reason `conflict`
+   * @param options.contentType with `topic`: describes the payload, as in MQTT 5
+   * @param options.userProperties with `topic`: application headers, as in MQTT 5
    * @param options.withinMs the timeout in milliseconds (default: none). On expiry it throws NotPublished if the
    * message was not sent yet, and then it never is; otherwise MaybePublished, and it may still be delivered
    * @throws BadOption for an invalid option, NotPublished if it definitely was not published (MessageRefused if the
@@ -273,26 +267,40 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   sendRaw(
     topic: string,
     payload: string | Uint8Array,
-    options: { retain?: boolean; withinMs?: number } = {},
+    options: MessageProperties & { retain?: boolean; withinMs?: number } = {},
   ): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkRawOptions(topic, options)
-      this.#publish({ resolve, reject }, rawActivityOf(payload), { ...options, topic }, true)
+      this.#publish({ resolve, reject }, payload, { ...options, topic }, true)
     })
   }
 
   #publish(
     promise: Parameters<OpenSends['add']>[0],
-    activity: Activity,
-    { topic, retain = false, ifLast, withinMs = Infinity }: SendOptions,
+    payload: AnyPayload,
+    options: SendOptions & { timeoutMs?: number; correlationData?: string | undefined },
     isRaw: boolean,
-    timeoutMs?: number,
   ): void {
+    const { topic, retain = false, ifLast, withinMs = Infinity, timeoutMs } = options
+    const activity = isRaw ? rawActivityOf(payload) : (payload as Activity)
+    const properties = wirePropertiesOf(options, options.correlationData)
+    if (properties !== undefined && topic === undefined)
+      throw new BadOption('contentType and userProperties require a topic')
     const ticket = this.#sends.add(promise, withinMs, (ticket) => {
       const info = `not acknowledged within ${withinMs} ms`
       this.#driver.handle({ type: 'give-up', ticket, info })
     })
-    this.#driver.handle({ type: 'publish', ticket, activity, topic, retain, ifLast, isRaw, timeoutMs })
+    this.#driver.handle({
+      type: 'publish',
+      ticket,
+      activity,
+      topic,
+      retain,
+      ifLast,
+      isRaw,
+      timeoutMs,
+      properties,
+    })
   }
 
   /**
@@ -390,61 +398,85 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   /**
    * Publishes an activity to a topic, and resolves with the first response that a subscriber sends with `respond`. Any
-   * client with permission to publish can respond, so check the response's `user` if that matters.
+   * client with permission to publish can respond, so check the response's `user` if that matters. MQTT 5 subscribers
+   * get a Response Topic and Correlation Data.
    *
+   * @param activity a JSON object, or a string or bytes as for `sendRaw`
    * @param options.withinMs the response timeout in milliseconds (default: `requestDefaults`)
    * @throws NotAnswered if the request was published and no response arrived; otherwise as `send`
    * @example const { activity } = await connection.request('kitchen/kettle', { ask: 'temperature' })
    */
   async request<T = Activity>(
     topic: string,
-    activity: Payload,
-    options: { withinMs?: number } = {},
+    activity: AnyPayload,
+    options: MessageProperties & { withinMs?: number } = {},
   ): Promise<Broadcast<T>> {
     checkRequestOptions({ ...options, topic })
-    const { withinMs = requestDefaults.withinMs } = options
-    return this.#requests.ask(topic, activity, withinMs) as Promise<Broadcast<T>>
+    const { withinMs = requestDefaults.withinMs, ...properties } = options
+    return this.#requests.ask(topic, withinMs, (timeoutMs) => {
+      const ticket = this.#sends.nextTicket
+      let promise!: Parameters<OpenSends['add']>[0]
+      const receipt = new Promise<Receipt>((resolve, reject) => (promise = { resolve, reject }))
+      // An invalid message must throw here, because its ticket goes to the next message.
+      this.#publish(promise, activity, { ...properties, topic, timeoutMs }, isRawPayload(activity))
+      return { ticket, receipt }
+    }) as Promise<Broadcast<T>>
   }
 
   /**
-   * Responds to a request. Only the connection that published it receives the response, and only if it is waiting for
-   * one.
-   * @throws BadOption if the request came from a plain client, which has no session
+   * Responds to a request. The response goes to the connection that published it, or to the Response Topic of an MQTT 5
+   * client, with its Correlation Data.
+   * @param activity a JSON object, or a string or bytes as for `sendRaw`
+   * @throws BadOption if the message has neither a session nor a Response Topic, MessageRefused if the ACLs deny that
+   * topic to the requester, NotPublished if the requester's server is too old to check it; otherwise as `send`
    * @example for await (const request of kettle) await connection.respond(request, { celsius: 96 })
    */
   respond(
-    request: Pick<Broadcast, 'publisher' | 'n'>,
-    activity: Payload,
-    options?: { withinMs?: number },
+    request: Pick<Broadcast, 'publisher' | 'n' | 'replyTo'>,
+    activity: AnyPayload,
+    options?: MessageProperties & { withinMs?: number },
   ): Promise<Receipt>
   /**
    * Answers requests as one of a group of responders, with what the handler returns; `undefined` sends no answer.
    * Otherwise as `consume`, except that requests whose callers have timed out are skipped, and that the group ends
-   * 10 s after its last member has left.
+   * 10 s after its last member has left. If a requester cannot be reached, the connection emits a `'warning'`.
    * @example await connection.respond('kitchen/kettle', { group: 'kettles' }, () => ({ celsius: 96 }))
    */
   respond<T = Activity>(
     filter: string,
     options: ConsumeOptions,
-    handler: (request: Job<T>) => Payload | undefined | Promise<Payload | undefined>,
+    handler: (request: Job<T>) => AnyPayload | undefined | Promise<AnyPayload | undefined>,
   ): Promise<Consumer>
   async respond(
-    request: Pick<Broadcast, 'publisher' | 'n'> | string,
-    second: Payload | ConsumeOptions,
+    request: Pick<Broadcast, 'publisher' | 'n' | 'replyTo'> | string,
+    second: AnyPayload | ConsumeOptions,
     third: object = {},
   ): Promise<Receipt | Consumer> {
     if (typeof request === 'string') {
       checkConsume('respond', request, second, third)
       const answer = async (job: Job): Promise<void> => {
-        const activity = await (third as (job: Job) => Promise<Activity | undefined>)(job)
-        const topic = answerTopicOf(job.publisher, job.n)
-        if (activity !== undefined && topic !== undefined) await this.send(activity, { topic })
+        const reply = await (third as (job: Job) => Promise<AnyPayload | undefined>)(job)
+        if (reply === undefined) return
+        const address = replyAddressOf(job)
+        // A retry would repeat the handler's side effects, and still not reach the requester.
+        if (address instanceof Error)
+          this.#emit(
+            'warning',
+            visibleText(`a reply to ${job.user} on ${job.topic} was dropped: ${address.message}`),
+          )
+        else await this.respond(job, reply)
       }
       return this.#join(request, second as ConsumeOptions, answer, true)
     }
-    const topic = answerTopicOf(request.publisher, request.n)
-    if (topic === undefined) throw new BadOption('respond: this message is not a request')
-    return this.send(second as Activity, { ...third, topic })
+    const address = replyAddressOf(request)
+    if (address instanceof Error) throw address
+    const { topic, correlationData } = address
+    const isRaw = isRawPayload(second)
+    if (isRaw) checkRawOptions(topic, third)
+    else checkSendOptions({ ...third, topic })
+    return new Promise<Receipt>((resolve, reject) =>
+      this.#publish({ resolve, reject }, second, { ...third, topic, correlationData }, isRaw),
+    )
   }
 
   /**

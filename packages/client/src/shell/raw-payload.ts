@@ -18,11 +18,15 @@ export function keepAllPayloads(): void {
   keepsAll = true
 }
 
+/** `instanceof` would miss the arrays of another realm, such as Jest's sandbox. */
+export const isRawPayload = (payload: unknown): payload is string | Uint8Array =>
+  typeof payload === 'string' || Object.prototype.toString.call(payload) === '[object Uint8Array]'
+
 /** @throws BadOption, NotPublished */
 export function rawActivityOf(payload: unknown): Activity {
-  const bytes = typeof payload === 'string' ? encoder.encode(payload) : payload
-  if (!(bytes instanceof Uint8Array))
+  if (!isRawPayload(payload))
     throw new BadOption('sendRaw: the payload must be a string or a Uint8Array; use send for objects')
+  const bytes = typeof payload === 'string' ? encoder.encode(payload) : payload
   if (bytes.length > maxRawBytes) throw new NotPublished(`the payload exceeds ${maxRawBytes} bytes`)
   return { base64: toBase64(bytes, { decodeUtf8: (letters) => decoder.decode(letters) }) }
 }

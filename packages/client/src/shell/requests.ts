@@ -2,7 +2,7 @@
  * Requests: activities that wait for an answer. The answer is an activity, too. It goes to the inbox of this session,
  * under the number of the request.
  */
-import { answerTopicOf, type Activity } from '@jwp/protocol'
+import { answerTopicOf } from '@jwp/protocol'
 import type { Ticket } from '@jwp/client/core'
 import type { Broadcast } from './broadcast.js'
 import { inTime } from './deadline.js'
@@ -14,7 +14,6 @@ export interface RequestsNeeds {
   /** Under which name the network knows what we publish; undefined: it has not told yet. */
   readonly publisher: () => string | undefined
   readonly subscribe: (filter: string) => Subscription
-  readonly publish: (activity: Activity, topic: string, timeoutMs: number) => Publication
   /** Of the message with this number; undefined: there is none, or it was acknowledged a while ago. */
   readonly ticketOf: (id: number) => Ticket | undefined
   /** Of what comes, answers must come at once, even if the program does not read the rest. */
@@ -58,7 +57,11 @@ export class Requests {
   }
 
   /** @throws NotPublished, MaybePublished, or NotAnswered */
-  async ask(topic: string, activity: Activity, withinMs: number): Promise<Broadcast> {
+  async ask(
+    topic: string,
+    withinMs: number,
+    publish: (timeoutMs: number) => Publication,
+  ): Promise<Broadcast> {
     this.isUsed = true
     const untilMs = performance.now() + withinMs
     const publisher = this.#needs.publisher() ?? (await this.#publisherWithin(untilMs, withinMs))
@@ -66,7 +69,7 @@ export class Requests {
     await inbox.ready.pass(untilMs, withinMs)
     const leftMs = Math.max(0, untilMs - performance.now())
     return new Promise((resolve, reject) => {
-      const { ticket, receipt } = this.#needs.publish(activity, topic, leftMs)
+      const { ticket, receipt } = publish(leftMs)
       let id: number | undefined
       const met = inTime(leftMs, () => {
         if (id === undefined) return this.#needs.giveUp(ticket, `not acknowledged within ${withinMs} ms`)

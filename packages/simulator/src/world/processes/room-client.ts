@@ -140,7 +140,11 @@ export class RoomClient {
       const retain = this.options.asksForPast && random.chance(0.3)
       const activity = retain && random.chance(0.2) ? {} : { text: says }
       this.#says.set(ticket, says)
-      this.#shell.handle({ type: 'publish', ticket, activity, topic, retain })
+      const request = isInbox(topic) && {
+        timeoutMs: Infinity,
+        properties: { userProperties: [['to', topic] as const] },
+      }
+      this.#shell.handle({ type: 'publish', ticket, activity, topic, retain, ...request })
       this.#publishLater()
     })
   }

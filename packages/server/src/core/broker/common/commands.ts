@@ -1,5 +1,6 @@
 /** What a protocol adapter asks of the broker for a client. */
 import type { LogIndex, MessageMeta, ReplayStart } from '@jwp/protocol'
+import type { MessageProperties } from '@jwp/protocol/internal'
 import type { ClientState } from './client-state.js'
 import type { LoginCredentials, LoginRequest } from './login-request.js'
 import type { Decoded } from './invalid-command.js'
@@ -10,6 +11,8 @@ export interface Message {
   readonly isRaw?: boolean
   /** With `isRaw`: stored beside the payload. */
   readonly meta?: MessageMeta
+  /** Those of a JSON client. MQTT's arrive encoded, in `meta`. */
+  readonly properties?: MessageProperties | undefined
   /** A request: how long its caller still waits. */
   readonly timeoutMs?: number | undefined
   /** Compare-and-set: the timestamp that the topic's retained message must have; 0: there must be none. */

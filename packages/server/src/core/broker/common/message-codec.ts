@@ -8,7 +8,7 @@ import type {
   Platform,
   RetainMark,
 } from '@jwp/protocol'
-import { deadLetterIn, metaOfDeadLetter, withMeta } from '@jwp/protocol/internal'
+import { deadLetterIn, decodeProperties, metaOfDeadLetter, withMeta } from '@jwp/protocol/internal'
 
 /** A message ready for the log. */
 export interface StoredMessage {
@@ -32,6 +32,7 @@ interface User {
 const republished: readonly string[] = [
   'qos',
   'props',
+  'mayReply',
   'in',
   'raw',
   'ttl',
@@ -64,20 +65,31 @@ export class MessageCodec {
     return stored.buildRecord(payload, meta, this.#suffixOf(user), this.platform)
   }
 
-  /** For a message from `build`. */
-  withTimeout(body: Uint8Array, timeoutMs: number): Uint8Array {
-    return withMeta(body, { timeoutMs }, this.platform) ?? body
+  /** As `build`, with a `meta` if one is given. Undefined: it is too large. */
+  buildWithMeta(user: User, payload: Uint8Array, meta: MessageMeta | undefined): Uint8Array | undefined {
+    const body = this.build(user, payload)
+    return meta === undefined ? body : withMeta(body, meta, this.platform)
   }
 
   /** For a retained message from `build`. Undefined: it is too large. */
   conditional({ body, topic, retain }: StoredMessage, replaces: number): StoredMessage | undefined {
-    const marked = withMeta(body, { ifLast: [replaces, topic!, retain!] }, this.platform)
+    const marked = withMeta(
+      body,
+      { ...stored.metaOf(body, this.platform), ifLast: [replaces, topic!, retain!] },
+      this.platform,
+    )
     return marked && { body: marked, topic: conflictsTopic, retain: undefined }
   }
 
   /** For a room member's message from `build`, which is far below the size limit. */
   replacing(body: Uint8Array, replaces: NonNullable<MessageMeta['replaces']>): Uint8Array {
     return withMeta(body, { replaces }, this.platform)!
+  }
+
+  /** The response topic, if the publisher's server has allowed replies to it. */
+  replyTopicOf(body: Uint8Array): string | undefined {
+    const { props = '', mayReply } = stored.metaOf(body, this.platform)
+    return mayReply === true ? decodeProperties(props, this.platform).responseTopic : undefined
   }
 
   timeoutOf(body: Uint8Array): number | undefined {

@@ -1,8 +1,10 @@
 /** The one way in for clients' messages and wills: checks identity, size, ACLs and quotas, and hands them to replication. */
-import { anonymous, maxTopicBytes, refusal, whyNoTopic } from '@jwp/protocol'
-import type { ActivityLines, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
+import { anonymous, answerTopicOf, maxTopicBytes, refusal, toBase64, whyNoTopic } from '@jwp/protocol'
+import type { ActivityLines, MessageMeta, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
+import { decodeProperties, encodeProperties, type StoredProperties } from '@jwp/protocol/internal'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import { isAllowedByLogin } from '../acl/access-rules.js'
+import { mayDirectReply } from '../acl/reply-rights.js'
 import type { CommandOf, Message } from '../common/commands.js'
 import { InvalidCommand, RefusedMessage, valid } from '../common/invalid-command.js'
 import { deniedWillsTopic, type StoredMessage } from '../common/message-codec.js'
@@ -40,7 +42,7 @@ export class Publishing {
    */
   publish(client: ClientState, message: Message, id?: number): PendingEntry {
     const { numbers, backpressure } = this.needs
-    const stored = this.store(client.member!, message)
+    const stored = this.store(client.member!, message, this.#replyAddressOf(client, message, id))
     const isNumbered = isNumbering(client)
     let pending = noWait
     // Only new ids are checked, so that a resent message stays accepted.
@@ -144,17 +146,51 @@ export class Publishing {
   }
 
   /** The message as the log stores it, with `authenticated_user`. @throws RefusedMessage */
-  store(member: Member, message: Message): StoredMessage {
-    const { payload, topic, isRetained, isRaw = false, meta, timeoutMs } = message
-    const { codec, groups } = this.needs
+  store(member: Member, message: Message, replyAddress?: StoredProperties): StoredMessage {
+    const { payload, topic, isRetained, isRaw = false } = message
+    const { codec } = this.needs
     if (isRaw && topic === undefined) throw new RefusedMessage('a raw payload requires a topic', 'malformed')
     const tooLong = isRaw ? undefined : codec.whyTooLong(member, payload.length)
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
-    const body = isRaw ? codec.buildRaw(member, payload, meta ?? {}) : codec.build(member, payload)
+    const meta = this.#metaOf(member, message, replyAddress)
+    const body = isRaw
+      ? codec.buildRaw(member, payload, meta ?? {})
+      : codec.buildWithMeta(member, payload, meta)
     if (body === undefined) throw new RefusedMessage('the payload is too large to store', 'malformed')
+    return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
+  }
+
+  /** The properties by which an MQTT responder answers the request of a session. */
+  #replyAddressOf(client: ClientState, { timeoutMs }: Message, id?: number): StoredProperties | undefined {
+    const { levelGate, platform } = this.needs
+    if (timeoutMs === undefined || id === undefined || !isNumbering(client)) return undefined
+    // Such a cluster has no MQTT clients, and may have servers that do not know `meta`.
+    if (levelGate.needsOperator('session')) return undefined
+    return {
+      responseTopic: answerTopicOf(client.session!.publisher, id),
+      // The topic identifies the request, but many responders copy this property without checking that it exists.
+      correlationData: toBase64(platform.encodeUtf8(String(id)), platform),
+    }
+  }
+
+  #metaOf(
+    member: Member,
+    message: Message,
+    replyAddress: StoredProperties | undefined,
+  ): MessageMeta | undefined {
+    const { groups, permissions, platform } = this.needs
+    const { properties, timeoutMs } = message
+    let { meta } = message
+    // Only this server knows the rules of the login. MQTT requires that even a denied response topic is forwarded.
+    const chosen =
+      meta?.props === undefined ? undefined : decodeProperties(meta.props, platform).responseTopic
+    if (chosen !== undefined) meta = { ...meta, mayReply: mayDirectReply(permissions.now, member, chosen) }
+    if (properties !== undefined || replyAddress !== undefined) {
+      const props = encodeProperties({ ...properties, ...replyAddress }, platform)
+      meta = { ...meta, props, ...(replyAddress && { mayReply: true }) }
+    }
     // Only groups read the timeout, and where one exists every server knows `meta`.
-    const timed = timeoutMs === undefined || groups.all.size === 0 ? body : codec.withTimeout(body, timeoutMs)
-    return { body: timed, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
+    return timeoutMs === undefined || groups.all.size === 0 ? meta : { ...meta, timeoutMs }
   }
 
   /**

@@ -9,6 +9,7 @@ import {
   durableBodyShape,
   eventsTopic,
   goneBodyShape,
+  inboxKindOf,
   loginBodyShape,
   logoutBodyShape,
   userOfRecipient,
@@ -21,6 +22,7 @@ import {
 } from '@jwp/protocol'
 import { outsideAccount, outsideUser } from '../accounts/outside-user.js'
 import { registrationIn } from '../accounts/registration-in.js'
+import { mayDirectReply } from '../acl/reply-rights.js'
 import { whyNoMember } from '../groups/group-rights.js'
 import type { Groups } from '../groups/groups.js'
 import { bodyOf } from '../common/keyed-table.js'
@@ -35,9 +37,13 @@ export interface EntryRulesNeeds extends TableParts {
 }
 
 /** Stands for the rules of a token, which allowed the message when it was published. The cluster's denials still win. */
-const grantedByToken: readonly SessionRule[] = ['#', broadcastFilter, '$user/#', '$session/#', '$SYS/#'].map(
-  (filter) => ({ may: 'publish', filter, verdict: 'allow' }),
-)
+const grantedByToken: readonly SessionRule[] = [
+  '#',
+  broadcastFilter,
+  '$user/#',
+  '$session/#',
+  '$SYS/#',
+].flatMap((filter) => (['publish', 'subscribe'] as const).map((may) => ({ may, filter, verdict: 'allow' })))
 
 /** Entries that neither grant anything nor speak for a user. */
 export const neutralKinds: readonly PendingEntry['kind'][] = [
@@ -125,8 +131,8 @@ export class EntryRules {
    * A message does not record its client id, so rules with `{client}` fail closed.
    * @param topic undefined for a broadcast
    */
-  admitsMessage(username: string, topic: string | undefined): boolean {
-    const { permissions, options, directory } = this.needs
+  admitsMessage(username: string, topic: string | undefined, body: Uint8Array): boolean {
+    const { permissions, options, directory, codec } = this.needs
     // Only servers publish there.
     if (topic === eventsTopic) return true
     if (!this.#admitsUser(username)) return false
@@ -135,18 +141,19 @@ export class EntryRules {
       username !== anonymous &&
       !this.#accounts.has(username) &&
       directory.find(username) === undefined
-    return permissions.now.allows(
-      { username, rules: isExternal ? grantedByToken : undefined },
-      'publish',
-      topic,
-    )
+    const author = { username, rules: isExternal ? grantedByToken : undefined }
+    // The response topic was checked without the cluster's ACLs. A session's inbox is assigned by its server.
+    const replyTopic = codec.replyTopicOf(body)
+    const isChosen = replyTopic !== undefined && inboxKindOf(replyTopic) !== 'session'
+    if (isChosen && !mayDirectReply(permissions.now, author, replyTopic)) return false
+    return permissions.now.allows(author, 'publish', topic)
   }
 
   /** A clear does not say who made it, so it could remove a value that its publisher may not touch. */
   admitsRetained(change: RetainedChange | undefined): boolean {
     return (
       change?.message !== undefined &&
-      this.admitsMessage(this.needs.codec.userOf(change.message.line), change.topic)
+      this.admitsMessage(this.needs.codec.userOf(change.message.line), change.topic, change.message.line)
     )
   }
 
@@ -187,7 +194,11 @@ export class EntryRules {
     if (!this.#sessions.has(operation.key)) return []
     if (operation.does !== 'connect' || operation.will === undefined) return [operation]
     return [
-      this.admitsMessage(operation.username, operation.will.topic)
+      this.admitsMessage(
+        operation.username,
+        operation.will.topic,
+        this.needs.platform.encodeUtf8(operation.will.body),
+      )
         ? operation
         : { ...operation, will: undefined },
     ]

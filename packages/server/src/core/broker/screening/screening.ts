@@ -90,7 +90,7 @@ export class Screening implements Screens {
     this.#overtaken = []
     const admitsMessage = (body: Uint8Array, topic: string | undefined, publisher = noPublisher): boolean => {
       const username = codec.userOf(body)
-      if (rules?.admitsMessage(username, topic) === true) return true
+      if (rules?.admitsMessage(username, topic, body) === true) return true
       rejected.addMessage(username, publisher)
       return false
     }

@@ -10,7 +10,8 @@ import {
   unixMsOfTimestamp,
   type Timestamp,
 } from '@jwp/protocol'
-import { parseCursor } from '@jwp/protocol/internal'
+import { isBase64, parseCursor, whyNoProperties, type MessageProperties } from '@jwp/protocol/internal'
+import type { ClientFeatures } from '../../broker/common/client-state.js'
 import type { CommandOf, Message } from '../../broker/common/commands.js'
 import { InvalidCommand, RefusedMessage } from '../../broker/common/invalid-command.js'
 import { filtersOf, retainOf, secretOf, topicOf, type Fields } from '../arguments.js'
@@ -126,11 +127,33 @@ export function payloadOf(fields: Fields, platform: Platform): Uint8Array {
 }
 
 /** @throws InvalidCommand */
-export function rawMessageOf(fields: Fields): Message {
-  const { base64 } = fields
-  if (typeof base64 !== 'string' || base64.length % 4 !== 0 || !/^[A-Za-z\d+/]*={0,2}$/.test(base64))
+export function rawMessageOf(fields: Fields, features: ClientFeatures): Message {
+  const { base64, timeoutMs } = fields
+  if (!isBase64(base64))
     throw new RefusedMessage('the payload must be given in base64, with padding', 'malformed')
-  return { payload: fromBase64(base64), isRaw: true, topic: topicOf(fields), isRetained: retainOf(fields) }
+  const topic = topicOf(fields)
+  return {
+    payload: fromBase64(base64),
+    isRaw: true,
+    topic,
+    isRetained: retainOf(fields),
+    timeoutMs: isCount(timeoutMs) ? timeoutMs : undefined,
+    properties: propertiesOf(fields, topic, features),
+  }
+}
+
+/** Without the feature `properties`, the field is ignored. @throws RefusedMessage */
+export function propertiesOf(
+  { properties }: Fields,
+  topic: string | undefined,
+  { names }: ClientFeatures,
+): MessageProperties | undefined {
+  if (properties === undefined || properties === null || !names.includes('properties')) return undefined
+  const whyNot = topic === undefined ? 'properties require a topic' : whyNoProperties(properties)
+  if (whyNot !== undefined) throw new RefusedMessage(whyNot, 'malformed')
+  // Other members are dropped, so a client cannot set a response topic.
+  const { contentType, userProperties, correlationData } = properties as MessageProperties
+  return { contentType, userProperties, correlationData }
 }
 
 export const idOf = ({ id }: Fields): number | undefined => (isCount(id) && id > 0 ? id : undefined)

@@ -25,6 +25,7 @@ import {
   isDurable,
   newSecretOf,
   payloadOf,
+  propertiesOf,
   rawMessageOf,
   replayStartOf,
   subscribeIdOf,
@@ -69,7 +70,7 @@ function decodeLine({ value, activity }: ClientLine, client: Sender, platform: P
   if (!hasCommand(value)) throw new InvalidCommand('the received message did not contain a command')
   const name = value.command
   if (name === 'ACTIVITY_MESSAGE') {
-    const message = messageOf(value, activity, client.features.usesTopics, platform)
+    const message = messageOf(value, activity, client.features, platform)
     return {
       type: 'publish',
       id: idOf(value),
@@ -117,7 +118,11 @@ function controlOf(name: string, fields: Fields, { features, certificate }: Send
       }
     case 'RAW_MESSAGE':
       if (!features.usesTopics || !features.names.includes('raw')) return undefined
-      return { type: 'publish', id: idOf(fields), message: attempt(rawMessageOf, fields) }
+      return {
+        type: 'publish',
+        id: idOf(fields),
+        message: attempt((given) => rawMessageOf(given, features), fields),
+      }
     case 'WITHDRAW':
       return features.acceptsRefusals ? { type: 'withdraw', id: idOf(fields) } : undefined
     case 'SUBSCRIBE':
@@ -150,9 +155,10 @@ function controlOf(name: string, fields: Fields, { features, certificate }: Send
 function messageOf(
   fields: Fields,
   activity: Uint8Array | undefined,
-  hasTopics: boolean,
+  features: Sender['features'],
   platform: Platform,
 ): Decoded<Message> {
+  const hasTopics = features.usesTopics
   try {
     const topic = hasTopics ? topicOf(fields) : undefined
     const isRetained = hasTopics && retainOf(fields)
@@ -160,7 +166,14 @@ function messageOf(
     const { ifLast } = fields
     const replaces =
       !hasTopics || ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')
-    return { payload: activity ?? payloadOf(fields, platform), topic, isRetained, timeoutMs, replaces }
+    return {
+      payload: activity ?? payloadOf(fields, platform),
+      topic,
+      isRetained,
+      timeoutMs,
+      replaces,
+      properties: propertiesOf(fields, topic, features),
+    }
   } catch (error) {
     return asInvalid(error)
   }

@@ -1,0 +1,25 @@
+/** A request keeps its properties through resends and merges, and its response topic names its own identity. */
+import { answerTopicOf, fromBase64 } from '@jwp/protocol'
+import { isInbox } from '../processes/room-client.js'
+import { Checker } from './checker.js'
+import type { ShadowLog } from './log-shadow.js'
+import { asciiOf } from './read-bytes.js'
+
+/** MQTT's encoding of an ASCII string of fewer than 256 characters. */
+const mqttString = (text: string): string => `\0${String.fromCharCode(text.length)}${text}`
+
+export class RequestProperties extends Checker {
+  judge({ entries }: ShadowLog): void {
+    for (const { key, topic, body } of entries) {
+      if (!isInbox(topic) || !topic!.includes('/from/')) continue
+      const [, props = ''] = /"props":"([^"]*)"/.exec(asciiOf(body)) ?? []
+      const encoded = asciiOf(fromBase64(props))
+      const [publisher, n] = key.split(':') as [string, string]
+      const address = `\x08${mqttString(answerTopicOf(publisher, Number(n))!)}\x09${mqttString(n)}`
+      const user = `\x26${mqttString('to')}${mqttString(topic!)}`
+      // A server adds no response topic while its cluster may have servers without MQTT.
+      if (encoded !== address + user && encoded !== user)
+        this.accuse('requests keep their properties', `${key} has ${JSON.stringify(encoded)}`)
+    }
+  }
+}
