@@ -134,6 +134,7 @@ export class World implements FaultScene {
             lastOrdered,
             others,
             asksForPast,
+            sendsRequests: plan.rooms?.requests === true,
             servers: this.#endpointsOf(servers),
           }),
         ),

@@ -34,6 +34,7 @@ import { Levels } from './levels.js'
 import { Liveness } from './liveness.js'
 import { PastDelivery } from './past-delivery.js'
 import { Refusals } from './refusals.js'
+import { RequestProperties } from './request-properties.js'
 import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
 import { MemoryBounds } from './memory.js'
@@ -165,6 +166,7 @@ export class Judge {
   readonly #letters = new Letters(this.#run, this.#missed)
   readonly #levels = new Levels(this.#run)
   readonly #refusals = new Refusals(this.#run)
+  readonly #requests = new RequestProperties(this.#run)
   readonly #past = new PastDelivery(this.#run, this.#missed)
   readonly #timestamps = new TimestampAges(this.#run)
   readonly #toldEverywhere = new ToldEverywhere(this.#run)
@@ -303,6 +305,7 @@ export class Judge {
     this.#past.judge(log, world.roomClients, rules)
     new EventStreams(this.#run, this.#missed).judge(log, rules)
     this.#letters.judge(log, world.roomClients)
+    this.#requests.judge(log, world.roomClients)
     this.#refusals.judge(log, world.roomClients)
     this.#quietMoves.judge(log)
     this.#settled.judge(log)

@@ -1,6 +1,6 @@
 /** A request keeps its properties through resends and merges, and its response topic names its own identity. */
 import { answerTopicOf, fromBase64 } from '@jwp/protocol'
-import { isInbox } from '../processes/room-client.js'
+import { isInbox, type RoomClient } from '../processes/room-client.js'
 import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import { asciiOf } from './read-bytes.js'
@@ -9,7 +9,8 @@ import { asciiOf } from './read-bytes.js'
 const mqttString = (text: string): string => `\0${String.fromCharCode(text.length)}${text}`
 
 export class RequestProperties extends Checker {
-  judge({ entries }: ShadowLog): void {
+  judge({ entries }: ShadowLog, clients: readonly RoomClient[]): void {
+    if (!clients.some(({ options }) => options.sendsRequests)) return
     for (const { key, topic, body } of entries) {
       if (!isInbox(topic) || !topic!.includes('/from/')) continue
       const [, props = ''] = /"props":"([^"]*)"/.exec(asciiOf(body)) ?? []

@@ -5,8 +5,8 @@ import { roomCount } from '../processes/room-client.js'
 import type { RoomsPlan } from './world-plan.js'
 
 /** Drawn apart, so that the others are what they were without. */
-export const drawLetters = (seed: number): Pick<RoomsPlan, 'letters'> =>
-  new Random(seed ^ 0x1e77e5).chance(0.5) ? { letters: true } : {}
+export const drawLetters = (seed: number): Pick<RoomsPlan, 'letters' | 'requests'> =>
+  new Random(seed ^ 0x1e77e5).chance(0.5) ? { letters: true, requests: true } : {}
 
 export const drawPast = (seed: number): Pick<RoomsPlan, 'asksForPast'> =>
   new Random(seed ^ 0x9a57).chance(0.6) ? { asksForPast: true } : {}

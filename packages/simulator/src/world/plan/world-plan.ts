@@ -118,6 +118,8 @@ export interface RoomsPlan {
   readonly eventSource?: { readonly startAtMs: number; readonly last: number }
   /** They also write to one another's inboxes, and try to read those of others. Default: no. */
   readonly letters?: boolean
+  /** Their messages to inboxes are requests with properties. Default: no. */
+  readonly requests?: boolean
   /** Some of what they say is retained, and they ask for what was said before. Default: no. */
   readonly asksForPast?: boolean
   readonly clients: readonly {

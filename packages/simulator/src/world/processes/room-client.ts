@@ -36,6 +36,8 @@ export interface RoomClientOptions {
   readonly others: readonly RoomClient[] | undefined
   /** Some of what it says is retained, and it subscribes anew again and again, with what was said before. */
   readonly asksForPast: boolean
+  /** Its messages to inboxes are requests with properties. */
+  readonly sendsRequests: boolean
   /** The last place of the log anywhere: for the checkers alone. */
   readonly lastOrdered: () => LogIndex
 }
@@ -140,10 +142,11 @@ export class RoomClient {
       const retain = this.options.asksForPast && random.chance(0.3)
       const activity = retain && random.chance(0.2) ? {} : { text: says }
       this.#says.set(ticket, says)
-      const request = isInbox(topic) && {
-        timeoutMs: Infinity,
-        properties: { userProperties: [['to', topic] as const] },
-      }
+      const request = this.options.sendsRequests &&
+        isInbox(topic) && {
+          timeoutMs: Infinity,
+          properties: { userProperties: [['to', topic] as const] },
+        }
       this.#shell.handle({ type: 'publish', ticket, activity, topic, retain, ...request })
       this.#publishLater()
     })

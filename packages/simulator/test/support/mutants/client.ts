@@ -24,6 +24,14 @@ export const clientMutants: readonly Mutant[] = [
     in: 'all',
   },
   {
+    title: 'a resent message loses its properties',
+    file: 'client/dist/core/own-messages.js',
+    from: '...(properties && { properties })',
+    to: '...(properties && id > this.#sentBeforeUpTo && { properties })',
+    in: 'processes',
+    breaks: 'requests keep their properties',
+  },
+  {
     title: 'a client says its filters once, and not at the next login',
     file: 'client/dist/core/own-filters.js',
     from: 'return [...this.#said];',
