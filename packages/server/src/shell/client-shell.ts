@@ -6,7 +6,7 @@ import { addressGroup, type AddressRanges } from '@jwp/transport'
 import { BufferWatch } from './buffer-watch.js'
 import type { ClientConnection } from './client-connection.js'
 import { certificateForCore } from './accounts/client-ca.js'
-import { PacedReader } from './paced-reader.js'
+import { PacedReader, type Pausable } from './paced-reader.js'
 import { nodePlatform } from './platform.js'
 import type { RefusedClient } from './refusal-log.js'
 import { WriteBuffer } from './write-buffer.js'
@@ -50,12 +50,16 @@ export class ClientShell {
     return bytes
   }
 
-  opened(connection: ClientConnection, { isVisitor = false, isPinned = false } = {}): ClientId {
+  opened(
+    connection: ClientConnection,
+    { isVisitor = false, isPinned = false } = {},
+    input: Pausable = connection,
+  ): ClientId {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
     this.buffers.start()
     connection.keepAlive(this.silenceMs)
-    const reader = new PacedReader(connection, this.#maxRate, (isOn) => {
+    const reader = new PacedReader(input, this.#maxRate, (isOn) => {
       if (this.#readers.has(client)) this.handle({ type: 'client-throttled', client, isOn })
     })
     this.#readers.set(client, reader)

@@ -2,6 +2,9 @@
 import type { ClientConnection } from './client-connection.js'
 import { Pace } from '@jwp/transport'
 
+/** What stops and continues a client's input: its connection, or an adapter in front of it. */
+export type Pausable = Pick<ClientConnection, 'pause' | 'resume'>
+
 export class PacedReader {
   readonly #pace: Pace | undefined
   #isPaused = false
@@ -12,7 +15,7 @@ export class PacedReader {
    * @param onThrottled the limit has paused or resumed reading
    */
   constructor(
-    private readonly connection: ClientConnection,
+    private readonly connection: Pausable,
     perSecond: number | undefined,
     private readonly onThrottled: (isOn: boolean) => void,
   ) {

@@ -41,6 +41,9 @@ const maxConnectBytes = 262_144
 /** In the protocol level: Mosquitto's `try_private`, by which a bridge says what it is before version 5. */
 const bridgeBit = 0x80
 
+/** PUBACK, PUBREC, PUBCOMP and PINGREQ. They may overtake the client's other packets. */
+const urgentTypes: readonly number[] = [4, 5, 7, 12]
+
 export class Decoder {
   /** 3 is MQTT 3.1, which is served like 3.1.1. */
   version: 3 | 4 | 5 = 4
@@ -52,6 +55,8 @@ export class Decoder {
   #isConnected = false
   #isBridge = false
   #isBroken = false
+  /** `takeUrgent` has met a violation, which `decodeDeferred` will report after the packets before it. */
+  #hasDeferredViolation = false
   /** The start of a packet. */
   #partial: Buffer | undefined
   #partialLength = 0
@@ -63,6 +68,43 @@ export class Decoder {
     const packets: mqtt.ClientPacket[] = []
     if (this.#isBroken) return packets
     const bytes = this.#partial === undefined ? chunk : this.#append(chunk)
+    this.#keepPartial(bytes, this.#decodeInto(packets, bytes))
+    return packets
+  }
+
+  /** Like `take`, but leaves all complete packets other than pings and acknowledgements to `decodeDeferred`. */
+  takeUrgent(chunk: Buffer): { urgent: mqtt.ClientPacket[]; deferred: Buffer } {
+    const urgent: mqtt.ClientPacket[] = []
+    if (this.#isBroken || this.#hasDeferredViolation) return { urgent, deferred: Buffer.alloc(0) }
+    const bytes = this.#partial === undefined ? chunk : this.#append(chunk)
+    const parts: Buffer[] = []
+    let at = 0
+    try {
+      for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
+        if (urgentTypes.includes(bytes[at]! >> 4)) urgent.push(this.#decode(bytes, at, ...span))
+        else parts.push(bytes.subarray(at, span[1]))
+        at = span[1]
+      }
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error
+      this.#hasDeferredViolation = true
+      parts.push(bytes.subarray(at))
+      at = bytes.length
+    }
+    this.#keepPartial(bytes, at)
+    // A short buffer from Node's pool would keep its whole slab in memory.
+    return { urgent, deferred: Buffer.from(new Uint8Array(Buffer.concat(parts)).buffer) }
+  }
+
+  /** Call for each result of `takeUrgent`, in order, before the next `take`. */
+  decodeDeferred(bytes: Buffer): mqtt.ClientPacket[] {
+    const packets: mqtt.ClientPacket[] = []
+    if (!this.#isBroken) this.#decodeInto(packets, bytes)
+    return packets
+  }
+
+  /** @returns where the first incomplete packet begins */
+  #decodeInto(packets: mqtt.ClientPacket[], bytes: Buffer): number {
     let at = 0
     try {
       for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
@@ -75,11 +117,13 @@ export class Decoder {
       at = bytes.length
       packets.push({ type: 'violation', reason: error.reason, info: error.message })
     }
-    if (at > 0 || this.#partial === undefined) {
-      this.#partial = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at))
-      this.#partialLength = bytes.length - at
-    }
-    return packets
+    return at
+  }
+
+  #keepPartial(bytes: Buffer, at: number): void {
+    if (at === 0 && this.#partial !== undefined) return
+    this.#partial = at === bytes.length ? undefined : Buffer.from(bytes.subarray(at))
+    this.#partialLength = bytes.length - at
   }
 
   /** The buffer grows with what has arrived, not with the length that a header claims. */

@@ -13,10 +13,12 @@ import type { ClientShell } from '../../client-shell.js'
 import { nodePlatform } from '../../platform.js'
 import { Decoder } from './decoder.js'
 import { encodePackets } from './encoder.js'
+import { ReadAhead, ReadAheadBudget } from './read-ahead.js'
 import { SysTopics } from './sys-topics.js'
 
 export class MqttClients {
-  readonly #decoders = new WeakMap<object, Decoder>()
+  readonly #inputs = new WeakMap<object, ReadAhead>()
+  readonly #budget = new ReadAheadBudget()
   readonly #sys = new SysTopics(performance.now())
 
   constructor(
@@ -28,24 +30,20 @@ export class MqttClients {
 
   opened(connection: LineConnection): void {
     const decoder = new Decoder(this.maxPacketBytes)
-    this.#decoders.set(connection, decoder)
-    const client = this.clients.opened(connection, { isPinned: true })
-    const { traffic, payloadBytes } = this.#sys
+    const input = new ReadAhead(connection, decoder, this.#budget, {
+      isOpen: () => this.clients.connectionOf(client) !== undefined,
+      completed: () => this.clients.buffers.completed(connection),
+      handle: (packets) => this.#received(client, packets, decoder),
+    })
+    this.#inputs.set(connection, input)
+    const client: ClientId = this.clients.opened(connection, { isPinned: true }, input)
+    const { traffic } = this.#sys
     traffic.sockets++
     connection.onBytes = (bytes) => {
-      // Also without a complete packet: a long one may take longer than the keep-alive interval.
-      const packets = decoder.take(bytes)
-      if (packets.length > 0) this.clients.buffers.completed(connection)
       traffic['bytes/received'] += bytes.length
-      traffic['messages/received'] += packets.length
-      for (const packet of packets)
-        if (packet.type === 'publish') {
-          traffic['publish/received']++
-          payloadBytes.received += packet.payload.length
-        } else if (packet.type === 'connect') traffic.connections++
-      this.handle({ type: 'mqtt-packets', client, packets, aliasBytes: decoder.aliasBytes })
-      for (const { type } of packets) if (type === 'publish') this.clients.took(client)
+      input.take(bytes)
     }
+    connection.onEnded = () => input.ended(() => this.handle({ type: 'client-ended', client }))
     connection.onGarbled = () =>
       this.handle({ type: 'client-garbled', client, info: 'an invalid WebSocket frame' })
   }
@@ -91,6 +89,18 @@ export class MqttClients {
     for (const client of clients) this.#write(client, encode, clients.length)
   }
 
+  #received(client: ClientId, packets: readonly mqtt.ClientPacket[], { aliasBytes }: Decoder): void {
+    const { traffic, payloadBytes } = this.#sys
+    traffic['messages/received'] += packets.length
+    for (const packet of packets)
+      if (packet.type === 'publish') {
+        traffic['publish/received']++
+        payloadBytes.received += packet.payload.length
+      } else if (packet.type === 'connect') traffic.connections++
+    this.handle({ type: 'mqtt-packets', client, packets, aliasBytes })
+    for (const { type } of packets) if (type === 'publish') this.clients.took(client)
+  }
+
   #countSent(packets: readonly mqtt.ServerPacket[], clients: number): void {
     const { traffic, payloadBytes } = this.#sys
     traffic['messages/sent'] += clients * packets.length
@@ -104,7 +114,10 @@ export class MqttClients {
   #write(client: ClientId, encode: (decoder: Decoder) => Buffer, sharers = 1): void {
     const connection = this.clients.connectionOf(client)
     if (connection === undefined || !('write' in connection)) return
-    const bytes = encode(this.#decoders.get(connection)!)
+    const input = this.#inputs.get(connection)!
+    // The first packet is CONNACK.
+    input.isAccepted = true
+    const bytes = encode(input.decoder)
     if (bytes.length === 0) return
     this.clients.counters.writes++
     this.clients.counters.bytesOut += bytes.length

@@ -1,0 +1,147 @@
+/**
+ * Keeps reading an MQTT client whose input is paused, because its PINGREQ and acknowledgements follow its messages in the
+ * same stream. Those packets are handled at once. All others wait here, undecoded and in order.
+ */
+import type { LineConnection } from '@jwp/lines'
+import type { mqtt } from '@jwp/server/core'
+import { Fifo } from '../../../core/protocols/mqtt/fifo.js'
+import type { Decoder } from './decoder.js'
+
+/** A shorter pause leaves the input in the socket. The shortest keep-alive is a second. */
+const checkEveryMs = 200
+/** The heap that a waiting buffer takes, rounded up so that short buffers cannot fill the heap. */
+const bufferCost = 1_024
+/** Waiting input is handled in steps of about one socket read. */
+const stepBytes = 65_536
+
+/** Shared by the clients of a server. A client may hold as much as remains free, so a single one gets half. */
+export class ReadAheadBudget {
+  constructor(public freeBytes = 33_554_432) {}
+}
+
+export interface PacketSink {
+  isOpen(): boolean
+  /** The decoder has completed a packet, and no longer holds its bytes. */
+  completed(): void
+  handle(packets: readonly mqtt.ClientPacket[]): void
+}
+
+export class ReadAhead {
+  /** CONNACK has been sent. Until then, the client is not read ahead. */
+  isAccepted = false
+  readonly #waiting = new Fifo<Buffer>()
+  #waitingBytes = 0
+  #isPaused = false
+  #isHandling = false
+  #hasEnded = false
+  #reportEnd: (() => void) | undefined
+  /** Runs while the input is paused or waits. */
+  #timer: NodeJS.Timeout | undefined
+  #isLongPause = false
+
+  constructor(
+    private readonly connection: Pick<LineConnection, 'abort' | 'blocked' | 'pause' | 'resume'>,
+    readonly decoder: Decoder,
+    private readonly budget: ReadAheadBudget,
+    private readonly sink: PacketSink,
+  ) {}
+
+  take(bytes: Buffer): void {
+    const { decoder, sink } = this
+    if (this.#isFlowing) {
+      const packets = decoder.take(bytes)
+      if (packets.length > 0) sink.completed()
+      // Also without a complete packet: a long one may take longer than the keep-alive interval.
+      return sink.handle(packets)
+    }
+    const { urgent, deferred } = decoder.takeUrgent(bytes)
+    if (urgent.length + deferred.length > 0) sink.completed()
+    if (deferred.length > 0) {
+      this.#waiting.push(deferred)
+      this.#count(deferred.length + bufferCost)
+    }
+    if (urgent.length > 0) sink.handle(urgent)
+    this.#regulate()
+  }
+
+  /** The client will send no more. @param report is called once no input waits here */
+  ended(report: () => void): void {
+    this.#hasEnded = true
+    if (this.#waiting.length === 0) report()
+    else this.#reportEnd = report
+    this.#regulate()
+  }
+
+  pause(): void {
+    this.#isPaused = true
+    this.#timer ??= setInterval(() => this.#check(), checkEveryMs).unref()
+    this.#regulate()
+  }
+
+  resume(): void {
+    this.#isPaused = false
+    this.#handleWaiting()
+  }
+
+  get #isFlowing(): boolean {
+    return !this.#isPaused && this.#waiting.length === 0
+  }
+
+  get #canHandle(): boolean {
+    return !this.#isPaused && this.#waiting.length > 0 && this.sink.isOpen()
+  }
+
+  #handleWaiting(): void {
+    if (this.#isHandling) return
+    this.#isHandling = true
+    for (let handled = 0; handled < stepBytes && this.#canHandle;) {
+      const bytes = this.#waiting.shift()!
+      handled += bytes.length + bufferCost
+      this.#count(-bytes.length - bufferCost)
+      try {
+        this.sink.handle(this.decoder.decodeDeferred(bytes))
+      } catch (error) {
+        this.connection.abort(error)
+      }
+    }
+    this.#isHandling = false
+    if (this.#canHandle) setImmediate(() => this.#handleWaiting())
+    const report = this.#waiting.length === 0 ? this.#reportEnd : undefined
+    if (report !== undefined) this.#reportEnd = undefined
+    report?.()
+    this.#regulate()
+  }
+
+  #check(): void {
+    if (!this.sink.isOpen()) {
+      this.#count(-this.#waitingBytes)
+      return this.#stopTimer()
+    }
+    this.#isLongPause = true
+    this.#regulate()
+  }
+
+  #regulate(): void {
+    const { connection } = this
+    if (this.#isFlowing) this.#stopTimer()
+    if (this.#isFlowing || this.#mayReadAhead) connection.resume()
+    else connection.pause()
+  }
+
+  /** A blocked client would not read the answers, and an ended connection would close before its input is handled. */
+  get #mayReadAhead(): boolean {
+    const isUseful = this.isAccepted && this.#isLongPause && !this.connection.blocked && !this.#hasEnded
+    return isUseful && this.#waitingBytes < this.budget.freeBytes
+  }
+
+  #stopTimer(): void {
+    clearInterval(this.#timer)
+    this.#timer = undefined
+    this.#isLongPause = false
+  }
+
+  #count(bytes: number): void {
+    this.#waitingBytes += bytes
+    this.budget.freeBytes -= bytes
+  }
+}
