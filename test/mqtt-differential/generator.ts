@@ -43,7 +43,7 @@ class Generator {
   }
 
   sequence(): Step[] {
-    const steps: Step[] = []
+    const steps = this.#has.shares && this.#random.chance(0.5) ? this.#handOver() : []
     for (let left = 10 + this.#random.below(20); left > 0; left--) {
       const client = this.#random.pick([0, 0, 0, 1, 1, 2])
       const actions = this.#connected.has(client) ? this.#online(client) : this.#arrive(client)
@@ -61,6 +61,19 @@ class Generator {
       steps.push({ client, actions: [resume] })
     }
     return playable(steps)
+  }
+
+  /** A worker unsubscribes with jobs in flight, after another one has joined. */
+  #handOver(): Step[] {
+    const join: Action = { does: 'subscribe', filter: 'shared', qos: 1 }
+    const job = (): Action => ({ does: 'publish', n: ++this.#messages, topic: 's', qos: 1 })
+    return [
+      { client: 0, actions: [this.#connect(0)] },
+      { client: 0, actions: [join] },
+      { client: 1, actions: [this.#connect(1), ...this.#some(job)] },
+      { client: 1, actions: [join] },
+      { client: 0, actions: [{ does: 'unsubscribe', filter: 'shared' }] },
+    ]
   }
 
   #arrive(client: number): Action[] {

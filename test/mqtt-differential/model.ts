@@ -23,6 +23,8 @@ interface Delivery {
   readonly retain: boolean
   readonly identifiers: readonly number[]
   readonly isShared: boolean
+  /** It is shared, and its subscription has had a member ever since. */
+  hasGroup: boolean
   state: 'queued' | 'sent' | 'received'
   /** Its PUBLISH or PUBREL has been sent on the present connection. */
   isOut: boolean
@@ -256,16 +258,17 @@ export class Model {
   }
 
   #leaveGroup(session: Session): void {
-    this.#returnJobs(session)
     this.#members = this.#members.filter((each) => each !== session)
-    if (this.#members.length === 0) this.#jobs = []
+    if (this.#members.length > 0) return
+    this.#jobs = []
+    for (const { deliveries } of this.#sessions.values()) for (const each of deliveries) each.hasGroup = false
   }
 
   #returnJobs(session: Session): void {
     const jobs = session.deliveries.filter(({ isShared }) => isShared)
-    if (jobs.length === 0 || !this.#follows('unacknowledged shared messages return to their group')) return
+    if (jobs.length === 0 || !this.#follows('a disconnection returns shared messages to their group')) return
     session.deliveries = session.deliveries.filter(({ isShared }) => !isShared)
-    this.#jobs.push(...jobs.map(({ message }) => message))
+    this.#jobs.push(...jobs.filter(({ hasGroup }) => hasGroup).map(({ message }) => message))
   }
 
   #subscribe(session: Session, asked: Subscribe): void {
@@ -356,6 +359,7 @@ export class Model {
       retain: message.retain === true && subscriptions.some((each) => each.retainAsPublished === true),
       identifiers: subscriptions.flatMap(({ identifier }) => identifier ?? []),
       isShared: message.topic === 's',
+      hasGroup: message.topic === 's',
       state: 'queued',
       isOut: false,
     })

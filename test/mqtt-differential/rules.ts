@@ -22,7 +22,7 @@ export const rules = {
   'nothing is sent once DISCONNECT has been read': allowed('jwp', 'section 3.14.4'),
   'a shared subscription is granted QoS 1 at most': allowed('jwp', 'MQTT-3.8.4-7'),
   'shared messages wait for any connected member': allowed('jwp', 'section 4.8.2'),
-  'unacknowledged shared messages return to their group': deviation('MQTT-4.4.0-1, MQTT-3.10.4-3'),
+  'a disconnection returns shared messages to their group': deviation('MQTT-4.4.0-1'),
   'a filter has at most 512 bytes': deviation('section 4.7.3'),
   'a QoS 2 message that cannot be resent is released': deviation('MQTT-4.3.3-4'),
 

@@ -25,7 +25,10 @@ test.before(async (t) => {
   ports.jwp = (await network.startServer('b', 'a', ['--mqtt-max-keep-alive', '60s'])).port
   ports.mosquitto = await freePort()
   const file = join(network.folder, 'mosquitto.conf')
-  writeFileSync(file, `listener ${ports.mosquitto} 127.0.0.1\nallow_anonymous true\nmax_keepalive 60\n`)
+  writeFileSync(
+    file,
+    `listener ${ports.mosquitto} 127.0.0.1\nallow_anonymous true\nmax_keepalive 60\nset_tcp_nodelay true\n`,
+  )
   const broker = network.startCommand('mosquitto', ports.mosquitto, ['mosquitto', '-c', file], {
     PATH: `${process.env['PATH']}:/usr/sbin`,
   })
@@ -579,4 +582,66 @@ check(
   },
   ['disconnect', 0x93],
   ['pubrec', 0x97],
+)
+
+for (const qos of [1, 2] as const)
+  check(
+    `one unacknowledged QoS ${qos} message holds up none of the next 5,000, and only it is resent (4.4.0-1)`,
+    [4],
+    async ({ own, open, session }) => {
+      const [client, publisher] = [await open(session), await open()]
+      await client.subscribe(own, { qos })
+      await publisher.publish(own, 'stuck', { qos })
+      await client.take('publish')
+      let [published, completed] = [0, 0]
+      const publishNext = (): void => {
+        if (published++ < 5_000) publisher.send(publisher.publishPacket(own, 'x', { qos }))
+      }
+      publisher.socket.on('data', () => {
+        for (const { cmd, messageId = 0 } of publisher.packets.splice(0))
+          if (cmd === 'pubrec') publisher.send({ cmd: 'pubrel', messageId })
+      })
+      const answer = (): void => {
+        for (const { cmd, messageId = 0 } of client.packets.splice(0)) {
+          client.send({ cmd: cmd === 'pubrel' ? 'pubcomp' : qos === 1 ? 'puback' : 'pubrec', messageId })
+          if (cmd === 'publish' && qos === 2) continue
+          completed++
+          publishNext()
+        }
+      }
+      client.socket.on('data', answer)
+      // Mosquitto allows 20 messages in flight.
+      for (let k = 0; k < 16; k++) publishNext()
+      for (let goal = 250; goal <= 5_000; goal += 250)
+        await eventually(
+          () => `${goal} messages, not ${completed}`,
+          () => completed >= goal,
+        )
+      await client.disconnect()
+      const next = await open(session)
+      await next.publish(own, 'end')
+      return texts(await next.messagesUntil('end'))
+    },
+    ['stuck'],
+  )
+
+check(
+  'a shared subscriber may acknowledge its messages after UNSUBSCRIBE (3.10.4-3)',
+  both,
+  async ({ own, open }) => {
+    const [worker, other, filter] = [await open(), await open(), `$share/g/${own}`]
+    await worker.subscribe(filter, { qos: 1 })
+    const jobs: IPublishPacket[] = []
+    for (let k = 0; k < 10; k++) {
+      await other.publish(own, String(k))
+      jobs.push(await worker.take('publish'))
+    }
+    await other.subscribe(filter, { qos: 1 })
+    await worker.send({ cmd: 'unsubscribe', messageId: 99, unsubscriptions: [filter] }).take('unsuback')
+    for (const { messageId = 0 } of jobs) worker.send({ cmd: 'puback', messageId })
+    await worker.disconnect()
+    await other.publish(own, 'end')
+    return texts(await other.messagesUntil('end'))
+  },
+  [],
 )

@@ -1,64 +1,21 @@
 /** Short packet sequences in which subscriptions, limits and connections change while messages are under way. */
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
-import type { mqtt } from '@jwp/server/core'
 import { OperationBatcher } from '#dist/core/broker/persistent/operation-batcher.js'
 import { operationsShape, type Operation } from '#dist/core/broker/persistent/rows.js'
 import { connectPacket, HistoryCore, range } from './support/history-core.js'
 import { platform } from './support/make-core.js'
+import {
+  connect,
+  disconnect,
+  publish,
+  retain,
+  scene,
+  subscribe,
+  unsubscribe,
+  type Packet,
+} from './support/mqtt-scene.js'
 import { partial } from './support/partial.js'
-
-type Packet = mqtt.ClientPacket
-type Options = Partial<Extract<Packet, { type: 'subscribe' }>['subscriptions'][number]>
-
-let lastId = 0
-const subscribe = (qos: number, more: Options = {}): Packet => ({
-  type: 'subscribe',
-  id: 1,
-  subscriptions: [{ filter: 't', qos, retainHandling: 0, ...more }],
-})
-const unsubscribe = (filter = 't'): Packet => ({ type: 'unsubscribe', id: 1, filters: [filter] })
-const publish = (text: string, qos: mqtt.QoS = 1, more: Partial<mqtt.ApplicationMessage> = {}): Packet => ({
-  ...{ type: 'publish', id: qos === 0 ? 0 : ++lastId, topic: 't', payload: Buffer.from(text) },
-  ...{ qos, retain: false, ...more },
-})
-const retain = { retain: true }
-const disconnect: Packet = { type: 'disconnect', reason: 0 }
-
-/** Its methods give the messages and PUBRELs that have arrived since the last call. */
-function connect(s: HistoryCore, fields: Partial<mqtt.Connect> = {}, ...pipelined: Packet[]) {
-  const client = s.openMqtt()
-  const all = client.send(connectPacket(fields), ...pipelined)
-  let [read, acknowledged] = [0, 0]
-  const send = (...packets: Packet[]): string[] =>
-    client
-      .send(...packets)
-      .slice(read, (read = all.length))
-      .flatMap((it) => {
-        if (it.type !== 'publish') return it.type === 'pubrel' ? ['pubrel'] : []
-        const flags = `${it.dup ? ' dup' : ''}${it.retain ? ' retained' : ''}${it.subscriptionIds.map((id) => ` #${id}`).join('')}`
-        return [`${Buffer.from(it.payload).toString().trim()} q${it.qos}${flags}`]
-      })
-  const acknowledge = (): string[] =>
-    send(
-      ...all
-        .slice(acknowledged, (acknowledged = all.length))
-        .flatMap((it): Packet[] =>
-          it.type === 'publish' && it.qos === 1 ? [{ type: 'puback', id: it.id }] : [],
-        ),
-    )
-  const codes = (): number[] => all.flatMap((it) => ('reasons' in it ? it.reasons : []))
-  return { all, send, acknowledge, codes, close: client.close, tick: client.tick }
-}
-
-function scene(limits: ConstructorParameters<typeof HistoryCore>[0] = {}) {
-  const s = new HistoryCore(limits)
-  const publisher = connect(s, { clientId: 'publisher', sessionExpirySeconds: 0 })
-  const pushOutOfLog = (): void => {
-    for (let k = 0; k < 3; k++) s.publish('other', 30)
-  }
-  return { s, say: publisher.send, pushOutOfLog }
-}
 
 for (const source of ['log', 'history']) {
   test(`an expired message is resent from the ${source} only if it was in flight`, (t) => {
@@ -174,7 +131,7 @@ for (const [end, waitMs] of [
     }
   })
 
-test('while the rate limit pauses a client, neither side reaches the keep-alive timeout', (t) => {
+test('a client that the rate limit pauses does not time out, and gets no unrequested PINGRESP', (t) => {
   const s = new HistoryCore()
   const client = connect(s, { keepAliveSeconds: 4 })
   const throttle = (isOn: boolean): void =>
@@ -185,10 +142,10 @@ test('while the rate limit pauses a client, neither side reaches the keep-alive 
   const types = (): string[] => client.all.map(({ type }) => type)
   throttle(true)
   s.lone.pass(11_000)
-  t.deepEqual(types(), ['connack', ...range(0, 5).map(() => 'pingresp')])
+  t.deepEqual(types(), ['connack'])
   throttle(false)
   s.lone.pass(7_000)
-  t.deepEqual(types().slice(6), ['disconnect'])
+  t.deepEqual(types().slice(1), ['disconnect'])
 })
 
 test('an unsubscribed topic leaves the session once its last message in flight is acknowledged', (t) => {
@@ -213,8 +170,10 @@ test('new options do not apply to the backlog', (t) => {
 test('a filter keeps 64 former subscriptions, and then refuses to lower its QoS', (t) => {
   const { s, say } = scene()
   const device = connect(s, {}, subscribe(1))
-  say(publish('never acknowledged'))
-  for (const identifier of range(1, 70)) device.send(subscribe(1, { identifier }))
+  for (const identifier of range(1, 70)) {
+    say(publish('not acknowledged'))
+    device.send(subscribe(1, { identifier }))
+  }
   device.send(subscribe(0))
   t.deepEqual(device.codes().slice(-2), [1, 0x97])
   device.acknowledge()

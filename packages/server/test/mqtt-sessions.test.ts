@@ -100,6 +100,8 @@ function sender(
     {
       receiveMaximum,
       maximumPacketSize: Infinity,
+      isPersistent: true,
+      mayOmitAcknowledged: () => false,
       send: (packet, { n }) => sent.push({ ...packet, waits: n > 0 } as (typeof sent)[number]),
       logProgress: () => ({ n: 1 }),
       isWithdrawn: () => false,
@@ -152,4 +154,18 @@ test('the mark stays before an unacknowledged message, and the window holds back
   t.deepEqual(sending.progress(13, true).acknowledged, [12])
   sending.acknowledged({ type: 'puback', id: 1 })
   t.is(sending.progress(13, false).mark, 12)
+})
+
+test('below feature level 6, QoS 1 passes an open message, and progress still lists what is complete at QoS 2', (t) => {
+  const { sending, deliver } = sender()
+  deliver(1, 1)
+  const { id } = deliver(2, 2)[0]!
+  for (const type of ['pubrec', 'pubcomp'] as const) sending.acknowledged({ type, id })
+  for (let index = 3; index <= 5_000; index++) {
+    sending.reached(index)
+    sending.acknowledged({ type: 'puback', id: deliver(1, index).at(-1)!.id })
+  }
+  sending.compact(5_000)
+  t.deepEqual([sending.queued, sending.inFlight, sending.settledUpTo], [0, 1, 0])
+  t.like(sending.progress(5_000, false), { mark: 0, acknowledged: [2] })
 })

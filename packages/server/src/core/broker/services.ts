@@ -5,7 +5,14 @@ export { Membership } from './groups/membership.js'
 export type { Slice } from './history/chunks.js'
 export type { Holder } from './logins/session-admission.js'
 export { noWait, type PendingEntry } from './persistent/operation-batcher.js'
-export { isSameRow, isShared, type Assignment, type Operation, type ProgressRow } from './persistent/rows.js'
+export {
+  deliveredTest,
+  isSameRow,
+  isShared,
+  type Assignment,
+  type Operation,
+  type ProgressRow,
+} from './persistent/rows.js'
 export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './persistent/rows.js'
 export { heapCosts, textBytes } from './quotas/heap-costs.js'
 export { fairRoom } from './quotas/quota.js'
@@ -60,7 +67,7 @@ export interface PersistentSessionServices {
 }
 
 export interface GroupServices {
-  readonly members: Only<'members', 'join' | 'leave' | 'whenRulesChange'>
+  readonly members: Only<'members', 'join' | 'leave' | 'reinstate' | 'retire' | 'whenRulesChange'>
   readonly groups: Only<'groups', 'all' | 'idOf'>
   readonly groupReports: Only<'groupReports', 'hasMissedFor'>
 }

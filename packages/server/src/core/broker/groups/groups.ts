@@ -99,6 +99,12 @@ export class Groups extends GroupRows {
     return members.size === 0 && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
   }
 
+  /** Only MQTT clients have joined it, and all of them have unsubscribed. Some may still hold jobs. */
+  isUnsubscribed({ members, row }: Group): boolean {
+    for (const { capacity } of members.values()) if (capacity > 0) return false
+    return row.lifetime === 'shared' && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
+  }
+
   /** The servers that have members. */
   ownerServers(): Set<PublisherId> {
     return new Set([...this.all.values()].flatMap(({ homes }) => [...homes.keys()]))

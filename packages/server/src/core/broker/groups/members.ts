@@ -106,6 +106,19 @@ export class Members implements SessionListener {
     return this.needs.groupOperations.add({ does: 'leave', group, member, ...how })
   }
 
+  /** Gives a member no more jobs, but lets it settle those that it holds. */
+  retire(membership: Membership): PendingEntry {
+    membership.isRetiring = true
+    this.#due.add(membership)
+    return (membership.pending = membership.resize(0))
+  }
+
+  /** Undoes `retire` for a member that has not left yet. */
+  reinstate(membership: Membership): void {
+    membership.isRetiring = false
+    membership.pending = membership.resize(membership.request.capacity)
+  }
+
   /** Calls `retry` once, after the next change of the ACLs. */
   whenRulesChange(client: ClientId, retry: () => void): void {
     this.#waiting.set(client, retry)
@@ -217,6 +230,7 @@ export class Members implements SessionListener {
       else this.#end(membership, whyNot)
       return false
     }
+    if (membership.isRetiring) return this.#advanceRetiring(membership, group)
     if (!membership.isConfirmed) {
       // The confirmation tells a member that resumes that it has no other jobs left to settle.
       const { resumes } = request
@@ -228,6 +242,23 @@ export class Members implements SessionListener {
     if (group.row.missed > membership.missed) worker.missed(group.row, membership.before)
     membership.missed = group.row.missed
     return isComplete
+  }
+
+  /** @returns whether it has left */
+  #advanceRetiring(membership: Membership, group: Group): boolean {
+    const { handed, jobs, worker } = membership
+    // It must not keep a shared subscription collecting messages once all members have unsubscribed.
+    if (jobs.size === 0 || this.needs.groups.isUnsubscribed(group)) {
+      this.leave(membership, { isLost: false })
+      worker.retired?.()
+      return true
+    }
+    // The root has assigned these before it knew of the retirement.
+    for (const [lease, { indexes }] of group.leasesOf(this.#keyOf(membership))) {
+      if (!handed.has(lease)) for (const index of indexes) membership.report(lease, index, 'returned')
+      handed.add(lease)
+    }
+    return false
   }
 
   /** Gives the worker its leases, until it holds `capacity` jobs. */

@@ -2,7 +2,7 @@
 import type { LogIndex, Refusal, SessionRule } from '@jwp/protocol'
 import { errorTextOf } from '@jwp/protocol/internal'
 import type { Slice } from '../history/chunks.js'
-import { noWait, type OperationBatcher } from '../persistent/operation-batcher.js'
+import { noWait, type OperationBatcher, type PendingEntry } from '../persistent/operation-batcher.js'
 import type { ClientState } from '../common/client-state.js'
 import type { GroupRow, Operation, Settlement } from './rows.js'
 import type { ConsumeRequest, Outcome } from '../common/commands.js'
@@ -17,6 +17,8 @@ export interface Worker {
   missed(row: GroupRow, before: GroupRow | undefined): void
   /** The server has refused or ended the membership. */
   ended(why: Refusal): void
+  /** It has left after `Members.retire`. */
+  retired?(): void
 }
 
 interface HeldJob {
@@ -32,9 +34,9 @@ export class Membership {
   readonly handed = new Set<string>()
   lastJob = 0
   capacity: number
-  /** Of its last `join`. */
+  /** Of its last `join`, or of a later retirement or reinstatement. */
   pending = noWait
-  /** The login's ACLs in that `join`. */
+  /** The login's ACLs in its last `join`. */
   rules: readonly SessionRule[] | undefined
   /** Its name in the table, if it can resume. */
   consumer: string | undefined
@@ -45,6 +47,8 @@ export class Membership {
   isConfirmed = false
   /** An operator has deleted its group. */
   isDeleted = false
+  /** It takes no more jobs, and leaves once it has settled those that it holds. */
+  isRetiring = false
   renewedMs = 0
   /** This turn's settlements, by outcome and lease. The batcher reads the lists when the turn ends. */
   readonly #settled = new Map<string, LogIndex[]>()
@@ -62,10 +66,10 @@ export class Membership {
     this.capacity = request.capacity
   }
 
-  resize(capacity: number): void {
-    if (capacity === this.capacity) return
+  resize(capacity: number): PendingEntry {
+    if (capacity === this.capacity) return this.pending
     this.capacity = capacity
-    this.operations.add({ does: 'resize', group: this.group, member: this.serial, capacity })
+    return this.operations.add({ does: 'resize', group: this.group, member: this.serial, capacity })
   }
 
   /** Unknown numbers are ignored. */

@@ -20,6 +20,7 @@ import type { Restart } from '../../replication/services.js'
 import { bodyOf, defined } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 import {
+  deliveredTest,
   formerName,
   isSameRow,
   isShared,
@@ -267,7 +268,7 @@ export class PersistentSessions extends SessionRows {
   }
 
   #progress(
-    { key, at, mark, acknowledged, assigned, sentUpTo }: OperationOf<'progress'>,
+    { key, at, mark, acknowledged, assigned, sentUpTo, dropsFormer }: OperationOf<'progress'>,
     index: LogIndex,
   ): void {
     const common = commonIndex(this.needs.log, at, index)
@@ -280,8 +281,10 @@ export class PersistentSessions extends SessionRows {
           : assigned.map((each) => (each.index <= common ? each : { ...each, index: 0 })),
       ...(sentUpTo !== undefined && { sentUpTo: Math.min(sentUpTo, common) }),
     })
+    const isDelivered = dropsFormer === true ? deliveredTest(this.get(key, 'p')!) : undefined
     for (const row of this.formerOf(key))
-      if (row.until <= Math.min(mark, common)) this.set(index, key, ['f', formerName(row)], undefined)
+      if (row.until <= Math.min(mark, common) || isDelivered?.(row) === true)
+        this.set(index, key, ['f', formerName(row)], undefined)
   }
 
   /** Ends a subscription at this position. */

@@ -84,7 +84,10 @@ export interface Assignment {
   readonly index: LogIndex
   /** `received`: the client has it, and only the id remains to be released. */
   readonly state: 'qos-1' | 'qos-2' | 'received'
-  /** The topic, if it was sent as a retained message. */
+  /**
+   * The topic of a retained message. With id 0 it may be a wildcard filter, which stands for all its retained messages
+   * from `index` up to `after`. Servers of feature level 5 store that, but send nothing for it.
+   */
   readonly retained?: string | undefined
   /** Of the subscription that has brought a retained message. Feature level 5. */
   readonly identifier?: number | undefined
@@ -96,6 +99,7 @@ export interface Assignment {
 export interface ProgressRow {
   /** Everything up to here is acknowledged. */
   readonly mark: LogIndex
+  /** From feature level 6, it may omit those up to `sentUpTo`. */
   readonly acknowledged: readonly LogIndex[]
   readonly assigned: readonly Assignment[]
   /** Of the messages up to here, the session waits only for those in `assigned`. Feature level 5. */
@@ -108,6 +112,13 @@ export const singledOut = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): LogIn
     .filter(({ state, retained }) => state !== 'received' && retained === undefined)
     .flatMap(({ index }) => (index > mark && index <= sentUpTo ? [index] : []))
     .sort((a, b) => a - b)
+
+/** A test whether all messages of a former subscription are acknowledged, although an earlier message may not be. */
+export function deliveredTest(progress: ProgressRow): (row: FormerRow) => boolean {
+  const upTo = Math.max(progress.mark, progress.sentUpTo ?? 0)
+  const open = singledOut(progress)
+  return ({ after, until }) => until <= upTo && !open.some((index) => after < index && index <= until)
+}
 
 /** A packet id under which a message was received. */
 export interface ReceiptRow {
@@ -157,7 +168,12 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
   | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
   | { readonly does: 'release'; readonly id: number }
   /** Its indexes are those of the log that ends at `at`. */
-  | ({ readonly does: 'progress'; readonly at: LogPosition } & ProgressRow)
+  | ({
+      readonly does: 'progress'
+      readonly at: LogPosition
+      /** Deletes the former subscriptions that pass `deliveredTest`. Feature level 6. */
+      readonly dropsFormer?: boolean | undefined
+    } & ProgressRow)
   | { readonly does: 'end'; readonly expiryMs: number; readonly keepsWill: boolean }
   /** From the root: its server is gone. Void in any other term, since a server that is partitioned thinks so of all. */
   | { readonly does: 'lose'; readonly term: string }
@@ -225,7 +241,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   subscribe: record({ ...options, filter: topic, at: logPositionShape, keepsFormer: maybe(flag) }),
   unsubscribe: record({ filter: topic, at: maybe(logPositionShape) }),
   release: record({ id: count }),
-  progress: record({ ...progress, at: logPositionShape }),
+  progress: record({ ...progress, at: logPositionShape, dropsFormer: maybe(flag) }),
   end: record({ expiryMs: count, keepsWill: flag }),
   lose: record({ term: text(352) }),
   expire: record({}),

@@ -64,8 +64,6 @@ export class Connection {
   #isOver = false
   /** Packets written since the socket became full. */
   #unread = 0
-  /** While the server does not read it: when it next gets a PINGRESP. */
-  #pingMs: number | undefined
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -94,20 +92,15 @@ export class Connection {
   }
 
   /**
-   * While the server does not read the client, its PINGREQ may be waiting in the socket, so neither side may time out.
+   * While the server does not read the client, its PINGREQ may be waiting in the socket, so it must not time out.
    * @returns when to call again
    */
   keepAliveIfPaused(): number {
     const { readFlow, time } = this.needs
     if (this.session === undefined || this.#keepAliveSeconds === 0) return Infinity
-    if (!readFlow.isPausedByServer(this.client)) {
-      this.#pingMs = undefined
-      return Infinity
-    }
+    if (!readFlow.isPausedByServer(this.client)) return Infinity
     this.client.heardMs = time.nowMs
-    if (time.nowMs >= (this.#pingMs ?? Infinity)) this.#send({ type: 'pingresp' })
-    else if (this.#pingMs !== undefined) return this.#pingMs
-    return (this.#pingMs = time.nowMs + 500 * this.#keepAliveSeconds)
+    return time.nowMs + 500 * this.#keepAliveSeconds
   }
 
   timeOut(): void {
@@ -371,6 +364,13 @@ export class Connection {
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
+        // Acknowledgements are read even during a pause, so the answers to stray ones could pile up.
+        if (
+          packet.type === 'pubrec' &&
+          session.outgoing.length > 2 * receiveMaximum &&
+          !session.sending.awaitsPubrec(packet.id)
+        )
+          return
         session.hasAdvanced = true
         return session.sending.acknowledged(packet)
       case 'publish':

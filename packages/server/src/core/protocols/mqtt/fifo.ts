@@ -26,6 +26,12 @@ export class Fifo<Item> {
     return item
   }
 
+  /** Keeps only the items that pass the test, in order. */
+  retain(keeps: (item: Item) => boolean): void {
+    this.#items = [...this].filter(keeps)
+    this.#head = 0
+  }
+
   *[Symbol.iterator](): Generator<Item> {
     for (let k = this.#head; k < this.#items.length; k++) yield this.#items[k]!
   }

@@ -11,15 +11,15 @@ import { Connection } from './connection.js'
 import { DropLog } from './drop-log.js'
 import { LoginQueue } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
-import { OverflowLog } from './overflow-log.js'
 import { reasons, type ClientPacket } from './packets.js'
+import { overflowWarning, SessionWarnings, stallWarning } from './session-warnings.js'
 import { StaleInput } from './stale-input.js'
 import { Statistics } from './statistics.js'
 import type { ClientInputOf } from '../inputs.js'
 
 /** Timers have this resolution. It is also the longest delay before acknowledged QoS 1 messages are logged. */
 const sweepEveryMs = 250
-/** How often the marks of sessions without traffic of their own follow the log. */
+/** How often the marks of sessions without traffic of their own follow the log, and stalls are looked for. */
 const idleMarksEveryMs = 30_000
 
 export class Mqtt implements Adapter {
@@ -43,10 +43,12 @@ export class Mqtt implements Adapter {
   hasMore = false
   readonly statistics: Statistics
   readonly #drops: DropLog
+  readonly #stalls: SessionWarnings
   readonly #staleInput: StaleInput
 
   constructor(needs: Omit<MqttNeeds, 'overflows'>) {
-    this.#needs = { ...needs, overflows: new OverflowLog(needs) }
+    this.#needs = { ...needs, overflows: new SessionWarnings(needs, overflowWarning) }
+    this.#stalls = new SessionWarnings(needs, stallWarning)
     this.statistics = new Statistics(needs, this)
     this.#drops = new DropLog(needs)
     this.#staleInput = new StaleInput(this.#needs, this.#drops, (connection, packets) =>
@@ -213,6 +215,8 @@ export class Mqtt implements Adapter {
     for (const connection of [...this.#connections.values()]) {
       const { session, connecting } = connection
       this.#sweepBy(connection.keepAliveIfPaused())
+      if (areIdleMarksDue && session?.checkStall() === true)
+        this.#stalls.add(connecting!.identity.username, connecting!.clientId)
       if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
       else if (session !== undefined && toDrain-- > 0)
         connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })

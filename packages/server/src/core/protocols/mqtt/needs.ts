@@ -4,7 +4,7 @@ import type { Shared } from '../../base/shared.js'
 import type { ClientOutput } from '../../broker/common/client-outbox.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
 import type * as Broker from '../../broker/services.js'
-import type { OverflowLog } from './overflow-log.js'
+import type { SessionWarnings } from './session-warnings.js'
 import type { ServerPacket } from './packets.js'
 
 export type MqttNeeds = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 'time'> &
@@ -12,7 +12,7 @@ export type MqttNeeds = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 't
   Broker.PublishServices &
   Broker.StreamServices &
   Broker.PersistentSessionServices &
-  Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect>; readonly overflows: OverflowLog }
+  Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect>; readonly overflows: SessionWarnings }
 
 export type MqttEffect =
   /** Encode and write these packets. */

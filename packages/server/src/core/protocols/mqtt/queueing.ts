@@ -2,16 +2,17 @@
  * Moves a session's stream and retained messages into its send queue, in order, and holds the stream while the queue is
  * long. What its user has no room for stays in the log, and is read again later.
  */
-import { LogRun, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { isExactFilter, LogRun, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
-import { heapCosts, type Assignment, type SubscriptionOptions } from '../../broker/services.js'
+import { heapCosts, type Assignment } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
 import { isLiveOnly, storedMessagesOf, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import type { QoS } from './packets.js'
-import { leastWindow, unsent, type Sending } from './sending.js'
+import { leastWindow, type Sending } from './sending.js'
 import type { Match } from './subscriptions.js'
+import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
 /** The stream pauses while this many messages, or bytes, wait for the window. */
 const holdAt = 1_024
@@ -23,11 +24,10 @@ const maxRetained = 1_000_000
 
 /** The retained messages of one subscription. They wait until the backlog from before it has been queued. */
 interface RetainedRows {
-  readonly after: LogIndex
+  readonly request: RetainedRequest
   readonly rows: readonly RetainedRow[]
-  readonly options: SubscriptionOptions
   /** The packet id of a message that the previous connection has left; 0: it had not been sent. */
-  readonly resumedId?: number
+  readonly resumedId: number | undefined
   taken: number
 }
 
@@ -86,37 +86,43 @@ export class Queueing {
     this.account()
   }
 
-  expectRetained(rows: readonly RetainedRow[], options: SubscriptionOptions): void {
+  expectRetained(request: RetainedRequest, rows: readonly RetainedRow[], resumedId?: number): void {
     if (rows.length === 0) return
-    this.#retained.push({ after: this.needs.commit.applied, rows, options, taken: 0 })
+    this.#retained.push({ request, rows, resumedId, taken: 0 })
     this.#countRetained(rows, 1)
   }
 
   /** Expects the retained messages that the previous connection has left, each at its place among the others. */
-  resumeRetained(assigned: readonly Assignment[]): void {
+  resumeRetained(
+    assigned: readonly Assignment[],
+    matching: (filter: string) => readonly RetainedRow[],
+  ): void {
     let after = 0
-    for (const { id, index, state, retained: topic, identifier, after: own = 0 } of assigned) {
+    for (const { id, index, state, retained: filter, identifier, after: own = 0 } of assigned) {
       if (state === 'received') continue
-      after = Math.min(Math.max(after, topic === undefined ? index : own), this.needs.commit.applied)
-      if (topic === undefined) continue
-      const row = this.#retainedAt(topic, index)
-      if (row === undefined) this.sending.abandon(id)
-      else {
-        const options = { qos: state === 'qos-1' ? 1 : 2, identifier }
-        this.#retained.push({ after, rows: [row], options, resumedId: id, taken: 0 })
-        this.#countRetained([row], 1)
+      after = Math.min(Math.max(after, filter === undefined ? index : own), this.needs.commit.applied)
+      if (filter === undefined) continue
+      const request = { filter, after, options: { qos: state === 'qos-1' ? 1 : 2, identifier } }
+      if (isExactFilter(filter)) {
+        const row = this.#retainedAt(filter, index)
+        if (row === undefined) this.sending.abandon(id)
+        else this.expectRetained(request, [row], id)
+      } else if (this.roomForRetained >= 0) {
+        // The stream brings the values that were retained after the subscription.
+        const rows = matching(filter).filter((row) => index <= row.index && row.index <= own)
+        this.expectRetained(request, rows, id)
       }
     }
   }
 
-  /** The first retained messages that have not been sent, and that a next connection could get. */
-  unsentRetained(most: number): Assignment[] {
-    const found = [...this.sending.unsentRetained()].slice(0, most)
-    for (const { after, rows, options, resumedId = 0, taken } of this.#retained)
-      if (resumedId === 0 && options.qos > 0)
-        for (const row of rows.slice(taken, taken + most - found.length))
-          found.push(unsent(row, options, after))
-    return found
+  /** Adds the retained messages that have not been sent, and that a next connection could get. */
+  listRetained(unsent: UnsentRetained): void {
+    this.sending.listRetained(unsent)
+    for (const { request, rows, resumedId = 0, taken } of this.#retained) {
+      if (unsent.isFull) return
+      if (resumedId !== 0 || request.options.qos === 0) continue
+      for (let k = taken; k < rows.length; k++) if (!unsent.add(request, rows[k]!)) break
+    }
   }
 
   /** Queues the retained messages that are due, as far as there is room. */
@@ -128,7 +134,7 @@ export class Queueing {
 
   /** Indexes change, so retained messages wait for the backlog up to the truncation only. */
   truncateTo(end: LogIndex): void {
-    for (const rows of this.#retained) Object.assign(rows, { after: Math.min(rows.after, end) })
+    for (const { request } of this.#retained) request.after = Math.min(request.after, end)
   }
 
   /** Counts what the client holds against its user's quota. */
@@ -146,7 +152,8 @@ export class Queueing {
     const { streams } = this.needs
     const { id } = this.client
     const { queued, queuedBytes } = this.sending
-    const isRetainedDue = this.#retained.length > 0 && this.#retained.first!.after <= (this.position ?? 0)
+    const isRetainedDue =
+      this.#retained.length > 0 && this.#retained.first!.request.after <= (this.position ?? 0)
     const hasRoom = this.#quotaRoom > 0
     const isShort = this.#isShorterThan(hasRoom ? holdAtBytes : leastBytes)
     const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && !hasRoom)
@@ -177,14 +184,14 @@ export class Queueing {
     return Math.floor(this.needs.quotas.mqttQueues.roomOf(this.client.member!.username))
   }
 
-  #queue(message: Stored, match: Match, isRetainedCopy = false, id = 0): void {
+  #queue(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
     this.#room -= heapCosts.waitingMessage + message.payload.length
-    this.sending.add(message, match, isRetainedCopy, id)
+    this.sending.add(message, match, request, id)
   }
 
   /** @returns whether all of them were queued, with at most `most` messages in the queue */
   #queueRetainedUpTo(position: LogIndex, most: number): boolean {
-    for (let next = this.#retained.first; next !== undefined && next.after <= position;) {
+    for (let next = this.#retained.first; next !== undefined && next.request.after <= position;) {
       if (!this.#canQueue || this.sending.queued >= most) return false
       const row = next.rows[next.taken++]!
       if (this.needs.readingRights.mayReadPast(this.client.id, row.topic, row.index))
@@ -197,7 +204,8 @@ export class Queueing {
     return true
   }
 
-  #queueRetained({ line: body, index, ...row }: RetainedRow, { options, resumedId }: RetainedRows): void {
+  #queueRetained({ line: body, index, ...row }: RetainedRow, { request, resumedId }: RetainedRows): void {
+    const { options } = request
     const run = LogRun.of({ kind: 'activity', body, ...row })
     const batch = { run, first: index, format: 'plain', past: 'retained' } as const
     const message = storedMessagesOf(batch, this.needs.platform)[0]!
@@ -205,7 +213,7 @@ export class Queueing {
       return
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
     const qos = Math.min(options.qos, message.qos) as QoS
-    this.#queue(message, { qos, retain: true, subscriptionIds }, true, resumedId)
+    this.#queue(message, { qos, retain: true, subscriptionIds }, request, resumedId)
   }
 
   /** If it has been replaced since, only the log has it. */

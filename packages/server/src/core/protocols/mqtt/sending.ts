@@ -3,13 +3,7 @@
  * once the log has committed that fact.
  */
 import type { LogIndex } from '@jwp/protocol'
-import {
-  noWait,
-  type Assignment,
-  type ProgressRow,
-  type PendingEntry,
-  type SubscriptionOptions,
-} from '../../broker/services.js'
+import { noWait, type Assignment, type ProgressRow, type PendingEntry } from '../../broker/services.js'
 import { Fifo } from './fifo.js'
 import { LazyMap } from './lazy-map.js'
 import { expirySecondsOf, type Stored } from './messages.js'
@@ -21,10 +15,14 @@ import {
   type ServerPacket,
 } from './packets.js'
 import type { Match } from './subscriptions.js'
+import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
 export interface SendingNeeds {
   readonly receiveMaximum: number
   readonly maximumPacketSize: number
+  readonly isPersistent: boolean
+  /** Whether every server skips the messages up to `sentUpTo` without a list of the acknowledged ones. */
+  mayOmitAcknowledged(): boolean
   /** Queues a packet behind the earlier ones. */
   send(packet: ServerPacket, after: PendingEntry): void
   /** Logs `progress` in this turn, if the session is persistent. */
@@ -34,14 +32,20 @@ export interface SendingNeeds {
   isWithdrawn(message: Stored): boolean
 }
 
+/** A message of a shared subscription. Its group keeps track of it instead of the session's progress. */
+export interface Job {
+  readonly share: object
+  settle(outcome: 'done' | 'returned' | 'too-large'): void
+}
+
 export interface Delivery extends Match {
   /** Without its payload once it is sent, so that a client that never acknowledges holds little memory. */
   message: Stored
   /** Its log index in the stream. 0: it has none, as a retained message, or after the log was truncated. */
   index: LogIndex
-  readonly isRetainedCopy: boolean
-  /** Only of a job, which its group keeps track of instead of the session's progress. */
-  readonly onDone?: (isTooLarge: boolean) => void
+  /** Only of a message that is sent because it is retained. */
+  readonly request?: RetainedRequest | undefined
+  readonly job?: Job
   id: number
   state: 'queued' | Assignment['state'] | 'done'
 }
@@ -49,7 +53,7 @@ export interface Delivery extends Match {
 /** Messages in flight, for clients that set no lower limit. Each QoS 2 message is in every progress entry. */
 const maxInFlight = 1_024
 const maxExactlyOnce = 128
-/** Sending stops this many messages after the oldest unacknowledged one, which bounds the exceptions. */
+/** With this many messages from the oldest unacknowledged one on, the acknowledged ones must be forgotten. */
 const maxSpan = 4_096
 /** Acknowledged messages beyond the mark add up over connections, and must fit a progress entry. */
 const maxAcknowledged = 32_768
@@ -57,12 +61,6 @@ const maxAcknowledged = 32_768
 export const leastWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
-
-export const unsent = (
-  { topic, index }: Pick<Stored, 'index' | 'topic'>,
-  { qos, identifier }: SubscriptionOptions,
-  after: LogIndex,
-): Assignment => ({ id: 0, state: qos === 1 ? 'qos-1' : 'qos-2', index, retained: topic, identifier, after })
 
 export class Sending {
   readonly #queue = new Fifo<Delivery>()
@@ -81,15 +79,22 @@ export class Sending {
   #truncated: (readonly [Delivery, end: LogIndex])[] = []
   /** The first of the queue, which were read in an earlier turn and may have been withdrawn since. */
   #waited = 0
+  /** Of the stream. */
+  #position: LogIndex = 0
+  /** Every message up to here is acknowledged, unless it is in flight or waits to be resent. */
+  #settledUpTo: LogIndex
   queuedBytes = 0
+  /** Counts the messages that have left the queue or the window. */
+  moves = 0
 
   /** @param seed differs between connections, so that a late acknowledgement matches no new message */
   constructor(
     private readonly needs: SendingNeeds,
-    { acknowledged, assigned }: Omit<ProgressRow, 'mark'>,
+    { acknowledged, assigned, sentUpTo = 0 }: Omit<ProgressRow, 'mark'>,
     seed: number,
   ) {
     this.#lastId = seed % maxId
+    this.#settledUpTo = sentUpTo
     this.#acknowledged = new Set(acknowledged)
     for (const assignment of assigned) {
       if (assignment.id === 0) continue
@@ -112,24 +117,24 @@ export class Sending {
     return this.#sent.length
   }
 
+  get settledUpTo(): LogIndex {
+    return this.#settledUpTo
+  }
+
   /** Whether the previous connection had this message in flight. */
   isResumed(index: LogIndex): boolean {
     return this.#resumedAt.has(index)
   }
 
-  /** The retained messages above QoS 0 that wait in the queue, each after the message before it. */
-  *unsentRetained(): Generator<Assignment> {
-    let after = 0
-    for (const { id, qos, index, message, isRetainedCopy, subscriptionIds } of this.#queue) {
-      after = Math.max(after, index)
-      if (isRetainedCopy && id === 0 && qos > 0)
-        yield unsent(message, { qos, identifier: subscriptionIds[0] }, after)
-    }
+  /** Adds the retained messages above QoS 0 that wait in the queue. */
+  listRetained(unsent: UnsentRetained): void {
+    for (const { id, qos, message, request } of this.#queue)
+      if (request !== undefined && id === 0 && qos > 0) unsent.add(request, message)
   }
 
   /** @param id of the previous connection, for a retained message */
-  add(message: Stored, match: Match, isRetainedCopy = false, id = 0): void {
-    const index = isRetainedCopy ? 0 : message.index
+  add(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
+    const index = request === undefined ? message.index : 0
     const before = index === 0 ? this.#resumed.get(id) : this.#resumedAt.get(index)
     if (this.#acknowledged.has(index) || before?.state === 'received') return
     this.#resumedAt.delete(index)
@@ -142,20 +147,31 @@ export class Sending {
       subscriptionIds,
       message,
       index,
-      isRetainedCopy,
+      request,
       id: before?.id ?? 0,
       state: 'queued',
     })
   }
 
   /** At QoS 0 or 1. */
-  addJob(message: Stored, match: Match, onDone: (isTooLarge: boolean) => void): void {
+  addJob(message: Stored, match: Match, job: Job): void {
     this.queuedBytes += message.payload.length
-    this.#queue.push({ ...match, message, index: 0, isRetainedCopy: false, onDone, id: 0, state: 'queued' })
+    this.#queue.push({ ...match, message, index: 0, job, id: 0, state: 'queued' })
+  }
+
+  /** Returns the jobs of this shared subscription that have not been sent to their group. */
+  returnQueued(share: object): void {
+    this.#queue.retain(({ job, message }) => {
+      if (job?.share !== share) return true
+      this.queuedBytes -= message.payload.length
+      job.settle('returned')
+      return false
+    })
   }
 
   /** The stream has come this far, so earlier assignments that have not come again were purged or are denied. */
   reached(position: LogIndex): void {
+    this.#position = position
     for (const [index, assignment] of this.#resumedAt) {
       if (index > position) continue
       this.#resumedAt.delete(index)
@@ -182,12 +198,12 @@ export class Sending {
       const dup = next.id !== 0
       const isFull =
         this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
-        this.#sent.length >= (dup ? maxSpan : span) ||
-        (!dup && this.#acknowledged.size >= maxAcknowledged)
-      if (qos > 0 && (isFull || (qos === 2 && this.#exactlyOnce >= maxExactlyOnce))) return
+        (qos === 2 && this.#exactlyOnce >= maxExactlyOnce)
+      if (qos > 0 && (isFull || (!dup && !this.#makeRoom(span)))) return
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
       this.#queue.shift()
+      this.moves++
       const isWithdrawn = this.#waited-- > 0 && this.needs.isWithdrawn(message)
       this.queuedBytes -= message.payload.length
       if (qos > 0 && message.payload.length > 0)
@@ -212,11 +228,11 @@ export class Sending {
         if (dup) this.abandon(id)
         // Otherwise a later connection with a higher limit would get it out of order.
         if (isTooLarge && qos > 0 && this.#sent.length > 0) this.#sent.push({ ...next, state: 'done' })
-        next.onDone?.(isTooLarge && !isWithdrawn)
+        next.job?.settle(isTooLarge && !isWithdrawn ? 'too-large' : 'done')
         continue
       }
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
-      else next.onDone?.(false)
+      else next.job?.settle('done')
       // Otherwise the next server would send it under another id, as a new message.
       this.needs.send(packet, qos === 2 && !dup ? this.needs.logProgress() : noWait)
     }
@@ -224,6 +240,10 @@ export class Sending {
 
   endTurn(): void {
     this.#waited = this.#queue.length
+  }
+
+  awaitsPubrec(id: number): boolean {
+    return this.#inFlight.get(id)?.state === 'qos-2'
   }
 
   /** Unknown ids are ignored: they may be from an earlier connection. */
@@ -240,7 +260,8 @@ export class Sending {
     const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
     if (state !== expected) return
     delivery!.state = 'done'
-    delivery!.onDone?.(false)
+    delivery!.job?.settle('done')
+    this.moves++
     this.#inFlight.delete(id)
     if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.add(delivery!.index)
     // The mark passes these, and a session that logs no progress must forget them too.
@@ -277,7 +298,27 @@ export class Sending {
     )
   }
 
-  /** The assignments are in the order of sending. @param isFinal include QoS 1, which may otherwise repeat */
+  /** Forgets the acknowledged messages that follow an unacknowledged one, as far as `settledUpTo` can stand for them. */
+  compact(position: LogIndex): void {
+    let upTo = position
+    if (this.needs.isPersistent) {
+      let last = 0
+      for (const { index, state } of this.#sent) if (state === 'done') last = Math.max(last, index)
+      for (const index of this.#acknowledged) last = Math.max(last, index)
+      const mark = this.markAt(position)
+      upTo = Math.min(last, this.sentUpTo(position))
+      if (upTo > mark && this.needs.mayOmitAcknowledged())
+        this.#settledUpTo = Math.max(this.#settledUpTo, upTo)
+      else upTo = mark
+    }
+    this.#sent.retain(({ index, state }) => state !== 'done' || index > upTo)
+    for (const index of this.#acknowledged) if (index <= upTo) this.#acknowledged.delete(index)
+  }
+
+  /**
+   * The assignments are in the order of sending.
+   * @param isFinal include the QoS 1 messages that the stream would bring again anyway, under new ids
+   */
   progress(position: LogIndex, isFinal: boolean): ProgressRow {
     const mark = this.markAt(position)
     for (const index of this.#acknowledged) if (index <= mark) this.#acknowledged.delete(index)
@@ -285,14 +326,13 @@ export class Sending {
     if (isFinal)
       for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
     const assigned: Assignment[] = []
-    for (const { id, index, state, message, isRetainedCopy, subscriptionIds, onDone } of isFinal ||
-    this.#exactlyOnce > 0
-      ? this.#inFlight.values()
-      : []) {
-      if (onDone !== undefined || (state === 'qos-1' && !isFinal)) continue
-      const position = isRetainedCopy
-        ? { index: message.index, retained: message.topic, identifier: subscriptionIds[0] }
-        : { index }
+    for (const { id, index, state, message, request, subscriptionIds, job } of this.#inFlight.values()) {
+      const comesAgain = request === undefined && (index === 0 || index > this.#settledUpTo)
+      if (job !== undefined || (state === 'qos-1' && comesAgain && !isFinal)) continue
+      const position =
+        request !== undefined
+          ? { index: message.index, retained: message.topic, identifier: subscriptionIds[0] }
+          : { index }
       assigned.push({ id, state: state as Assignment['state'], ...position })
     }
     return { mark, acknowledged: [...acknowledged], assigned: [...assigned, ...this.#resumed.values()] }
@@ -300,7 +340,9 @@ export class Sending {
 
   /** Truncated messages get other indexes. Until they are acknowledged, the mark stays before them. */
   truncateTo(end: LogIndex): void {
+    this.#settledUpTo = Math.min(this.#settledUpTo, end)
     for (const delivery of [...this.#sent, ...this.#queue]) {
+      if (delivery.request !== undefined) delivery.request.after = Math.min(delivery.request.after, end)
       if (delivery.index <= end) continue
       delivery.index = 0
       if (delivery.qos > 0) this.#truncated.push([delivery, end])
@@ -321,6 +363,19 @@ export class Sending {
     return this.#truncated.reduce((lowest, [, end]) => Math.min(lowest, end), Infinity)
   }
 
+  /** @returns whether another message can be tracked */
+  #makeRoom(span: number): boolean {
+    if (this.#hasRoom(span)) return true
+    this.compact(this.#position)
+    // Below feature level 6, or behind a truncated message. QoS 1 may repeat at the next connection, but QoS 2 must not.
+    if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
+    return this.#hasRoom(span)
+  }
+
+  #hasRoom(span: number): boolean {
+    return this.#sent.length < span && this.#acknowledged.size < maxAcknowledged
+  }
+
   #track(delivery: Delivery, id: number, state: Assignment['state']): void {
     delivery.id = id
     delivery.state = state
@@ -332,7 +387,7 @@ export class Sending {
 
   #release({ id, index, retained }: Assignment, after: PendingEntry): void {
     const streamIndex = retained === undefined ? index : 0
-    this.#track({ index: streamIndex, isRetainedCopy: false } as Delivery, id, 'received')
+    this.#track({ index: streamIndex } as Delivery, id, 'received')
     this.needs.send({ type: 'pubrel', id }, after)
   }
 

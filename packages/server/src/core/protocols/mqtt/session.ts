@@ -1,10 +1,11 @@
 /** An MQTT session while this server holds it: subscriptions, delivery and its logged progress. */
-import { metaOf, whyNoFilter, type LogIndex } from '@jwp/protocol'
-import { isMemberTopic, isSysFilter } from '@jwp/protocol/internal'
+import { metaOf, whyNoFilter, type LogIndex, type RetainedRow } from '@jwp/protocol'
+import { isMemberTopic, isSysFilter, levelSix } from '@jwp/protocol/internal'
 import type { Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
 import {
+  deliveredTest,
   isShared,
   noWait,
   heapCosts,
@@ -25,14 +26,15 @@ import { Queueing } from './queueing.js'
 import { leastWindow, Sending } from './sending.js'
 import { Shares } from './shares.js'
 import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
+import { UnsentRetained } from './unsent-retained.js'
 import { levelFive } from '../../broker/common/level-five.js'
 
 const maxFilters = 65_536
 /** Per filter. Each is compared with every message. */
 const maxFormer = 64
-/** Retained messages that wait for a session's next connection. */
+/** For a session's next connection: the retained messages that are stored by topic, and the filters of the rest. */
 const maxUnsent = 1_024
-/** Messages in flight that the history keeps one by one. With more, it keeps all that follow the oldest. */
+/** With more messages in flight, progress lists only those that an acknowledgement has overtaken. */
 const maxSingled = 64
 
 export class Session {
@@ -47,8 +49,8 @@ export class Session {
   readonly #isBridge: boolean
   #progressEntry = noWait
   #logged: LogIndex
-  /** As `ProgressRow.sentUpTo`, from the previous connection. */
-  #sentUpTo: LogIndex
+  /** How many checks in a row have found it waiting for its client, with this value of `Sending.moves`. */
+  #stall: { readonly moves: number; checks: number } | undefined
   /** QoS 1 messages were acknowledged since progress was last logged. */
   hasAdvanced = false
 
@@ -68,11 +70,12 @@ export class Session {
     this.#connectedAt = commit.applied
     this.#isBridge = isBridge
     this.#logged = progress.mark
-    this.#sentUpTo = progress.sentUpTo ?? 0
     this.sending = new Sending(
       {
         receiveMaximum,
         maximumPacketSize,
+        isPersistent: holder.isPersistent,
+        mayOmitAcknowledged: () => needs.levelGate.open(levelSix) === undefined,
         send: (packet, after) => this.outgoing.push([packet, after]),
         logProgress: () => this.logProgress(),
         isWithdrawn: ({ topic, index, timestamp }) =>
@@ -89,7 +92,9 @@ export class Session {
       if (isShared(filter)) this.shares.resume(filter, row)
       else this.subscriptions.set(filter, row)
     for (const row of persistent.formerOf(key)) this.#addFormer(row)
-    this.queueing.resumeRetained(progress.assigned)
+    this.queueing.resumeRetained(progress.assigned, (filter) =>
+      this.#retainedFor(filter, this.subscriptions.all.get(filter)),
+    )
     topicReaders.add(client.id, [...this.subscriptions.all.keys(), ...this.subscriptions.former.keys()])
     const after =
       this.subscriptions.reliable(0).length === 0 ? commit.applied : Math.min(progress.mark, commit.applied)
@@ -113,29 +118,28 @@ export class Session {
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
         match = { ...match, retain: false }
       if (match === undefined || message.index > this.#connectedAt) return match
-      return (match.qos > 0 && !isLiveOnly(message)) || this.sending.isResumed(message.index)
-        ? match
-        : undefined
+      const isDue = message.index > this.sending.settledUpTo && match.qos > 0 && !isLiveOnly(message)
+      return isDue || this.sending.isResumed(message.index) ? match : undefined
     })
   }
 
   reliableAfter(index: LogIndex): Reliable {
     return {
       filters: this.subscriptions.reliable(index),
-      upTo: index < this.#sentUpTo ? this.#sentUpTo : Infinity,
+      upTo: index < this.sending.settledUpTo ? this.sending.settledUpTo : Infinity,
     }
   }
 
   /** Lost QoS 0 messages do not count, nor those that the previous connection has passed. */
   misses({ from, to, missed }: Extract<ClientEvent, { type: 'gap' }>): boolean {
     if (missed === 0) return false
-    return to <= this.#sentUpTo
+    return to <= this.sending.settledUpTo
       ? this.sending.awaits(from, to)
       : this.subscriptions.reliable(from - 1).length > 0
   }
 
   subscribe({ id, subscriptions: asked }: Extract<ClientPacket, { type: 'subscribe' }>): void {
-    const { commit, topicReaders, readingRights, retained, sessionOperations } = this.needs
+    const { commit, topicReaders, readingRights, sessionOperations } = this.needs
     const { key, stamp, isPersistent } = this.holder
     let pending = noWait
     let isFull = false
@@ -169,10 +173,7 @@ export class Session {
         before === undefined ? isFull || this.subscriptions.all.size >= maxFilters : isFull && wantsRetained
       )
         return reasons.quotaExceeded
-      let rows = wantsRetained ? retained.matching(filter) : []
-      // After an outage, a bridge's own old values would overwrite the newer ones at its site.
-      if (this.#isBridge && options.noLocal === true)
-        rows = rows.filter(({ line }) => metaOf(line, this.needs.platform).session !== key)
+      const rows = wantsRetained ? this.#retainedFor(filter, options) : []
       if (!hasRoom(filter, rows.length)) {
         // Each further lookup could take as long.
         isFull ||= rows.length > 0
@@ -185,10 +186,11 @@ export class Session {
       this.subscriptions.set(filter, { ...options, after: isNew ? commit.applied : before.after })
       topicReaders.add(this.client.id, [filter])
       store(filter, kept === 'stored' ? { ...options, keepsFormer: true } : options)
-      this.queueing.expectRetained(rows, options)
+      this.queueing.expectRetained({ filter, options, after: commit.applied }, rows)
       return options.qos
     })
-    // The mark may be old, since it follows the log only while there are subscriptions that need it.
+    // This stores the retained messages that are due. The mark may also be old, since it follows the log only while
+    // there are subscriptions that need it.
     this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
   }
@@ -224,7 +226,10 @@ export class Session {
     if (sending.queued > 0 && !streams.isBlocked(client.id))
       sending.pump(wallClock.hybridMs, this.#isTight ? leastWindow : undefined)
     const hasFormer = this.subscriptions.former.size > 0
-    if (hasFormer) this.#dropFormer(position)
+    const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : []
+    this.#releaseFormer(over)
+    // That deletes their rows.
+    if (over.length > 0) this.logProgress()
     sending.endTurn()
     // This turn's packets are held until it ends, so they count until the next one.
     queueing.account()
@@ -248,6 +253,15 @@ export class Session {
     )
   }
 
+  /** Call periodically. @returns true, once per stall, if delivery has waited for the client since the previous call */
+  checkStall(): boolean {
+    const { queued, inFlight, moves } = this.sending
+    if (inFlight === 0 || (queued === 0 && !this.shares.isAnyFull)) this.#stall = undefined
+    else if (this.#stall?.moves !== moves) this.#stall = { moves, checks: 1 }
+    else return ++this.#stall.checks === 2
+    return false
+  }
+
   logProgress(): PendingEntry {
     if (!this.holder.isPersistent || this.#progressEntry.n === Infinity) return this.#progressEntry
     return (this.#progressEntry = this.needs.sessionOperations.add(() => this.#operation(false)))
@@ -262,7 +276,6 @@ export class Session {
   truncateTo(end: LogIndex): void {
     this.#connectedAt = Math.min(this.#connectedAt, end)
     this.#logged = Math.min(this.#logged, end)
-    this.#sentUpTo = Math.min(this.#sentUpTo, end)
     this.subscriptions.truncateTo(end)
     this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
@@ -272,6 +285,14 @@ export class Session {
   get #isTight(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
     return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
+  }
+
+  #retainedFor(filter: string, options: SubscriptionOptions | undefined): RetainedRow[] {
+    const { retained, platform } = this.needs
+    const rows = retained.matching(filter)
+    if (!this.#isBridge || options?.noLocal !== true) return rows
+    // After an outage, a bridge's own old values would overwrite the newer ones at its site.
+    return rows.filter(({ line }) => metaOf(line, platform).session !== this.holder.key)
   }
 
   /** Nothing up to here is read from the log again. */
@@ -297,17 +318,14 @@ export class Session {
     this.needs.connectionUsage.add(this.client.id, heapCosts.mqttFormerSubscription(row.filter))
   }
 
-  #dropFormer(position: LogIndex): void {
+  #releaseFormer(over: readonly FormerRow[]): void {
     const { connectionUsage, topicReaders } = this.needs
     const { subscriptions, client } = this
-    const over = subscriptions.reached(this.#markAt(position))
     for (const { filter } of over) {
       connectionUsage.add(client.id, -heapCosts.mqttFormerSubscription(filter))
       if (!subscriptions.all.has(filter) && !subscriptions.former.has(filter))
         topicReaders.remove(client.id, [filter])
     }
-    // That deletes their rows.
-    if (over.length > 0) this.logProgress()
   }
 
   /** Leaves out what servers below feature level 5 would store differently. */
@@ -318,29 +336,58 @@ export class Session {
   }
 
   /**
-   * Behind an unacknowledged message, the history would keep what former and No Local subscriptions leave out, and count
-   * it against the quota. Undefined: the mark tells enough.
+   * Behind an unacknowledged message, the history would keep what is acknowledged and what former and No Local
+   * subscriptions leave out, and count it against the quota. Undefined: the mark tells enough.
    */
   #sentBeyondMark(position: LogIndex): LogIndex | undefined {
     const { sending, subscriptions } = this
-    if (subscriptions.former.size + subscriptions.noLocal === 0 && position >= this.#sentUpTo)
-      return undefined
-    const sentUpTo = Math.max(this.#sentUpTo, sending.sentUpTo(position))
-    const isOfUse = sentUpTo > sending.markAt(position) && sending.tracked <= maxSingled
+    const mark = sending.markAt(position)
+    const sentUpTo = Math.max(
+      sending.settledUpTo,
+      sending.tracked <= maxSingled ? sending.sentUpTo(position) : 0,
+    )
+    if (sending.settledUpTo > mark) return sentUpTo
+    const isOfUse = sentUpTo > mark && subscriptions.former.size + subscriptions.noLocal > 0
     return isOfUse && this.needs.levelGate.open(levelFive) === undefined ? sentUpTo : undefined
+  }
+
+  /** Drops the former subscriptions that only an earlier unacknowledged message holds. @returns whether any is stored */
+  #dropDelivered(progress: ProgressRow): boolean {
+    const { levelGate, persistent } = this.needs
+    if (progress.sentUpTo === undefined) return false
+    const isDelivered = deliveredTest(progress)
+    if (!persistent.formerOf(this.holder.key).some(isDelivered) || levelGate.open(levelSix) !== undefined)
+      return false
+    this.#releaseFormer(this.subscriptions.dropFormer(isDelivered))
+    return true
+  }
+
+  #unsentRetained(isFinal: boolean): readonly Assignment[] {
+    if (this.queueing.isIdle) return []
+    const most = this.#isTight ? leastWindow : maxUnsent
+    // Progress may be logged in every turn, so only the last entry lists many topics.
+    const unsent = new UnsentRetained(isFinal ? most : leastWindow, most)
+    this.queueing.listRetained(unsent)
+    return unsent.assignments
   }
 
   #operation(isFinal: boolean): Operation | undefined {
     const { sessionOperations, commit } = this.needs
+    const { sending } = this
     const { position } = this.queueing
     if (position === undefined) return undefined
+    sending.compact(position)
     const sentUpTo = this.#sentBeyondMark(position)
-    const progress = this.sending.progress(position, isFinal || sentUpTo !== undefined)
-    this.#logged = progress.mark
+    const progress = {
+      ...sending.progress(position, isFinal || (sentUpTo ?? 0) > sending.settledUpTo),
+      ...(sentUpTo !== undefined && { sentUpTo }),
+    }
+    // While a message in flight holds the mark, another entry is of use only after further messages.
+    this.#logged = sending.inFlight > 0 ? position : progress.mark
     this.hasAdvanced = false
     const { key, stamp } = this.holder
-    const unsent = isFinal ? this.queueing.unsentRetained(this.#isTight ? leastWindow : maxUnsent) : []
-    const assigned = this.#storable([...progress.assigned, ...unsent])
+    const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
+    const dropsFormer = !isFinal && this.#dropDelivered(progress)
     return {
       does: 'progress',
       key,
@@ -348,7 +395,7 @@ export class Session {
       at: sessionOperations.positionAt(commit.applied),
       ...progress,
       assigned,
-      ...(sentUpTo !== undefined && { sentUpTo }),
+      ...(dropsFormer && { dropsFormer }),
     }
   }
 }

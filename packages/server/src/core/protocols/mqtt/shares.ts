@@ -13,13 +13,14 @@ import { isLiveOnly, storedMessagesOf } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type QoS } from './packets.js'
 import { reasonFor } from './refusals.js'
-import type { Sending } from './sending.js'
+import type { Job, Sending } from './sending.js'
 
 /** Unacknowledged messages per subscription. More would let a slow member take work that others could do. */
 const maxCapacity = 64
 const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 
 export class Shares {
+  /** Includes those that the client has unsubscribed from, until it has acknowledged their messages. */
   readonly #all = new LazyMap<string, { options: SubscriptionOptions; readonly membership: Membership }>()
   /** Stored subscriptions that could not join their groups. */
   readonly #suspended = new LazyMap<string, SubscriptionOptions>()
@@ -30,6 +31,11 @@ export class Shares {
     private readonly sending: Sending,
     private readonly receiveMaximum: number,
   ) {}
+
+  /** Whether a group must wait for acknowledgements before it can give this client more. */
+  get isAnyFull(): boolean {
+    return [...this.#all].some(([, { membership }]) => membership.jobs.size >= membership.request.capacity)
+  }
 
   /** For a stored subscription. Like any other, one that is denied delivers again once it is allowed. */
   resume(shared: string, options: SubscriptionOptions): void {
@@ -49,6 +55,7 @@ export class Shares {
     const known = this.#all.get(shared)
     if (known !== undefined) {
       known.options = options
+      if (known.membership.isRetiring) this.needs.members.reinstate(known.membership)
       return [options.qos, known.membership.pending]
     }
     const [, name = '', ...levels] = shared.split('/')
@@ -72,7 +79,11 @@ export class Shares {
           if (total > known && missedUpTo > after && this.#all.get(shared)!.options.qos > 0)
             this.needs.outbox.sendToClient(this.client.id, { type: 'jobs-missed', id: 0, total, known })
         },
-        ended: (why) => this.#disconnect(why),
+        ended: (why) => {
+          if (this.#all.get(shared)?.membership.isRetiring === true) this.#all.delete(shared)
+          else this.#disconnect(why)
+        },
+        retired: () => void this.#all.delete(shared),
       },
     )
     if (!(membership instanceof Membership)) return [subackReasonFor(membership), noWait]
@@ -81,17 +92,26 @@ export class Shares {
     return [options.qos, membership.pending]
   }
 
-  /** Undefined: there is no such subscription. */
+  /**
+   * The client keeps its messages in flight, and may still acknowledge them (MQTT-3.10.4-3).
+   * @returns undefined if there is no such subscription
+   */
   unsubscribe(shared: string): PendingEntry | undefined {
-    const membership = this.#all.get(shared)?.membership
-    this.#all.delete(shared)
     if (this.#suspended.delete(shared)) return noWait
-    return membership && this.needs.members.leave(membership, { isLost: false })
+    const membership = this.#all.get(shared)?.membership
+    if (membership === undefined || membership.isRetiring) return undefined
+    this.sending.returnQueued(membership)
+    return membership.jobs.size > 0 ? this.needs.members.retire(membership) : this.#leave(shared, membership)
   }
 
   /** At a DISCONNECT, its unacknowledged messages cost no attempt. */
   returnJobs(): void {
-    for (const shared of [...this.#all.keys()]) this.unsubscribe(shared)
+    for (const [shared, { membership }] of [...this.#all]) this.#leave(shared, membership)
+  }
+
+  #leave(shared: string, membership: Membership): PendingEntry {
+    this.#all.delete(shared)
+    return this.needs.members.leave(membership, { isLost: false })
   }
 
   /** @param desertedUpTo the group had no connected member at this index */
@@ -113,11 +133,12 @@ export class Shares {
         options.retainAsPublished === true &&
         message.isRetained &&
         !retained.wasOvertaken(message.topic, index)
-      this.sending.addJob(message, { qos, retain, subscriptionIds }, (isTooLarge) =>
-        isTooLarge && hasAttempts
-          ? membership.settle(first + k, 'failed', tooLarge)
-          : membership.settle(first + k, 'done'),
-      )
+      const settle: Job['settle'] = (outcome) => {
+        if (outcome !== 'too-large') membership.settle(first + k, outcome)
+        else if (hasAttempts) membership.settle(first + k, 'failed', tooLarge)
+        else membership.settle(first + k, 'done')
+      }
+      this.sending.addJob(message, { qos, retain, subscriptionIds }, { share: membership, settle })
     }
     outbox.adapter!.wake(this.client.id)
   }

@@ -74,14 +74,18 @@ export class Subscriptions {
 
   /** @param mark nothing up to here can be read again. @returns the former subscriptions that are over */
   reached(mark: LogIndex): FormerRow[] {
-    if (mark < this.#firstUntil) return []
+    return mark < this.#firstUntil ? [] : this.dropFormer(({ until }) => until <= mark)
+  }
+
+  /** @returns the former subscriptions that were dropped */
+  dropFormer(isOver: (row: FormerRow) => boolean): FormerRow[] {
     this.#firstUntil = Infinity
     return [...this.former].flatMap(([filter, rows]) => {
       this.#setFormer(
         filter,
-        rows.filter(({ until }) => until > mark),
+        rows.filter((row) => !isOver(row)),
       )
-      return rows.filter(({ until }) => until <= mark)
+      return rows.filter(isOver)
     })
   }
 

@@ -1,10 +1,13 @@
 /** The log lines for MQTT sessions that overflow. */
 import test from 'ava'
-import { OverflowLog } from '#dist/core/protocols/mqtt/overflow-log.js'
+import { overflowWarning, SessionWarnings } from '#dist/core/protocols/mqtt/session-warnings.js'
 
 test('ten overflows a minute are logged, with the client id and the user quoted', (t) => {
   const [time, events] = [{ nowMs: 1 }, [] as { info: string }[]]
-  const log = new OverflowLog({ time, outbox: { report: (event: never) => events.push(event) } } as never)
+  const log = new SessionWarnings(
+    { time, outbox: { report: (event: never) => events.push(event) } } as never,
+    overflowWarning,
+  )
   for (let k = 0; k < 100; k++) log.add('ann', `d\n${k}`)
   t.is(events.length, 10)
   t.true(events[0]!.info.startsWith(String.raw`ended the MQTT session "d\n0" of "ann"`))

@@ -1,0 +1,71 @@
+/** MQTT clients that publish faster than `--max-rate` stay connected, and get a PINGRESP only for a PINGREQ. */
+import { fileURLToPath } from 'node:url'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+
+const pahoBurst = fileURLToPath(new URL('../../support/paho-burst.py', import.meta.url))
+
+async function start(t: ExecutionContext, rate: number) {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  const { port } = await network.startServer('a', undefined, ['--max-rate', String(rate)])
+  const watcher = new RawMqtt(t, port, 5)
+  await watcher.connect()
+  await watcher.subscribe('burst')
+  return { network, port, watcher }
+}
+
+test('Paho stays connected behind minutes of its own messages, and each PINGRESP answers a PINGREQ', async (t) => {
+  const { network, port, watcher } = await start(t, 10)
+  const clients = ['0', '1'].map((qos) =>
+    network.startCommand(`paho-${qos}`, 0, ['/usr/bin/python3', '-u', pahoBurst, String(port), qos]),
+  )
+  for (const paho of clients) {
+    const lines = (): string[] => paho.printed().split('\n')
+    await eventually('two pings are answered', () => lines().length > 4)
+    t.deepEqual(lines().slice(0, 4), [
+      'Sending PINGREQ',
+      'Received PINGRESP',
+      'Sending PINGREQ',
+      'Received PINGRESP',
+    ])
+  }
+  t.true(watcher.packets.length < 5_000)
+  t.false(watcher.packets.some((it) => it.cmd === 'publish' && it.payload.toString() === 'will'))
+})
+
+test('a paced client keeps receiving, since its acknowledgements overtake its messages', async (t) => {
+  const { port, watcher } = await start(t, 10)
+  const client = new RawMqtt(t, port, 5)
+  await client.connect({ properties: { receiveMaximum: 1 } })
+  await client.subscribe('commands', { qos: 2 })
+  client.send(...Array.from({ length: 20_000 }, () => client.publishPacket('burst', '')))
+  for (const qos of [1, 2, 1] as const) {
+    await watcher.publish('commands', 'on', { qos })
+    const { messageId = 0 } = await client.take('publish')
+    if (qos === 2) await client.send({ cmd: 'pubrec', messageId }).take('pubrel')
+    client.send({ cmd: qos === 1 ? 'puback' : 'pubcomp', messageId })
+  }
+  t.true(watcher.packets.length < 20_000)
+})
+
+for (const [end, last] of [
+  ['the end of the socket', ''],
+  ['a malformed packet', 'c100'],
+] as const)
+  test(`messages that were read ahead are published in order before ${end}`, async (t) => {
+    const { port, watcher } = await start(t, 100)
+    const client = new RawMqtt(t, port, 4)
+    await client.connect({ keepalive: 2, will: { topic: 'burst', payload: Buffer.from('will') } })
+    const texts = Array.from({ length: 500 }, (_, n) => String(n).padEnd(1_000))
+    client.send(...texts.map((text) => client.publishPacket('burst', text)), last)
+    if (last === '') client.socket.end()
+    const messages = await watcher.messagesUntil('will')
+    t.deepEqual(
+      messages.map(({ payload }) => payload.toString()),
+      texts,
+    )
+    t.deepEqual(client.packets, [])
+  })
