@@ -39,6 +39,7 @@ import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
 import { MemoryBounds } from './memory.js'
 import { Missed } from './missed.js'
+import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
 import { MqttWills } from './mqtt-wills.js'
@@ -292,6 +293,7 @@ export class Judge {
     this.#durable.judge(log, this.#history.isIntact)
     this.#history.judge(log)
     this.#mqtt.judge()
+    new MqttAcknowledgements(this.#run).judge()
     this.#merges.judge(log)
     this.#wills.judge(log)
     this.#quotas.judge(log, hasOneHistory)

@@ -32,7 +32,8 @@ export class MqttDelivery extends MqttExcuses {
     const { mqttClients } = this.world
     for (const client of mqttClients) {
       this.#judgeSession(client)
-      for (const sender of mqttClients) this.#judgeMessages(client, sender)
+      // `MqttAcknowledgements` checks shared subscriptions.
+      if (!client.isWorker) for (const sender of mqttClients) this.#judgeMessages(client, sender)
     }
   }
 

@@ -33,7 +33,7 @@ import { withAbsences } from './with-absences.js'
 import { drawOutages } from './draw-outages.js'
 import { withGroups } from './with-groups.js'
 import { withHistory } from './with-history.js'
-import { withMqtt, withSmallBacklogs } from './with-mqtt.js'
+import { withLateAcknowledgements, withMqtt, withSmallBacklogs } from './with-mqtt.js'
 import { withQuotas } from './with-quotas.js'
 import { withOccupants } from './with-occupants.js'
 import { withStrict } from './with-strict.js'
@@ -181,7 +181,9 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   if (isAboutGroups) return withGroups(plan)
   if (families.includes('rooms')) return withOccupants(plan)
   if (isAboutMqtt)
-    return families.includes('quotas') ? withQuotas(withMqtt(plan)) : withSmallBacklogs(withMqtt(plan))
+    return families.includes('quotas')
+      ? withQuotas(withMqtt(plan))
+      : withLateAcknowledgements(withSmallBacklogs(withMqtt(plan)))
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 

@@ -30,6 +30,12 @@ export interface MqttClientPlan {
   readonly deliversOn: 'publish' | 'pubrel'
   /** Each PUBACK takes a random time up to this, so they leave out of order. Default: at once. */
   readonly acknowledgesWithinMs?: number
+  /** It never acknowledges retained messages, nor the first other message at QoS 1. Default false. */
+  readonly withholds?: boolean
+  /** Before it subscribes, it retains a message on so many topics under `state/`, which it then gets. Default: none. */
+  readonly retainedTopics?: number
+  /** This often, it unsubscribes from its filters or subscribes again, in turn. Default: never. */
+  readonly togglesEveryMs?: number
   readonly receiveMaximum?: number
   /** Absent: it has no will. Wills go to `wills/NAME`. */
   readonly willDelaySeconds?: number

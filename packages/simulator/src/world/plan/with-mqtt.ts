@@ -79,6 +79,34 @@ export function withSmallBacklogs(plan: WorldPlan): WorldPlan {
   }
 }
 
+/** Some runs add a client that withholds acknowledgements, or two workers of which one keeps unsubscribing. */
+export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
+  const random = new Random(Math.imul(plan.seed, 0x85ebca6b) ^ 0xac4)
+  const kind = random.pick(['none', 'withholder', 'workers'] as const)
+  if (kind === 'none' || plan.limits?.backlogBytes !== undefined) return plan
+  const draw = (name: string, subscriptions: MqttClientPlan['subscriptions']): MqttClientPlan => {
+    const { servers, version, deliversOn } = random.pick(plan.mqttClients!)
+    return { name, servers, version, deliversOn, subscriptions, startAtMs: 1_000 }
+  }
+  const shared = [{ filter: '$share/g/data/#', qos: 1 }] as const
+  const own = ['data/#', 'state/#'].map((filter) => ({ filter, qos: 2 as const }))
+  const added =
+    kind === 'withholder'
+      ? [{ ...draw('withholder', own), withholds: true, retainedTopics: random.pick([12, 70]) }]
+      : [
+          draw('steady', shared),
+          { ...draw('toggler', shared), togglesEveryMs: random.pick([100, 500]), acknowledgesWithinMs: 300 },
+        ]
+  const mayCrash = plan.faults.some((fault) => fault.kind === 'mqtt' && fault.crashesServer === true)
+  return {
+    ...plan,
+    mqttClients: [...plan.mqttClients!, ...added],
+    faults: [...plan.faults, ...drawMqttFaults(random, added, plan.harmMs, mayCrash)].sort(
+      (a, b) => a.atMs - b.atMs,
+    ),
+  }
+}
+
 /** One server is alone for long enough to become a root and declare all others gone. */
 function drawCutOff(random: Random, names: readonly string[]): Fault {
   const forMs = random.pick([2_000, 3_000, 6_000, 9_000])

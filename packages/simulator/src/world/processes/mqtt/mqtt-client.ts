@@ -8,7 +8,7 @@ import type { SeenBy } from '../../surroundings.js'
 import { Dialler } from '../dialler.js'
 import type { Directory } from '../directory.js'
 import type { ServerProcess } from '../server-process.js'
-import { Inbound } from './inbound.js'
+import { Inbound, type Received } from './inbound.js'
 import { Outbound } from './outbound.js'
 import { lineOf, packetsOf } from './wire.js'
 
@@ -27,6 +27,10 @@ export interface MqttConnection {
   /** The payload of its will. */
   readonly will: string
   isAccepted: boolean
+  /** PINGREQs that await their PINGRESP. */
+  openPings: number
+  /** Once it has ended: when the client last heard from its server. */
+  lastHeardMs?: number
   /** When the client gave up waiting for CONNACK and closed its socket. */
   gaveUpMs?: number
   /** `cluster`: its server says that the others have declared it dead. */
@@ -54,6 +58,9 @@ export class MqttClient {
   /** When the first SUBACK came. */
   subscribedAtMs: number | undefined
   readonly lostSessions: LostSession[] = []
+  /** The first copy of each message that it never acknowledges. */
+  readonly withheld: Received[] = []
+  unrequestedPingResponses = 0
   isAlive = true
   #isPublishing = true
   /** Its last CONNECT was refused by a quota. The quota checker judges whether that was right. */
@@ -76,18 +83,24 @@ export class MqttClient {
     this.outbound = new Outbound(
       (packet) => this.#send(packet),
       (text) => parts.platform.encodeUtf8(text),
-      plan.publishes?.retains,
+      plan.publishes?.retains ?? plan.retainedTopics !== undefined,
     )
     this.#dial(plan.servers[0]!)
     this.#keepAlive()
     if (plan.publishes !== undefined) this.#keepPublishing(plan.publishes)
     if (plan.switchesEveryMs !== undefined) this.#keepSwitching(plan.switchesEveryMs)
+    if (plan.togglesEveryMs !== undefined) this.#keepToggling(plan.togglesEveryMs, false)
     if (plan.readingEveryMs !== undefined) this.#keepReading(plan.readingEveryMs)
   }
 
   /** The server that has accepted its present connection. */
   get server(): ServerProcess | undefined {
     return this.#connection?.isAccepted === true ? this.#connection.server : undefined
+  }
+
+  /** It has a shared subscription. */
+  get isWorker(): boolean {
+    return this.plan.subscriptions.some(({ filter }) => filter.startsWith('$share/'))
   }
 
   publish(topic: string, qos: 1 | 2, text = `${this.plan.name}:${this.outbound.all.length + 1}`): void {
@@ -140,7 +153,10 @@ export class MqttClient {
   }
 
   #ended(by: Parting | 'server', awayMs: number): void {
-    if (this.#connection !== undefined) this.#connection.endedBy ??= by
+    if (this.#connection !== undefined) {
+      this.#connection.endedBy ??= by
+      this.#connection.lastHeardMs = this.#heardMs
+    }
     this.#connection = this.#dialler = undefined
     const { queue, random } = this.parts
     queue.after(awayMs, () => this.#dial(random.pick(this.plan.servers)))
@@ -151,7 +167,7 @@ export class MqttClient {
     if (server === undefined) return
     const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan
     const will = `will of ${name}#${this.connections.length + 1}`
-    this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false }
+    this.#connection = { server, will, atMs: this.parts.queue.nowMs, isAccepted: false, openPings: 0 }
     this.connections.push(this.#connection)
     const payload = this.parts.platform.encodeUtf8(will)
     this.#send({
@@ -188,8 +204,10 @@ export class MqttClient {
       case 'publish': {
         const { id, topic, qos, retain, payload } = packet
         const [text, connection] = [platform.decodeUtf8(payload), this.connections.length - 1]
-        const answer = this.inbound.publish(id, { text, topic, qos, retain, connection, atMs: queue.nowMs })
-        return answer && this.#acknowledge(answer)
+        const message = { text, topic, qos, retain, connection, atMs: queue.nowMs }
+        const answer = this.inbound.publish(id, message)
+        if (answer !== undefined && !this.#withholds(message)) this.#acknowledge(answer)
+        return
       }
       case 'pubrel':
         if (!this.inbound.release(packet.id))
@@ -204,8 +222,11 @@ export class MqttClient {
       case 'disconnect':
         if (packet.reason === mqtt.reasons.unspecified) this.#connection!.endedBy = 'cluster'
         return
-      case 'unsuback':
       case 'pingresp':
+        if (this.#connection!.openPings > 0) this.#connection!.openPings--
+        else this.unrequestedPingResponses++
+        return
+      case 'unsuback':
         return
     }
   }
@@ -222,6 +243,8 @@ export class MqttClient {
     }
     this.#connection!.isAccepted = true
     this.outbound.resend()
+    for (let k = this.outbound.all.length; k < (this.plan.retainedTopics ?? 0); k++)
+      this.publish(`state/${k}`, 1)
     this.#replaced = undefined
     if (this.plan.subscriptions.length === 0) this.#isSubscribed = true
     else if (!this.#isSubscribed) this.#subscribe()
@@ -236,7 +259,10 @@ export class MqttClient {
   }
 
   #subscribe(): void {
-    const subscriptions = this.#subscriptions.map((each) => ({ ...each, retainHandling: 2 }))
+    const subscriptions = this.#subscriptions.map((each) => ({
+      ...each,
+      retainHandling: each.filter.startsWith('state/') ? 0 : 2,
+    }))
     this.#send({ type: 'subscribe', id: 65_535, subscriptions })
   }
 
@@ -256,6 +282,31 @@ export class MqttClient {
     })
   }
 
+  #keepToggling(everyMs: number, subscribes: boolean): void {
+    this.parts.queue.after(everyMs, () => {
+      if (!this.isAlive || !this.#isPublishing) return
+      if (this.server !== undefined && this.#isSubscribed) {
+        if (subscribes) this.#subscribe()
+        else
+          this.#send({
+            type: 'unsubscribe',
+            id: 65_534,
+            filters: this.#subscriptions.map(({ filter }) => filter),
+          })
+      }
+      this.#keepToggling(everyMs, !subscribes)
+    })
+  }
+
+  #withholds(message: Received): boolean {
+    if (this.plan.withholds !== true || message.qos !== 1) return false
+    const alike = this.withheld.filter(({ retain }) => retain === message.retain)
+    if (alike.some(({ text }) => text === message.text)) return true
+    if (!message.retain && alike.length > 0) return false
+    this.withheld.push(message)
+    return true
+  }
+
   /** Only PUBACK is delayed: PUBREC out of order would reorder the messages of a client that delivers on PUBREL. */
   #acknowledge(answer: mqtt.Acknowledgement): void {
     const { queue, random } = this.parts
@@ -270,6 +321,7 @@ export class MqttClient {
   #send(packet: mqtt.ClientPacket): void {
     const socket = this.#dialler?.socket
     if (socket === undefined || this.#connection === undefined) return
+    if (packet.type === 'pingreq') this.#connection.openPings++
     this.parts.observers.mqttSends(this, packet)
     socket.writeLine(lineOf([packet], this.parts.platform))
     socket.flush()

@@ -1,0 +1,68 @@
+/**
+ * A message that is never acknowledged, retained or not, comes again on its session's last connection. A shared
+ * subscription loses nothing, and repeats nothing that a worker acknowledges, even after UNSUBSCRIBE. Every PINGRESP
+ * answers a PINGREQ.
+ */
+import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
+import { MqttExcuses } from './mqtt-excuses.js'
+
+/** By then a worker has acknowledged a message, and its server has logged that. */
+const settledWithinMs = 2_000
+
+export class MqttAcknowledgements extends MqttExcuses {
+  judge(): void {
+    const { mqttClients } = this.world
+    const workers = mqttClients.filter(({ isWorker }) => isWorker)
+    for (const client of mqttClients) {
+      const { plan, unrequestedPingResponses: count } = client
+      if (count > 0) this.accuse('PINGRESP answers a PINGREQ', `${plan.name} got ${count} unrequested ones`)
+      if (client.isAlive) this.#judgeWithheld(client)
+      if (workers.length > 0 && plan.publishes?.text === undefined) this.#judgeShared(workers, client)
+    }
+  }
+
+  #judgeWithheld(client: MqttClient): void {
+    const guarantee = 'an unacknowledged MQTT message comes again'
+    const last = client.connections.length - 1
+    const resent = client.inbound.arrived.filter(({ connection }) => connection === last)
+    for (const { text, retain, connection, atMs } of client.withheld) {
+      if (connection === last) continue
+      const excuse = this.forkOf([client], atMs, Infinity)?.excuse
+      if (!this.run.coverage.of(guarantee, 'messages').checksUnless(excuse)) continue
+      if (!resent.some((each) => each.text === text && each.retain === retain))
+        this.accuse(guarantee, `${client.plan.name} did not get "${text}" on its last connection`)
+    }
+  }
+
+  /** All workers share one subscription to `data/#`. */
+  #judgeShared(workers: readonly MqttClient[], sender: MqttClient): void {
+    const [noLoss, noRepeat] = [
+      'a shared subscription loses nothing',
+      'an acknowledged shared message does not repeat',
+    ]
+    const steady = workers.find(({ plan, isAlive }) => isAlive && plan.togglesEveryMs === undefined)
+    const arrivals = workers
+      .flatMap((worker) => worker.inbound.arrived.map((message) => ({ ...message, worker })))
+      .sort((a, b) => a.atMs - b.atMs)
+    for (const { text, topic, qos, atMs, connection, isAcknowledged, completedAtMs = Infinity } of sender
+      .outbound.all) {
+      if (!topic.startsWith('data/') || !isAcknowledged || atMs <= (steady?.subscribedAtMs ?? Infinity))
+        continue
+      const copies = arrivals.filter((each) => each.text === text)
+      const fork = this.forkOf([...workers, sender], atMs, copies.at(-1)?.atMs ?? Infinity)?.excuse
+      if (this.run.coverage.of(noLoss, 'messages').checksUnless(fork) && copies.length === 0)
+        this.accuse(noLoss, `no worker got "${text}"`)
+      const [first] = copies
+      if (first === undefined) continue
+      const isInterrupted =
+        hasEndedBy(first.worker, first.connection, first.atMs + settledWithinMs) ||
+        (qos === 1 && hasEndedBy(sender, connection, completedAtMs))
+      const excuse = fork ?? (isInterrupted ? 'a connection ended around its acknowledgement' : undefined)
+      if (this.run.coverage.of(noRepeat, 'messages').checksUnless(excuse) && copies.length > 1)
+        this.accuse(noRepeat, `"${text}" went to ${copies.map(({ worker }) => worker.plan.name).join(', ')}`)
+    }
+  }
+}
+
+const hasEndedBy = ({ connections }: MqttClient, connection: number, atMs: number): boolean =>
+  (connections[connection]!.lastHeardMs ?? Infinity) <= atMs
