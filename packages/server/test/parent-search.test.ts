@@ -227,6 +227,20 @@ test('in strict mode, an overestimated latency does not keep an heir from its ne
   t.deepEqual(bench.takenBy, ['h'])
 })
 
+test('a join request may take as long as the poll of a near server with a distant root did', (t) => {
+  const bench = new Bench({ timing: { attachTimeoutMs: 400 } })
+  bench.begin(['near', 'root'], [], { near: silent })
+  bench.retry.ranOut(address('near'))
+  const peer = bench.links.get(bench.linkTo('near')!)!
+  bench.pass(700)
+  bench.retry.answered(address('near'))
+  bench.search.message(peer, { type: 'REFUSE', why: 'rooted' })
+  bench.settle()
+  bench.pass(700)
+  bench.search.message(peer, success)
+  t.deepEqual(bench.takenBy, ['near'])
+})
+
 test('an ancestor that accepts the connection has the whole poll to answer, but the lost parent does not', (t) => {
   const timing = { nearerAncestorMs: 100, attachTimeoutMs: 400 }
   const busy = new Bench({ timing })

@@ -468,7 +468,9 @@ export class ParentSearch implements LinkOwner {
     const { time, retry, links } = this.needs
     const peer = links.get(attempt.link)
     if (peer === undefined) return
-    attempt.deadlineMs = time.nowMs + retry.longestAnswerMs(peer)
+    // Like the poll's question, the request travels on to the root, which may be much further away than this peer.
+    const polledMs = time.nowMs - (this.#candidateAt(attempt.link)?.askedMs ?? time.nowMs)
+    attempt.deadlineMs = time.nowMs + Math.max(retry.longestAnswerMs(peer), Math.ceil(1.5 * polledMs))
     this.#ask(attempt.link, attempt.address, { dry: false })
   }
 
