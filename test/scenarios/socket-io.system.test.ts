@@ -267,6 +267,19 @@ for (const fate of ['SIGCONT', 'SIGKILL'] as const)
     t.false(socket.recovered)
   })
 
+test('a new login does not get a session whose logout was lost in a crash', async (t) => {
+  const { nodes, clients } = await threeOfEach(t)
+  const { socket } = clients[0]!
+  await socket.emitWithAck('count')
+  nodes[0]!.child.kill('SIGSTOP')
+  socket.disconnect()
+  nodes[0]!.child.kill('SIGKILL')
+  t.is(await clients[1]!.socket.emitWithAck('count'), 2)
+  socket.auth = { user: 'bob' }
+  await reconnect(clients[0]!, nodes[1]!.port)
+  t.false(socket.recovered)
+})
+
 test('a client recovers after its server has crashed together with its JWP server', async (t) => {
   const { network, nodes, clients } = await threeOfEach(t)
   const stop = chatter(t, clients.slice(0, 1))

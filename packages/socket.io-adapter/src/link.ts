@@ -44,6 +44,8 @@ export class Link {
   readonly acks = new Map<string, (node: string, value: unknown) => void>()
   /** By the topic of their namespace. */
   readonly receivers = new Map<string, Receiver>()
+  /** These get every entry, also after their namespace has closed. */
+  readonly observers = new Set<(entry: Entry) => void>()
   isOpen = true
   /** The timestamp of the last entry applied. */
   #position = 0
@@ -142,8 +144,7 @@ export class Link {
 
   async #close(): Promise<void> {
     const untilMs = performance.now() + this.settings.requestTimeoutMs
-    const isBusy = (): boolean =>
-      this.requests.open.size + this.acks.size > 0 || this.order.last !== undefined
+    const isBusy = (): boolean => this.requests.open.size + this.acks.size > 0 || this.order.isAwaited
     // A `disconnect` handler may await a request, and then emit.
     await nextTurn()
     while (isBusy() && this.receivers.size === 0 && performance.now() < untilMs) await sleep(closingPollMs)
@@ -162,8 +163,7 @@ export class Link {
   }
 
   #abandon(error: Error): void {
-    if (this.order.last !== undefined)
-      this.report("this server's clients may have missed its last events", error)
+    if (this.order.isAwaited) this.report("this server's clients may have missed its last events", error)
     this.order.abandonUpTo()
     for (const request of this.requests.open.values()) request.end(error)
   }
@@ -239,6 +239,7 @@ export class Link {
       this.requests.logged(message.request)
       this.#echoes.get(message.request)?.(entry)
     }
+    for (const observe of this.observers) observe(entry)
     const receiver = this.receivers.get(
       message !== undefined && 'topic' in message ? message.topic : raw.topic!,
     )

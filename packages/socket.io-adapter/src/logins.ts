@@ -6,14 +6,17 @@ import { hashOf } from './messages.js'
 
 /** These change with each connection. */
 const engineParameters = ['EIO', 'b64', 'sid', 't', 'transport']
+/** Load balancers and analytics change these without a new login, some of them at every request. */
+const changingCookies = /^(AWS[AE]LB\w*|ARRAffinity\w*|GCLB|INGRESSCOOKIE|SERVERID|route|io|__cf\w*|_ga\w*)=/
 
 function fingerprintOf(auth: object, request: Socket['request'] | undefined): string {
-  const { authorization, cookie } = request?.headers ?? {}
+  const { authorization, cookie = '' } = request?.headers ?? {}
+  const cookies = cookie.split(/; */).filter((each) => each !== '' && !changingCookies.test(each))
   const query = new URLSearchParams(request?.url?.replace(/^[^?]*/, ''))
   for (const name of engineParameters) query.delete(name)
   try {
     return hashOf(
-      JSON.stringify([{ ...auth, pid: undefined, offset: undefined }, authorization, cookie]),
+      JSON.stringify([{ ...auth, pid: undefined, offset: undefined }, authorization, cookies.sort()]),
       String(query),
     )
   } catch {

@@ -34,6 +34,12 @@ export class ProgramOrder {
     return this.#pending.get(this.#lastSeq)
   }
 
+  /** Whether a client of this node waits for one of them. */
+  get isAwaited(): boolean {
+    for (const { receivers } of this.#pending.values()) if (receivers.length > 0) return true
+    return false
+  }
+
   isPending(seq: number): boolean {
     return seq > this.#doneSeq
   }

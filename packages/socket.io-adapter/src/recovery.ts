@@ -5,6 +5,7 @@ import type { Session } from 'socket.io-adapter'
 import { Backlog } from './backlog.js'
 import { HeldSession } from './held-session.js'
 import { encodePacket, pidOf } from './internals.js'
+import { linger } from './lingering.js'
 import type { Link } from './link.js'
 import { Logins } from './logins.js'
 import type { Seen } from './merges.js'
@@ -24,6 +25,7 @@ export class Recovery {
   readonly #backlog: Backlog
   readonly #logins: Logins
   readonly #refreshMs: number
+  #isClosed = false
 
   constructor(
     nsp: Namespace,
@@ -92,6 +94,7 @@ export class Recovery {
   }
 
   close(): void {
+    this.#isClosed = true
     for (const sid of this.#held.keys()) this.release(sid, 'disconnected')
   }
 
@@ -104,7 +107,7 @@ export class Recovery {
   }
 
   async restore(pid: string, offsetText: string): Promise<Session | null> {
-    if (!/^\d{1,20}$/.test(offsetText)) return null
+    if (this.#isClosed || !/^\d{1,20}$/.test(offsetText)) return null
     const { link, topic } = this
     const [key, offset, login] = [hashOf(topic, pid), Number(offsetText), this.#logins.of(pid)]
     this.#backlog.use()
@@ -113,7 +116,7 @@ export class Recovery {
       const nowMs = (await link.echo(topic, { kind: 'sync' })).raw.time.getTime()
       const reader = new SessionReader(link, key, nowMs - this.durationMs - this.#refreshMs)
       const saved = await this.#findReleased(reader, { offset, login }, nowMs)
-      if (saved === undefined) return null
+      if (saved === undefined || this.#isClosed) return null
 
       const { sid, rooms, data } = saved
       const held = new HeldSession(link, { key, topic, sid, login, generation: saved.generation + 1 }, rooms)
@@ -144,8 +147,6 @@ export class Recovery {
       state !== 'ended' &&
       client.offset >= rooms.oldestOffset &&
       (state !== 'disconnected' || nowMs - atMs <= this.durationMs)
-    await nodes.ready.catch(() => undefined)
-    const running = nodes.all
     const first = await reader.read()
     if (first === undefined || !isCurrent(first)) return undefined
     await this.#backlog.reach(client.offset)
@@ -153,14 +154,12 @@ export class Recovery {
     if (first.state === 'disconnected') return first
     // Without presence, every holder would seem dead.
     await nodes.ready
-    if (!running.has(first.node) && !nodes.all.has(first.node)) return first
-
-    const hasAnswered = await this.#askHolder(first, client)
+    const hasAnswered = nodes.reachable.has(first.node) && (await this.#askHolder(first, client))
     const saved = await reader.read()
     if (saved?.generation !== first.generation || !isCurrent(saved) || !this.#canReplay(saved, client.offset))
       return undefined
     if (saved.state === 'disconnected') return saved
-    // A holder that has crashed just now, or is cut off, may have missed a logout or be unable to save it.
+    // A holder that has crashed or is cut off may have missed a logout or be unable to save it.
     return !hasAnswered && (saved.login ?? client.login) === client.login ? saved : undefined
   }
 
@@ -250,5 +249,7 @@ export class Recovery {
     this.#merged.delete(held.identity.sid)
     if (held.socket === undefined) this.#backlog.release()
     held.release(state)
+    if (state === 'disconnected' && held.socket !== undefined)
+      linger(this.link, this.topic, held.socket, held.rooms)
   }
 }

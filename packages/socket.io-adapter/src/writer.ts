@@ -41,8 +41,13 @@ export class Writer {
         this.inOrder(socket, encoded, () => this.write(socket, encoded))
         return true
       },
-      () => this.#bySocket.delete(socket),
+      () => this.mute(socket),
     )
+  }
+
+  /** Nothing more is written to this socket. */
+  mute(socket: Socket): void {
+    this.#bySocket.delete(socket)
   }
 
   /** What the program sends to this socket from now on waits for that command. */

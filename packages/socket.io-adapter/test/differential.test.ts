@@ -8,5 +8,5 @@ for (const [servers, recovery] of [
   [1, false],
   [3, true],
 ] as const)
-  test(`a program on ${servers} of JWP's adapters matches the in-memory adapter, recovery ${recovery}`, (t) =>
+  test(`a program on ${servers} of JWP's adapters matches the in-memory adapter, recovery ${recovery}`, async (t) =>
     compareWithPeer(t, { Server, createAdapter }, { servers, recovery, peer: 'memory' }, 1))

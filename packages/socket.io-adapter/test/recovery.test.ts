@@ -306,3 +306,35 @@ test('a join logs the same amount however many rooms and data the session has', 
   t.false(more)
   t.true(messages.map(({ activity }) => activity['text']).join('').length < 900 * 400)
 })
+
+for (const joins of [false, true])
+  test(`a last event before a shutdown hides no ${joins ? 'room change' : 'event'} of another server`, async (t) => {
+    const cluster = new Cluster(t, recovery)
+    const a = await cluster.node()
+    // On one connection, the log has the order of these calls.
+    const b = await cluster.node({}, a.connection)
+    const client = await cluster.client(a)
+    await settle(a, [client])
+    client.remote.on('disconnect', () => a.io.emit('say', 'left'))
+    b.io.emit('say', 1)
+    if (joins) b.io.socketsJoin('red')
+    a.io.emit('say', 'bye')
+    const closed = a.io.close()
+    b.io.emit('say', 2)
+    await closed
+    await until(() => client.socket.disconnected)
+    t.deepEqual(client.heard, joins ? [1] : [1, 'bye'])
+    const back = await cluster.client(b, { auth: authOf(client) })
+    t.deepEqual([...client.heard, ...back.heard], [1, 'bye', 'left', 2])
+    t.is(back.remote.rooms.has('red'), joins)
+  })
+
+test('a shutdown does not wait for the events of a program that keeps emitting', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const node = await cluster.node()
+  await cluster.client(node)
+  let isClosed = false
+  void node.io.close().then(() => (isClosed = true))
+  for (; !isClosed; await new Promise(setImmediate)) node.io.emit('say', 'tick')
+  t.deepEqual(cluster.errors, [])
+})
