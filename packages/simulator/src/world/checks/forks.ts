@@ -24,6 +24,8 @@ export interface Fork {
   readonly first: LogIndex
   /** The end of the final log when the last server left the branch. */
   last: LogIndex
+  /** The last entry that both sides have. Commits may have stopped from when it was logged until `fromMs`. */
+  readonly commonKey: string | undefined
   readonly fromMs: number
   toMs: number
   /** The entries of the branch, with their indexes there. A merge appends them to the final log, unless they are lost. */
@@ -138,6 +140,7 @@ export class Forks implements Observer {
       excuse,
       first: index,
       last: index,
+      commonKey: abandoned.previous?.key,
       fromMs,
       toMs,
       keys: new Map<string, LogIndex>(),

@@ -31,6 +31,8 @@ export class HistoryPages extends Checker implements Observer {
   readonly #publishedMs = new Map<string, number>()
   readonly #ends = new Map<object, number>()
   #hasSnapshot = false
+  /** Any snapshot pauses its server's expiry, also one that leaves no hole in its history. */
+  #hasPausedExpiry = false
   #hasStartedShort = false
   /** The other checkers of history belong to this one, so the playground's bundle leaves them out with it. */
   readonly #agreement = new HistoryAgreement(this.run)
@@ -80,6 +82,10 @@ export class HistoryPages extends Checker implements Observer {
       this.accuse('a dip in disk space evicts nothing', `${id} dropped ${event.count} of ${event.of}`)
   }
 
+  serverGetsSnapshot(): void {
+    this.#hasPausedExpiry = true
+  }
+
   serverTurnEnded(server: ServerProcess, { base, lastIndex }: Inspection): void {
     const holder = server.options.disk ?? server
     if (base > (this.#ends.get(holder) ?? 0)) this.#hasSnapshot = true
@@ -100,7 +106,7 @@ export class HistoryPages extends Checker implements Observer {
     this.judged.compared = this.#agreement.judge(settled, this.#publishedMs, (key, topic) =>
       this.#mayExceedBytes(log.entries, key, topic),
     )
-    this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot)
+    this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot || this.#hasPausedExpiry)
     this.#removal.judgeExpired(reader.walks, log)
     this.judged.united = this.#union.judge(reader, log)
     if (this.#isUndamaged) this.judged.gaps = this.#gaps.judge(reader.walks, log, this.#publishedMs)

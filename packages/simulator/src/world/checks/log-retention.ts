@@ -43,6 +43,10 @@ export class LogRetention implements Observer {
     this.#dropped.set(server, log.dropped)
   }
 
+  loggedMs(key: string): number | undefined {
+    return this.#loggedMs.get(key)
+  }
+
   /** Whether some log had rightly dropped this entry by then. */
   hasExpired(key: string, atMs = Infinity): boolean {
     const expiredMs = this.#expiredMs.get(key)

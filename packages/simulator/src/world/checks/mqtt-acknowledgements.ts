@@ -3,8 +3,11 @@
  * subscription loses nothing, and repeats nothing that a worker acknowledges, even after UNSUBSCRIBE. Every PINGRESP
  * answers a PINGREQ.
  */
+import type { GoneBody } from '@jwp/protocol'
+import { isDisturbed } from '../faults/disturbances.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import { MqttExcuses } from './mqtt-excuses.js'
+import { jsonOf } from './read-bytes.js'
 
 /** By then a worker has acknowledged a message, and its server has logged that. */
 const settledWithinMs = 2_000
@@ -19,6 +22,17 @@ export class MqttAcknowledgements extends MqttExcuses {
       if (client.isAlive) this.#judgeWithheld(client)
       if (workers.length > 0 && plan.publishes?.text === undefined) this.#judgeShared(workers, client)
     }
+  }
+
+  /** The root reassigns the jobs of a server that a fault has silenced. */
+  #whyCutOff(server: string, atMs: number): string | undefined {
+    const fromMs = this.elapsedAt(atMs)
+    if (!isDisturbed(this.world.plan.faults, fromMs, fromMs + settledWithinMs)) return undefined
+    const { entries } = this.run.shadow.of(this.world.alive()[0]!)
+    const isGone = entries.some(
+      ({ kind, body }) => kind === 'gone' && (jsonOf(body) as GoneBody).server === server,
+    )
+    return isGone ? "a fault cut the worker's server off around its acknowledgement" : undefined
   }
 
   #judgeWithheld(client: MqttClient): void {
@@ -57,7 +71,12 @@ export class MqttAcknowledgements extends MqttExcuses {
       const isInterrupted =
         hasEndedBy(first.worker, first.connection, first.atMs + settledWithinMs) ||
         (qos === 1 && hasEndedBy(sender, connection, completedAtMs))
-      const excuse = fork ?? (isInterrupted ? 'a connection ended around its acknowledgement' : undefined)
+      const { server } = first.worker.connections[first.connection]!
+      const excuse =
+        fork ??
+        (isInterrupted
+          ? 'a connection ended around its acknowledgement'
+          : this.#whyCutOff(server.id, first.atMs))
       if (this.run.coverage.of(noRepeat, 'messages').checksUnless(excuse) && copies.length > 1)
         this.accuse(noRepeat, `"${text}" went to ${copies.map(({ worker }) => worker.plan.name).join(', ')}`)
     }

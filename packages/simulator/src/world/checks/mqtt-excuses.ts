@@ -26,7 +26,8 @@ export abstract class MqttExcuses extends Checker {
     return this.run.forks.all.find(
       (fork) =>
         fork.toMs + recordedWithinMs >= this.elapsedAt(fromMs) &&
-        fork.fromMs - recordedWithinMs <= this.elapsedAt(toMs) &&
+        (this.run.retention.loggedMs(fork.commonKey ?? '') ?? fork.fromMs) - recordedWithinMs <=
+          this.elapsedAt(toMs) &&
         clients.some(({ connections }) =>
           connections.some(
             ({ server, atMs }) => fork.servers.has(server) && this.elapsedAt(atMs) <= fork.toMs,

@@ -131,7 +131,13 @@ export class PastDelivery extends StreamChecker {
       dueBefore++
       this.replayed++
     }
+    // A client that has moved between two unrelated logs reads the second from its start.
+    const unrelated = this.run.forks.seenBy(reader.options.name).filter((fork) => fork.first === 1)
     let came = late.got
+      .filter(
+        ({ key, past, index }) =>
+          past !== undefined || due.includes(key) || unrelated.every(({ last }) => index > last),
+      )
       .filter(({ key, past }) => past !== 'retained' && excuseOf(key) === undefined)
       // A second cluster orders resent messages anew, although they precede the subscription in the final log.
       .filter((each) => this.run.forks.at(each) === undefined || due.includes(each.key))
