@@ -120,7 +120,7 @@ export class Openings {
   /** A server replays its whole log for a position in a term that it does not know, so those move back to this one. */
   rewound(common: Place): void {
     const isLost = (start: ReplayStart | undefined): boolean =>
-      start !== undefined && 'index' in start && start.index! > common.index && start.epoch !== common.epoch
+      start !== undefined && 'index' in start && start.index > common.index && start.epoch !== common.epoch
     for (const opening of this.#all.values()) {
       if (isLost(opening.since)) opening.since = common
       if (isLost(opening.last)) opening.last = common

@@ -135,8 +135,8 @@ export class PastDelivery extends StreamChecker {
     const unrelated = this.run.forks.seenBy(reader.options.name).filter((fork) => fork.first === 1)
     let came = late.got
       .filter(
-        ({ key, past, index }) =>
-          past !== undefined || due.includes(key) || unrelated.every(({ last }) => index > last),
+        ({ key, index }) =>
+          late.from !== undefined || due.includes(key) || unrelated.every(({ last }) => index > last),
       )
       .filter(({ key, past }) => past !== 'retained' && excuseOf(key) === undefined)
       // A second cluster orders resent messages anew, although they precede the subscription in the final log.
