@@ -58,7 +58,7 @@ export const livenessMutants: readonly Mutant[] = [
     file: `${folder}/tree/parent-search.js`,
     from: 'retry.reset(why.first);',
     to: '',
-    in: 'strict-outages',
+    in: 'outages',
   },
   {
     title: 'a handshake that a partition delayed stretches the heartbeat timeout',
