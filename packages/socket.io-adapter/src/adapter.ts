@@ -2,7 +2,7 @@
 import type { Namespace, Socket } from 'socket.io'
 import { Adapter, type BroadcastOptions, type Session } from 'socket.io-adapter'
 import { Broadcasts, type Emit } from './broadcasts.js'
-import { emitOnServer, recoveryDurationOf, selectSockets } from './internals.js'
+import { emitOnServer, keepWhileJoining, recoveryDurationOf, selectSockets } from './internals.js'
 import type { Link, Receiver } from './link.js'
 import type { Seen } from './merges.js'
 import { topicOf, type Command, type Entry, type Message, type Packet, type Target } from './messages.js'
@@ -52,6 +52,7 @@ export class JwpAdapter extends Adapter implements Receiver {
     if (durationMs !== undefined) this.#recovery = new Recovery(nsp, link, this.#topic, durationMs)
     this.#broadcasts = new Broadcasts(nsp, link, durationMs !== undefined)
     link.receivers.set(this.#topic, this)
+    keepWhileJoining(nsp)
   }
 
   override async close(): Promise<void> {
@@ -152,9 +153,9 @@ export class JwpAdapter extends Adapter implements Receiver {
   override addAll(id: string, rooms: Set<string>): void {
     const socket = this.nsp.sockets.get(id)
     if (socket !== undefined && rooms.has(id)) this.#link.writer.connected(socket)
-    // An empty dynamic namespace may be removed while a client is joining it. The next attempt gets a new one.
+    // The server is closing, and the client will try another.
     if (this.#isClosed && rooms.has(id)) {
-      if (!this.#link.isOpen) this.#link.report('this server was closed: create a new one')
+      if (this.#link.hasLeft) this.#link.report('this server was closed: create a new one')
       socket?.conn.close()
     } else if (socket !== undefined) this.#recovery?.joined(socket, rooms)
     void super.addAll(id, rooms)

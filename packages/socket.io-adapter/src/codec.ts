@@ -13,6 +13,8 @@ type Tree = Record<string, unknown>
 /** A character takes at most three bytes on the wire, and a line has 1 MiB. */
 const partLength = 300_000
 const maxLength = 16 * 1_024 * 1_024
+/** Less than the stack allows, so that a circular value gets an error that names it. */
+const maxDepth = 2_000
 const abandonedAfterMs = 3_600_000
 const keepsDates = new Set<Message['kind']>(['ack', 'emit', 'emit-with-ack', 'session'])
 
@@ -35,6 +37,8 @@ export function textOf(value: unknown, kind: Message['kind']): string {
 /** Attachments are located by path, since a payload could imitate a placeholder. Copies only what it changes. */
 function detach(value: unknown, path: string[], found: Found): unknown {
   if (typeof value !== 'object' || value === null) return value
+  if (path.length > maxDepth)
+    throw new TypeError(`it is circular or nested too deeply, at ${path.slice(0, 6).join('.')}`)
   const view = types.isArrayBuffer(value) ? new Uint8Array(value) : value
   if (ArrayBuffer.isView(view)) {
     found.attachments.push([

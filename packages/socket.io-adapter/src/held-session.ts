@@ -14,9 +14,10 @@ const [smallRooms, smallData] = [16, 1_000]
 export class HeldSession {
   /** Undefined from the claim until Socket.IO has connected the socket. */
   socket: Socket | undefined
-  /** Until then: its `socket.data`, and how far the log has been replayed. */
+  /** Until then: its `socket.data`, how far the log has been replayed, and the events that this has found. */
   data: unknown
   position: Point = [0]
+  missed: unknown[][] = []
   /** The offset that this generation has recovered from. */
   offset = 0
   isEnded = false

@@ -24,7 +24,12 @@ interface PrivateAdapter {
   _encode(packet: object, options: WriteOptions): Encoded['frames']
 }
 
-type PrivateNamespace = { _createSocket: (client: Socket['client'], auth: object) => Promise<Socket> }
+interface PrivateNamespace {
+  _createSocket: (client: Socket['client'], auth: object) => Promise<Socket>
+  _remove: (socket: Socket) => void
+}
+
+type Joiner = { readonly engine: Engine; socket?: Socket }
 /** Long-polling, WebTransport and uWebSockets.js have no such stream, and need none. */
 type PrivateTransport = { socket?: { _socket?: Partial<Writable> } }
 
@@ -93,7 +98,12 @@ export function hookSocket(
 /** @param schedule decides when a graceful close happens */
 export function hookEngine(engine: Engine, schedule: (close: () => void) => void): void {
   const close = engine.close.bind(engine)
-  engine.close = (discard): void => (discard === true ? close(true) : schedule(() => close()))
+  engine.close = (discard): void => {
+    // A closing connection takes no more input, also while its last events are on their way.
+    engine.removeAllListeners('data')
+    if (discard === true) close(true)
+    else schedule(() => close())
+  }
   // JWP delivers in batches, and Engine.IO would write each packet of a batch with a system call of its own.
   engine.on('flush', (packets: unknown[]) => {
     const stream =
@@ -118,6 +128,38 @@ export function hookLogins(
     const onCreated = onLogin(auth, client.request)
     const created = create.call(nsp, client, auth)
     created.then(onCreated, () => undefined)
+    return created
+  }
+}
+
+/**
+ * `cleanupEmptyChildNamespaces` removes a namespace with its last socket, even if a client is still in a recovery or a
+ * middleware. That client would join a namespace whose adapter is closed, so the removal waits for it.
+ */
+export function keepWhileJoining(nsp: Namespace): void {
+  if (nsp.server._opts.cleanupEmptyChildNamespaces !== true) return
+  const hooked = nsp as unknown as PrivateNamespace
+  // Socket.IO adds the removal to `_remove` only after it has created the adapter.
+  const { _createSocket: create, _remove: removeSocket } = hooked
+  const joining = new Set<Joiner>()
+  let removeBoth: PrivateNamespace['_remove'] | undefined
+  const remove = (socket: Socket): void => {
+    for (const each of joining)
+      if (each.socket === socket || each.socket?.connected === true || each.engine.readyState !== 'open')
+        joining.delete(each)
+    const chosen = joining.size > 0 ? removeSocket : removeBoth!
+    chosen.call(nsp, socket)
+  }
+  hooked._createSocket = (client, auth): Promise<Socket> => {
+    removeBoth ??= hooked._remove
+    hooked._remove = remove
+    const joiner: Joiner = { engine: client.conn }
+    joining.add(joiner)
+    const created = create.call(nsp, client, auth)
+    created.then(
+      (socket) => (joiner.socket = socket),
+      () => joining.delete(joiner),
+    )
     return created
   }
 }

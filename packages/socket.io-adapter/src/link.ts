@@ -47,6 +47,8 @@ export class Link {
   /** These get every entry, also after their namespace has closed. */
   readonly observers = new Set<(entry: Entry) => void>()
   isOpen = true
+  /** Closing has finished, after which `io.close()` accepts no more clients. */
+  hasLeft = false
   /** The timestamp of the last entry applied. */
   #position = 0
   readonly #echoes = new Map<string, (entry: Entry) => void>()
@@ -160,6 +162,7 @@ export class Link {
         .then(resolve)
         .then(() => clearTimeout(timer))
     })
+    this.hasLeft = true
   }
 
   #abandon(error: Error): void {

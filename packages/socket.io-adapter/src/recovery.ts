@@ -124,13 +124,19 @@ export class Recovery {
       const { message } = await link.echo(`${topicOfSession(link, key)}/claims`, held.whole('claimed'))
       if ((await reader.read())?.request !== message?.request) return null
 
-      const missedPackets = this.#catchUp(held, offset)
-      if (missedPackets === undefined) return null
+      if (this.#isClosed) {
+        held.release('disconnected')
+        return null
+      }
+      const missed = this.#catchUp(held, offset)
+      if (missed === undefined) return null
+      held.missed = missed
       this.#backlog.use()
       this.#held.set(sid, held)
       // A middleware that never answers must not keep the backlog for ever.
       held.timer = setTimeout(() => this.release(sid), 60_000).unref()
-      return { sid, pid, rooms: [...rooms.joined.keys()], data, missedPackets }
+      // Socket.IO would send them at once. A client that then is not connected buffers them, and gets them again.
+      return { sid, pid, rooms: [...rooms.joined.keys()], data, missedPackets: [] }
     } finally {
       this.#backlog.release()
     }
@@ -209,7 +215,7 @@ export class Recovery {
     return held
   }
 
-  /** Live delivery begins now, so a recovered socket first gets what has arrived since `restore`. */
+  /** Live delivery begins now, so a recovered socket first gets what it has missed. */
   #resume(socket: Socket, held: HeldSession | undefined): HeldSession | undefined {
     if (held === undefined || held.isEnded) return undefined
     const { joined } = held.rooms
@@ -219,7 +225,7 @@ export class Recovery {
     held.connected(socket, this.#refreshMs)
     if (events === undefined || !this.#applyPending(socket, held.rooms)) return void held.end()
     if (held.rooms.hasMerged) this.#merged.set(socket.id, held.rooms)
-    for (const data of events)
+    for (const data of held.missed.splice(0).concat(events))
       this.link.writer.write(socket, encodePacket(socket.nsp, { type: eventPacket, data }))
     for (const room of before) if (!joined.has(room)) void socket.leave(room)
     void socket.join([...socket.rooms, ...joined.keys()])

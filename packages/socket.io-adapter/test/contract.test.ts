@@ -138,6 +138,42 @@ test('dynamic namespaces come and go, and may outnumber the filters of a connect
   t.deepEqual(cluster.errors, [])
 })
 
+test('a dynamic namespace is removed only when no client is joining it', async (t) => {
+  const cluster = new Cluster(t, { cleanupEmptyChildNamespaces: true })
+  const [a, b] = await cluster.three()
+  let admit: (() => void) | undefined
+  a.io
+    .of(/^\/room-/)
+    .use((socket, next) => (socket.handshake.auth['user'] === 'slow' ? (admit = next) : next()))
+  const first = await cluster.client(a, { namespace: '/room-x' })
+  const joining = cluster.client(a, { namespace: '/room-x', user: 'slow' })
+  await until(() => admit !== undefined)
+  first.remote.disconnect()
+  admit!()
+  const second = await joining
+  b.io.of('/room-x').emit('say', 'welcome')
+  await until(() => second.heard.length > 0)
+  second.remote.disconnect()
+  t.deepEqual([[...a.io._nsps.keys()], cluster.errors], [['/'], []])
+})
+
+test('a connection that is closing behind a broadcast takes no more events', async (t) => {
+  const cluster = new Cluster(t)
+  const node = await cluster.node()
+  const { socket, remote, heard } = await cluster.client(node)
+  const handled: unknown[] = []
+  remote.on('move', (move) => {
+    handled.push(move)
+    node.io.emit('say', 'kicked')
+    remote.conn.close()
+    // The client's next packet arrives while the broadcast is on its way.
+    if (move === 1) remote.conn.emit('data', '2["move",2]')
+  })
+  socket.emit('move', 1)
+  await until(() => socket.disconnected)
+  t.deepEqual([handled, heard], [[1], ['kicked']])
+})
+
 test('a broadcast collects acknowledgements', async (t) => {
   const cluster = new Cluster(t)
   const nodes = await cluster.three()

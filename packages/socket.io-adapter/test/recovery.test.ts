@@ -338,3 +338,41 @@ test('a shutdown does not wait for the events of a program that keeps emitting',
   for (; !isClosed; await new Promise(setImmediate)) node.io.emit('say', 'tick')
   t.deepEqual(cluster.errors, [])
 })
+
+for (const obstacle of ['closes', 'rejects it'])
+  test(`a client gets its missed events once if the first server that it tries ${obstacle}`, async (t) => {
+    const cluster = new Cluster(t, { connectionStateRecovery: { skipMiddlewares: false } })
+    const [a, b, c] = await cluster.three()
+    const client = await cluster.client(a)
+    await drop(a, client)
+    a.io.emit('say', 'missed')
+    await a.io.fetchSockets()
+    b.io.use((_socket, next) => {
+      if (obstacle === 'closes') void b.io.close()
+      next(obstacle === 'closes' ? undefined : new Error('not now'))
+    })
+    const { socket } = client
+    const dial = (port: number): void => {
+      Object.assign(socket.io, { uri: `http://127.0.0.1:${port}` })
+      Object.assign(socket.io.opts, { port })
+      socket.connect()
+    }
+    let hasEnded = false
+    socket.io.once('close', () => (hasEnded = true))
+    dial(b.port)
+    await until(() => hasEnded)
+    dial(c.port)
+    await until(() => socket.connected)
+    t.deepEqual([socket.recovered, client.heard, cluster.errors], [true, ['missed'], []])
+  })
+
+test('a circular value in socket.data is named in the error', async (t) => {
+  const cluster = new Cluster(t, recovery)
+  const node = await cluster.node()
+  const { remote } = await cluster.client(node)
+  const timer = setInterval(() => undefined, 60_000).unref()
+  remote.data = { timer }
+  void remote.join('red')
+  await until(() => cluster.errors.length > 0)
+  t.regex(cluster.errors[0]!.message, /cannot save the session .* circular .* at .*timer/)
+})
