@@ -104,3 +104,17 @@ test('forEach needs a function, is the only reader, and resolves after unsubscri
   for (const each of [handled, looped]) each.unsubscribe()
   await Promise.all(readers)
 })
+
+for (const count of [10, 200])
+  test(`a retry loop that subscribes again handles each of ${count} orders once, in order`, async (t) => {
+    const { run, publish } = await deviceWith(t, ['orders'])
+    await publish('orders', range(0, count))
+    const connection = await run({ maxBuffered: 32 })
+    for (const k of [3, 4])
+      await t.throwsAsync(connection.subscribe(['orders'], durable).forEach(failAt(k)), { is: declined })
+    await publish('orders', [count])
+    t.deepEqual(await take(connection.subscribe('orders', durable), count - 3), range(4, count + 1))
+    await connection.close()
+    await publish('orders', [count + 1])
+    t.is(await firstOrderOf(await run()), count + 1)
+  })

@@ -21,6 +21,9 @@ const envelopeBytes = 1_024
 /** And for a topic, each of whose bytes may be escaped. */
 const topicBytes = 2 * maxTopicBytes
 
+/** JSON writes these as `{}`, whatever they contain. */
+const opaqueTypes = ['ArrayBuffer', 'Blob', 'DataView', 'Map', 'Promise', 'Set']
+
 /**
  * A copy, as JSON sees it; `bytes` is the length of its JSON, exact for ASCII.
  * @param propertyBytes the size of the message's properties, which share its line and count in `bytes`
@@ -36,6 +39,8 @@ export function copyActivity(original: unknown, hasTopic: boolean, propertyBytes
     )
   }
   if (text?.startsWith('{') !== true) return refused('an activity must be a JSON object')
+  const type = text === '{}' ? Object.prototype.toString.call(original).slice(8, -1) : ''
+  if (opaqueTypes.includes(type)) return refused(`an activity must be a JSON object, not of the type ${type}`)
   if (isLongerThan(text, limitBytes))
     return refused(
       `the activity exceeds ${limitBytes} bytes${propertyBytes > 0 ? ', the space that its properties leave' : ''}`,

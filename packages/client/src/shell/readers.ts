@@ -123,6 +123,8 @@ export class Readers {
   }
 
   subscribe(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
+    const left = durable ? this.#subscriptions.reopen(filters) : undefined
+    if (left !== undefined) return left
     const { subscription, number } = this.#subscriptions.add(filters, durable)
     this.#hasSubscribed = true
     const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))

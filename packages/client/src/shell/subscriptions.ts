@@ -24,6 +24,8 @@ interface Reader {
   hasBegun: boolean
   /** A loop has asked it for a message, and has not been left. */
   hasLoop: boolean
+  /** Its last loop or handler has ended, and the program has not asked for it again. */
+  isLeft: boolean
   /** It gets nothing, and holds back neither the connection nor the device's cursor. */
   isSuspended: boolean
   isReady: boolean
@@ -81,6 +83,7 @@ export class Subscriptions {
       isDurable,
       hasBegun: false,
       hasLoop: false,
+      isLeft: false,
       isSuspended: false,
       isReady: false,
       isInHistory: false,
@@ -88,6 +91,21 @@ export class Subscriptions {
     for (const filter of filters) this.#holders.set(filter, (this.#holders.get(filter) ?? 0) + 1)
     for (const other of this.#full) this.#suspendIfIdle(other)
     return { subscription, number }
+  }
+
+  /**
+   * A durable subscription with exactly these filters, whose loop or handler has ended. It holds the messages that come
+   * next, which a second subscription would skip.
+   */
+  reopen(filters: readonly string[]): Subscription | undefined {
+    for (const reader of this.#readers.values()) {
+      const own = reader.subscription.filters
+      if (!reader.isLeft || own.length !== filters.length || !own.every((each) => filters.includes(each)))
+        continue
+      reader.isLeft = false
+      return reader.subscription
+    }
+    return undefined
   }
 
   /** False: nobody takes it any more. */
@@ -163,6 +181,7 @@ export class Subscriptions {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
     reader.hasLoop = hasLoop
+    reader.isLeft = !hasLoop
     if (!hasLoop) this.#suspendIfIdle(number)
   }
 
