@@ -69,3 +69,42 @@ for (const [end, last] of [
     )
     t.deepEqual(client.packets, [])
   })
+
+/** A client that has sent 500 messages and DISCONNECT, of which the server has published only a part. */
+async function burstAndLeave(t: ExecutionContext, port: number, watcher: RawMqtt) {
+  const client = new RawMqtt(t, port, 4)
+  await client.connect({ clientId: 'cron', will: { topic: 'burst', payload: Buffer.from('will') } })
+  const texts = Array.from({ length: 500 }, (_, n) => String(n).padEnd(1_000))
+  client.send(...texts.map((text) => client.publishPacket('burst', text)), { cmd: 'disconnect' })
+  client.socket.end()
+  await eventually('the pacing has begun', () => watcher.packets.length > 150)
+  return { client, texts }
+}
+
+for (const end of ['closed', 'reset'])
+  test(`the next run of a client waits for the messages of its ${end} connection`, async (t) => {
+    const { port, watcher } = await start(t, 100)
+    const { client, texts } = await burstAndLeave(t, port, watcher)
+    if (end === 'reset') client.socket.destroy()
+    const next = new RawMqtt(t, port, 4)
+    await next.connect({ clientId: 'cron' })
+    await next.publish('burst', 'next run')
+    t.deepEqual(
+      (await watcher.messagesUntil('next run')).map(({ payload }) => payload.toString()),
+      texts,
+    )
+  })
+
+test('messages that a takeover at another server drops are counted and logged', async (t) => {
+  const { network, port, watcher } = await start(t, 20)
+  const other = await network.startServer('b', 'a')
+  await burstAndLeave(t, port, watcher)
+  await new RawMqtt(t, other.port, 4).connect({ clientId: 'cron' })
+  const report = /dropped (\d+) waiting messages of the MQTT client "cron"/
+  await eventually('the drop is logged', () => report.test(network.server('a').printed()))
+  const dropped = Number(report.exec(network.server('a').printed())![1])
+  t.is((await network.metrics('a'))['jwp_mqtt_dropped_total'], dropped)
+  await watcher.publish('burst', 'end')
+  const arrived = (await watcher.messagesUntil('end')).filter(({ payload }) => payload.length === 1_000)
+  t.is(arrived.length + dropped, 500)
+})

@@ -32,6 +32,8 @@ for (const end of ['resumes', 'closes'])
         isOpen: () => state.isOpen,
         completed: () => undefined,
         handle: (packets) => void handled.push(...packets.map(({ type }) => type)),
+        ending: () => t.fail('its socket is open'),
+        dropped: (count) => void handled.push(`dropped ${count}`),
       },
     )
     input.isAccepted = true
@@ -45,5 +47,5 @@ for (const end of ['resumes', 'closes'])
     if (end === 'resumes') input.resume()
     else state.isOpen = false
     await eventually('the budget is free', () => budget.freeBytes === 1_000_000)
-    t.deepEqual(handled, Array(end === 'resumes' ? 5 : 0).fill('publish'))
+    t.deepEqual(handled, end === 'resumes' ? Array(5).fill('publish') : ['dropped 5'])
   })

@@ -235,6 +235,10 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
         return input.dialect === 'mqtt' ? components.mqtt.opened(input) : this.#jsonLines.opened(input)
       case 'mqtt-packets':
         return components.mqtt.packets(input)
+      case 'mqtt-ending':
+        return components.mqtt.ending(input.client)
+      case 'mqtt-dropped':
+        return components.mqtt.drops.addUnread(input.clientId, input.count)
       case 'mqtt-sampled':
         return components.mqtt.statistics.sampled(input.sample)
       case 'client-line':

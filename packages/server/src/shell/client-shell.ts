@@ -165,6 +165,7 @@ export class ClientShell {
   close({ client, dropsUnsent = false }: ServerEffectOf<'close-client'>): void {
     const connection = this.#connections.get(client)
     this.#connections.delete(client)
+    this.#readers.get(client)?.discard()
     this.#readers.delete(client)
     if (connection === undefined) return
     connection.onOver = (isReset) => this.handle({ type: 'client-closed', client, isReset })

@@ -3,7 +3,10 @@ import type { ClientConnection } from './client-connection.js'
 import { Pace } from '@jwp/transport'
 
 /** What stops and continues a client's input: its connection, or an adapter in front of it. */
-export type Pausable = Pick<ClientConnection, 'pause' | 'resume'>
+export type Pausable = Pick<ClientConnection, 'pause' | 'resume'> & {
+  /** The core has closed the client, and takes no more of its input. */
+  discard?(): void
+}
 
 export class PacedReader {
   readonly #pace: Pace | undefined
@@ -31,6 +34,10 @@ export class PacedReader {
   resume(): void {
     this.#isPaused = false
     if (!this.#rests) this.connection.resume()
+  }
+
+  discard(): void {
+    this.connection.discard?.()
   }
 
   /** A message was handed to the core. */

@@ -22,6 +22,10 @@ export type ClientInput =
       readonly packets: readonly ClientPacket[]
       readonly aliasBytes?: number
     }
+  /** The client has closed its socket, but some of its packets still wait in the shell. */
+  | { readonly type: 'mqtt-ending'; readonly client: ClientId }
+  /** The core has closed a connection, of which the shell had read this many further messages. */
+  | { readonly type: 'mqtt-dropped'; readonly clientId: string; readonly count: number }
   /** The answer to `mqtt-sample`: payloads by topic. */
   | { readonly type: 'mqtt-sampled'; readonly sample: ReadonlyMap<string, string> }
   /** A batch from `readActivityLines`; equivalent to one `client-line` each. */

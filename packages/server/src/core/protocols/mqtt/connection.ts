@@ -10,6 +10,7 @@ import { Connecting } from './connecting.js'
 import type { ConnectionMemory } from './connection-memory.js'
 import type { DropLog } from './drop-log.js'
 import { Fifo } from './fifo.js'
+import { InputBacklog } from './input-backlog.js'
 import type { LoginQueue, QueuedLogin } from './login-queue.js'
 import type { MqttNeeds } from './needs.js'
 import {
@@ -64,7 +65,11 @@ export class Connection {
   #isOver = false
   /** Packets written since the socket became full. */
   #unread = 0
+  readonly backlog: InputBacklog
+  /** It has logged in, and waits for the input of the connection that it will take over. */
+  #isQueued = false
 
+  /** @param isSessionBusy whether a connection to this server holds that session, and has input waiting */
   constructor(
     private readonly needs: MqttNeeds,
     readonly client: ClientState,
@@ -72,10 +77,18 @@ export class Connection {
     private readonly logins: LoginQueue,
     private readonly drops: DropLog,
     private readonly statistics: Statistics,
-  ) {}
+    private readonly isSessionBusy: (key: string) => boolean,
+  ) {
+    this.backlog = new InputBacklog(needs, client)
+  }
 
   get isOver(): boolean {
     return this.#isOver
+  }
+
+  /** A client that has closed its socket leaves by itself, once its last packets are handled. */
+  get isDrainable(): boolean {
+    return this.session !== undefined && !(this.backlog.isEnding && this.backlog.delaysClose())
   }
 
   /** False: packets that all subscribers share may exceed its limit. */
@@ -96,9 +109,9 @@ export class Connection {
    * @returns when to call again
    */
   keepAliveIfPaused(): number {
-    const { readFlow, time } = this.needs
-    if (this.session === undefined || this.#keepAliveSeconds === 0) return Infinity
-    if (!readFlow.isPausedByServer(this.client)) return Infinity
+    const { time } = this.needs
+    if (this.session === undefined || !this.backlog.checkPause() || this.#keepAliveSeconds === 0)
+      return Infinity
     this.client.heardMs = time.nowMs
     return time.nowMs + 500 * this.#keepAliveSeconds
   }
@@ -160,7 +173,8 @@ export class Connection {
    */
   advance(isIsolated: boolean): boolean | PendingEntry {
     const { sessionOperations, readFlow, streams, outbox } = this.needs
-    if (!this.#isOver && this.session === undefined && this.connecting?.advance() === true)
+    if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
+    if (!this.#isOver && !this.#isQueued && this.session === undefined && this.connecting?.advance() === true)
       this.#accept(this.connecting)
     const { session, client } = this
     const noRoom = this.#isOver || session === undefined ? undefined : this.memory.countAliases()
@@ -315,7 +329,14 @@ export class Connection {
     if (client.member!.username === anonymous && username !== '' && username !== anonymous)
       this.#unknownName = username
     this.tenure = new Tenure(this.needs, client, this.connecting)
-    const rejection = this.connecting.begin()
+    this.#begin(this.connecting)
+  }
+
+  #begin(connecting: Connecting): void {
+    this.#isQueued = this.isSessionBusy(connecting.key)
+    // The other connection's input can run out without an event.
+    connecting.deadlineMs = this.#isQueued ? this.needs.time.nowMs : undefined
+    const rejection = this.#isQueued ? undefined : connecting.begin()
     if (rejection !== undefined) this.close(rejection)
   }
 

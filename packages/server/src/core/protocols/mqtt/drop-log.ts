@@ -36,4 +36,11 @@ export class DropLog {
     const who = JSON.stringify(from.clientId.slice(0, 64))
     outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${who}: ${why.info}` })
   }
+
+  addUnread(clientId: string, count: number): void {
+    this.dropped += count
+    const who = JSON.stringify(clientId.slice(0, 64))
+    const info = `dropped ${count} waiting messages of the MQTT client ${who}: its connection was closed before their turn`
+    this.needs.outbox.report({ event: 'warning', info })
+  }
 }

@@ -42,7 +42,7 @@ export class Mqtt implements Adapter {
   /** A stream was started or released after this turn's delivery. */
   hasMore = false
   readonly statistics: Statistics
-  readonly #drops: DropLog
+  readonly drops: DropLog
   readonly #stalls: SessionWarnings
   readonly #staleInput: StaleInput
 
@@ -50,8 +50,8 @@ export class Mqtt implements Adapter {
     this.#needs = { ...needs, overflows: new SessionWarnings(needs, overflowWarning) }
     this.#stalls = new SessionWarnings(needs, stallWarning)
     this.statistics = new Statistics(needs, this)
-    this.#drops = new DropLog(needs)
-    this.#staleInput = new StaleInput(this.#needs, this.#drops, (connection, packets) =>
+    this.drops = new DropLog(needs)
+    this.#staleInput = new StaleInput(this.#needs, this.drops, (connection, packets) =>
       this.#handle(connection, packets),
     )
     needs.persistent.onChanged = (key) => {
@@ -70,7 +70,7 @@ export class Mqtt implements Adapter {
 
   /** Messages and wills dropped because of an ACL, their size or their topic. */
   get refused(): number {
-    return this.#drops.dropped
+    return this.drops.dropped
   }
 
   countSubscriptions(): number {
@@ -87,7 +87,15 @@ export class Mqtt implements Adapter {
     const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
     this.#connections.set(
       client.id,
-      new Connection(this.#needs, client, memory, this.#logins, this.#drops, this.statistics),
+      new Connection(
+        this.#needs,
+        client,
+        memory,
+        this.#logins,
+        this.drops,
+        this.statistics,
+        this.#isSessionBusy,
+      ),
     )
     this.#sweepBy(time.nowMs + 1_000)
   }
@@ -99,6 +107,16 @@ export class Mqtt implements Adapter {
     connection.memory.aliasBytes = aliasBytes
     this.#staleInput.receive(connection, packets)
   }
+
+  ending(client: ClientId): void {
+    const connection = this.#connections.get(client)
+    if (connection !== undefined) connection.backlog.isEnding = true
+  }
+
+  readonly #isSessionBusy = (key: string): boolean =>
+    [...(this.#byKey.get(key) ?? [])].some(
+      ({ session, backlog }) => session !== undefined && backlog.delaysClose(),
+    )
 
   #handle(connection: Connection, packets: readonly ClientPacket[]): void {
     const { time, turnChanges } = this.#needs
@@ -218,7 +236,7 @@ export class Mqtt implements Adapter {
       if (areIdleMarksDue && session?.checkStall() === true)
         this.#stalls.add(connecting!.identity.username, connecting!.clientId)
       if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
-      else if (session !== undefined && toDrain-- > 0)
+      else if (toDrain > 0 && connection.isDrainable && toDrain-- > 0)
         connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
       else if (session !== undefined && (session.hasAdvanced || (areIdleMarksDue && session.isMarkStale)))
         session.logProgress()

@@ -41,6 +41,7 @@ const maxConnectBytes = 262_144
 /** In the protocol level: Mosquitto's `try_private`, by which a bridge says what it is before version 5. */
 const bridgeBit = 0x80
 
+const publishType = 3
 /** PUBACK, PUBREC, PUBCOMP and PINGREQ. They may overtake the client's other packets. */
 const urgentTypes: readonly number[] = [4, 5, 7, 12]
 
@@ -101,6 +102,20 @@ export class Decoder {
     const packets: mqtt.ClientPacket[] = []
     if (!this.#isBroken) this.#decodeInto(packets, bytes)
     return packets
+  }
+
+  /** The number of PUBLISH packets in a result of `takeUrgent`. */
+  countMessages(bytes: Buffer): number {
+    let [at, count] = [0, 0]
+    try {
+      for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
+        if (bytes[at]! >> 4 === publishType) count++
+        at = span[1]
+      }
+    } catch (error) {
+      if (!(error instanceof Violation)) throw error
+    }
+    return count
   }
 
   /** @returns where the first incomplete packet begins */

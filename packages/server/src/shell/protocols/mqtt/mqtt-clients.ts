@@ -30,10 +30,16 @@ export class MqttClients {
 
   opened(connection: LineConnection): void {
     const decoder = new Decoder(this.maxPacketBytes)
+    let clientId = ''
     const input = new ReadAhead(connection, decoder, this.#budget, {
       isOpen: () => this.clients.connectionOf(client) !== undefined,
       completed: () => this.clients.buffers.completed(connection),
-      handle: (packets) => this.#received(client, packets, decoder),
+      handle: (packets) => {
+        if (packets[0]?.type === 'connect') clientId = packets[0].clientId.slice(0, 64)
+        this.#received(client, packets, decoder)
+      },
+      ending: () => this.handle({ type: 'mqtt-ending', client }),
+      dropped: (count) => this.handle({ type: 'mqtt-dropped', clientId, count }),
     })
     this.#inputs.set(connection, input)
     const client: ClientId = this.clients.opened(connection, { isPinned: true }, input)
@@ -44,6 +50,10 @@ export class MqttClients {
       input.take(bytes)
     }
     connection.onEnded = () => input.ended(() => this.handle({ type: 'client-ended', client }))
+    const { onClosed } = connection
+    // A client that has finished answers any delivery with a reset. A blocked one would never be read again.
+    connection.onClosed = (isReset) =>
+      connection.blocked ? onClosed!(isReset) : input.ended(() => onClosed!(isReset))
     connection.onGarbled = () =>
       this.handle({ type: 'client-garbled', client, info: 'an invalid WebSocket frame' })
   }

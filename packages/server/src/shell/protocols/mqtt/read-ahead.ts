@@ -24,6 +24,10 @@ export interface PacketSink {
   /** The decoder has completed a packet, and no longer holds its bytes. */
   completed(): void
   handle(packets: readonly mqtt.ClientPacket[]): void
+  /** The client has closed its socket, and some of its packets still wait. */
+  ending(): void
+  /** This many waiting messages will not be handled. */
+  dropped(count: number): void
 }
 
 export class ReadAhead {
@@ -34,7 +38,8 @@ export class ReadAhead {
   #isPaused = false
   #isHandling = false
   #hasEnded = false
-  #reportEnd: (() => void) | undefined
+  /** Called once no input waits here. */
+  readonly #reportsOfEnd: (() => void)[] = []
   /** Runs while the input is paused or waits. */
   #timer: NodeJS.Timeout | undefined
   #isLongPause = false
@@ -68,8 +73,16 @@ export class ReadAhead {
   ended(report: () => void): void {
     this.#hasEnded = true
     if (this.#waiting.length === 0) report()
-    else this.#reportEnd = report
+    else if (this.#reportsOfEnd.push(report) === 1) this.sink.ending()
     this.#regulate()
+  }
+
+  discard(): void {
+    let count = 0
+    while (this.#waiting.length > 0) count += this.decoder.countMessages(this.#waiting.shift()!)
+    this.#count(-this.#waitingBytes)
+    this.#stopTimer()
+    if (count > 0) this.sink.dropped(count)
   }
 
   pause(): void {
@@ -106,17 +119,12 @@ export class ReadAhead {
     }
     this.#isHandling = false
     if (this.#canHandle) setImmediate(() => this.#handleWaiting())
-    const report = this.#waiting.length === 0 ? this.#reportEnd : undefined
-    if (report !== undefined) this.#reportEnd = undefined
-    report?.()
+    if (this.#waiting.length === 0) for (const report of this.#reportsOfEnd.splice(0)) report()
     this.#regulate()
   }
 
   #check(): void {
-    if (!this.sink.isOpen()) {
-      this.#count(-this.#waitingBytes)
-      return this.#stopTimer()
-    }
+    if (!this.sink.isOpen()) return this.discard()
     this.#isLongPause = true
     this.#regulate()
   }

@@ -1,0 +1,41 @@
+/**
+ * Whether a connection's packets may still be waiting because the server has slowed it down. Closing it would drop them,
+ * including its DISCONNECT, although its client may long have finished.
+ */
+import type { ClientState } from '../../broker/common/client-state.js'
+import type { MqttNeeds } from './needs.js'
+
+/** A slowed client is read in steps, so its input has run out only this long after the last pause. */
+const calmMs = 500
+/** How long a close waits for the input of a client that has closed its socket, and of one that may send for ever. */
+const [maxWaitMs, maxLiveWaitMs] = [60_000, 5_000]
+
+export class InputBacklog {
+  /** The client has closed its socket. */
+  isEnding = false
+  #pausedMs = -Infinity
+  #awaitedSinceMs: number | undefined
+
+  constructor(
+    private readonly needs: Pick<MqttNeeds, 'readFlow' | 'time'>,
+    private readonly client: ClientState,
+  ) {}
+
+  /** Call after each turn with input. @returns whether the server is not reading the client now */
+  checkPause(): boolean {
+    const isPaused = this.needs.readFlow.isPausedByServer(this.client)
+    if (isPaused) this.#pausedMs = this.needs.time.nowMs
+    return isPaused
+  }
+
+  /** The first call that finds a backlog starts the timeout, so repeated attempts to close do not extend it. */
+  delaysClose(): boolean {
+    const { nowMs } = this.needs.time
+    this.checkPause()
+    if (!this.isEnding && nowMs >= this.#pausedMs + calmMs) {
+      this.#awaitedSinceMs = undefined
+      return false
+    }
+    return nowMs < (this.#awaitedSinceMs ??= nowMs) + (this.isEnding ? maxWaitMs : maxLiveWaitMs)
+  }
+}
