@@ -14,6 +14,8 @@ export interface Use {
   /** Processor seconds. */
   readonly generator: number
   readonly servers: number
+  /** By the server's number; the first is the root. */
+  readonly byServer: readonly number[]
   readonly hottest: number
   readonly idleShare: number
   /** Cores that anybody else took. */
@@ -52,6 +54,7 @@ export function watchUse(processes: PeerProcesses): () => Use {
       seconds,
       generator,
       servers,
+      byServer: each.filter((_, k) => processes.all[k]!.server !== undefined),
       hottest: Math.max(0, ...each),
       idleShare,
       othersCores: Math.max(0, busyCores - (generator + servers) / seconds),

@@ -1,4 +1,4 @@
-/** An MQTT 3.1.1 device at QoS 1. It reconnects to the next server, and resends what was not acknowledged. */
+/** An MQTT 3.1.1 device. It reconnects to the next server, and resends what was not acknowledged. */
 import { field, head, packet, packetTypes, walkPackets } from './mqtt-wire.js'
 import { RawConnection, type Wire } from './raw-connection.js'
 import type { Take } from './system.js'
@@ -9,7 +9,10 @@ const retryMs = 200
 
 export interface DeviceOptions {
   readonly name: string
-  readonly password: string
+  /** Undefined: it sends no username either. */
+  readonly password: string | undefined
+  /** Of its subscriptions and messages (default: 1). */
+  readonly qos?: 0 | 1
   readonly filters: readonly string[]
   readonly isPersistent: boolean
   /** It tries the first one first. */
@@ -58,15 +61,21 @@ export class Device {
   }
 
   subscribe(): Promise<void> {
-    const filters = this.options.filters.flatMap((filter) => [field(filter), Buffer.of(1)])
+    if (this.options.filters.length === 0) return Promise.resolve()
+    const filters = this.options.filters.flatMap((filter) => [field(filter), Buffer.of(this.#qos)])
     this.#connection!.write(packet(0x82, Buffer.of(255, 255), ...filters))
     return new Promise((resolve) => (this.#onSuback = resolve))
   }
 
   /** @param topic from `field` */
-  publish(topic: Buffer, payload: Buffer): void {
+  publish(topic: Buffer, payload: Buffer, isRetained = false): void {
+    const flags = (publish << 4) | (this.#qos << 1) | Number(isRetained)
+    if (this.#qos === 0)
+      return this.#connection?.write(
+        Buffer.concat([head(flags, topic.length + payload.length), topic, payload]),
+      )
     const id = (this.#lastId = (this.#lastId % 65_534) + 1)
-    const first = head((publish << 4) | 2, topic.length + 2 + payload.length)
+    const first = head(flags, topic.length + 2 + payload.length)
     const bytes = Buffer.concat([first, topic, Buffer.of(id >> 8, id & 255), payload])
     this.#unacknowledged.set(id, bytes)
     this.#connection?.write(bytes)
@@ -77,21 +86,27 @@ export class Device {
     this.#connection?.close()
   }
 
+  get #qos(): number {
+    return this.options.qos ?? 1
+  }
+
   readonly #wire: Wire = {
     hello: (connection) => {
       const { name, password, isPersistent } = this.options
-      const flags = Buffer.of(4, isPersistent ? 0xc0 : 0xc2, 0, 0)
-      connection.write(packet(0x10, field('MQTT'), flags, field(name), field(name), field(password)))
+      const login = password === undefined ? [] : [field(name), field(password)]
+      const flags = Buffer.of(4, (password === undefined ? 0 : 0xc0) | (isPersistent ? 0 : 2), 0, 0)
+      connection.write(packet(0x10, field('MQTT'), flags, field(name), ...login))
     },
     feed: (connection, bytes, end) =>
       walkPackets(bytes, end, (first, body, next) => {
         const type = first >> 4
         if (type === publish) {
-          const idAt = body + 2 + bytes.readUInt16BE(body)
-          connection.write(Buffer.of(puback << 4, 2, bytes[idAt]!, bytes[idAt + 1]!))
-          this.take(bytes, idAt + 2, next - idAt - 2)
+          let at = body + 2 + bytes.readUInt16BE(body)
+          if ((first & 6) !== 0) connection.write(Buffer.of(puback << 4, 2, bytes[at++]!, bytes[at++]!))
+          this.take(bytes, at, next - at)
         } else if (type === puback) this.#unacknowledged.delete(bytes.readUInt16BE(body))
-        else if (type === suback && bytes.subarray(body + 2, next).every((qos) => qos === 1)) this.#onSuback()
+        else if (type === suback && bytes.subarray(body + 2, next).every((qos) => qos === this.#qos))
+          this.#onSuback()
         else if (type !== connack) complain(`mqtt: ${bytes.toString('hex', body, next)}`)
         else if (bytes[body + 1] === 0) {
           if (this.connectedMs > 0 && bytes[body] === 0) this.lostSessions++

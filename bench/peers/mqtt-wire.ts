@@ -3,7 +3,7 @@ import type { Wire } from './raw-connection.js'
 import type { Role } from './system.js'
 import { complain } from './wires.js'
 
-export const packetTypes = { connack: 2, publish: 3, puback: 4, suback: 9 }
+export const packetTypes = { connect: 1, connack: 2, publish: 3, puback: 4, subscribe: 8, suback: 9 }
 const { connack, publish, puback, suback } = packetTypes
 
 export const field = (text: string): Buffer =>

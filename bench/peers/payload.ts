@@ -56,7 +56,7 @@ export const seqOf = (bytes: Buffer, found: number): number =>
 export const sentUsOf = (bytes: Buffer, found: number): number =>
   numberAt(bytes, found + sentAt - keyAt, sentDigits)
 
-function putNumber(bytes: Buffer, at: number, digits: number, value: number): void {
+export function putNumber(bytes: Buffer, at: number, digits: number, value: number): void {
   for (let k = at + digits - 1; k >= at; k--) {
     const rest = Math.floor(value / 10)
     bytes[k] = 48 + (value - rest * 10)
@@ -64,7 +64,7 @@ function putNumber(bytes: Buffer, at: number, digits: number, value: number): vo
   }
 }
 
-function numberAt(bytes: Buffer, at: number, digits: number): number {
+export function numberAt(bytes: Buffer, at: number, digits: number): number {
   let value = 0
   for (let k = at; k < at + digits; k++) value = value * 10 + bytes[k]! - 48
   return value

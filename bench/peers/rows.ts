@@ -1,5 +1,6 @@
 /** What is measured: each row is one workload, with the systems that it is measured for side by side. */
 import type { Measured } from './system.js'
+import { openBrokers } from './systems/open-brokers.js'
 import { fleets } from './systems/fleets.js'
 import { clocks, systems } from './systems/index.js'
 import { allToAll } from './workloads/all-to-all.js'
@@ -10,6 +11,7 @@ import { idleClients } from './workloads/idle-clients.js'
 import { ingest } from './workloads/ingest.js'
 import { kill } from './workloads/kill.js'
 import { presence } from './workloads/presence.js'
+import { countedTraffic, fullLoad, quietFleet } from './workloads/random-traffic.js'
 import { starters, startUp } from './workloads/start-up.js'
 import { modes, timestamps } from './workloads/timestamps.js'
 import { topics } from './workloads/topics.js'
@@ -131,6 +133,89 @@ const presenceRow = (id: string, title: string, options: Row['options']): Row =>
   ratios: [],
 })
 
+/** @param names JWP first */
+const trafficRow = (id: string, title: string, names: string, options: Row['options']): Row => {
+  const [jwp, ...peers] = names.split(' ')
+  return {
+    id,
+    title,
+    workload: fullLoad,
+    limitSeconds: 400,
+    options,
+    systems: pick(openBrokers, names),
+    columns: [
+      ...perMessage,
+      column('doubled', 'doubled'),
+      column('cpuUsAtRoot', 'CPU µs/message: root'),
+      column('cpuUsAtMiddle', 'middle'),
+      column('cpuUsAtLeaf', 'leaf'),
+    ],
+    ratios: peers.map((peer) => [jwp!, peer]),
+  }
+}
+
+const onDisk = 'jwp-mqtt-data ref-node-mqtt-data mosquitto'
+const commands = { pattern: 'commands', clients: 5_000 } as const
+const trafficRows: readonly Row[] = [
+  trafficRow(
+    'commands',
+    'chain of 3, 5,000 persistent MQTT sessions publish to each other',
+    onDisk,
+    commands,
+  ),
+  trafficRow('commands-leaf', 'the same, with all clients at the leaf', 'jwp-mqtt-data ref-node-mqtt-data', {
+    ...commands,
+    isAtLeaf: true,
+  }),
+  trafficRow('shared', 'the same devices, read by a $share group of 50', 'jwp-mqtt-data mosquitto', {
+    ...commands,
+    pattern: 'shared',
+  }),
+  trafficRow('retained', 'the same devices with RETAIN, read by 10 wildcards', 'jwp-mqtt-data mosquitto', {
+    ...commands,
+    pattern: 'retained',
+  }),
+  trafficRow(
+    'mqtt-rooms',
+    'chain of 3, 1,000 MQTT clients with 100 filters each, QoS 0',
+    'jwp-mqtt ref-node-mqtt mosquitto',
+    { pattern: 'rooms', clients: 1_000 },
+  ),
+  {
+    ...trafficRow('quiet-fleet', 'one server, 15,000 persistent MQTT sessions, 1,000 messages/s', onDisk, {
+      ...commands,
+      ...{ clients: 15_000, servers: 1, rate: 1_000, seconds: 65 },
+    }),
+    workload: quietFleet,
+    columns: [
+      column('worstMs', 'worst delay ms'),
+      column('p99Ms', 'p99 ms'),
+      column('connectMs', 'ms until all have subscribed'),
+      column('serverCpuPct', 'server CPU %'),
+      ...order,
+      column('doubled', 'doubled'),
+    ],
+  },
+  ...(['commands', 'shared', 'retained', 'rooms'] as const).map((pattern): Row => ({
+    id: `count-${pattern}`,
+    title: `chain of 3 on disk, 1,000 clients at the leaf, ${pattern} in lockstep: counts per message`,
+    workload: countedTraffic,
+    options: { pattern, clients: 1_000, isAtLeaf: true },
+    systems: pick(openBrokers, 'jwp-mqtt-counted'),
+    columns: [
+      column('allocatedAtRoot', 'heap bytes allocated: root'),
+      column('allocatedAtMiddle', 'middle'),
+      column('allocatedAtLeaf', 'leaf'),
+      column('logBytes', 'log bytes'),
+      column('logEntries', 'log entries'),
+      column('writtenAtRoot', 'bytes that the root writes'),
+      column('callsAtLeaf', 'reads and writes at the leaf'),
+      column('lost', 'lost'),
+    ],
+    ratios: [],
+  })),
+]
+
 const socketIoRow = (row: Omit<Row, 'systems' | 'ratios'>): Row => ({
   ...row,
   title: `3 Socket.IO processes, ${row.title}`,
@@ -215,6 +300,7 @@ const workloadRows: readonly Row[] = [
     ],
     ratios: [['jwp-fleet', 'mosquitto-fleet']],
   },
+  ...trafficRows,
   ...[true, false].map((isClean): Row => ({
     id: isClean ? 'mqtt-filters' : 'mqtt-filters-persistent',
     title: `one server, 400 ${isClean ? 'clean' : 'persistent'} MQTT sessions with 500 filters each`,

@@ -70,6 +70,12 @@ export interface FleetSystem extends Measured {
   passwordOf(name: string): string
 }
 
+/** An MQTT broker that lets anonymous clients use all topics. */
+export interface OpenBroker extends Measured {
+  /** @param servers ignored by a broker that has only one */
+  start(servers: number, cpuProfiles?: string): Promise<PeerProcesses>
+}
+
 export interface ClockConnection {
   /** `onGrant` is called once for each request, in their order. */
   request(): void

@@ -8,15 +8,39 @@ const bench = fileURLToPath(new URL('../../../bench/dist/main.js', import.meta.u
 /** Peers are measured on Linux only. */
 const onLinux = process.platform === 'linux' ? test : test.skip
 
-onLinux('a tiny cell of JWP and of the reference loses nothing and is in the table', async (t) => {
-  t.timeout(600_000)
-  const argv =
-    'peers --rows message --systems jwp,ref-node-ordered --runs 1 --warm-up 0.5 --seconds 0.5 --quiet 0'
+/** Measures one row briefly, and returns its table. */
+async function measure(row: string, systems: string) {
+  const argv = `peers --rows ${row} --systems ${systems} --runs 1 --warm-up 0.5 --seconds 2 --quiet 0`
   const { stdout } = await promisify(execFile)(process.execPath, [bench, ...argv.split(' ')])
   const lines = stdout.split('\n').filter((line) => line.startsWith('|'))
   const [head, , ...rows] = lines.map((line) => line.split('|').map((word) => word.trim()))
   const cell = (name: string, column: string): string | undefined =>
     rows.find((row) => row[1] === name)?.[head!.indexOf(column)]
+  return { cell, stdout }
+}
+
+onLinux('the MQTT baseline delivers every command once, and reports CPU time by server', async (t) => {
+  t.timeout(600_000)
+  const { cell, stdout } = await measure('commands', 'ref-node-mqtt-data')
+  for (const column of ['lost', 'doubled', 'out of order'])
+    t.is(cell('ref-node-mqtt-data', column), '0', stdout)
+  for (const column of ['messages/s', 'CPU µs/message: root', 'leaf'])
+    t.regex(cell('ref-node-mqtt-data', column) ?? '', /^[1-9]/, stdout)
+})
+
+onLinux('the counts of a message include its payload, and one log entry', async (t) => {
+  t.timeout(600_000)
+  const { cell, stdout } = await measure('count-rooms', 'jwp-mqtt-counted')
+  const count = (column: string): number => Number(cell('jwp-mqtt-counted', column)?.replaceAll(',', ''))
+  t.is(count('lost'), 0, stdout)
+  t.is(count('log entries'), 1, stdout)
+  for (const column of ['log bytes', 'bytes that the root writes', 'leaf'])
+    t.true(count(column) > 100, stdout)
+})
+
+onLinux('a tiny cell of JWP and of the reference loses nothing and is in the table', async (t) => {
+  t.timeout(600_000)
+  const { cell, stdout } = await measure('message', 'jwp,ref-node-ordered')
   for (const system of ['jwp', 'ref-node-ordered']) {
     t.is(cell(system, 'lost'), '0', stdout)
     t.is(cell(system, 'out of order'), '0', stdout)

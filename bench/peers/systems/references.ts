@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { harnessFolder } from '../harness-folder.js'
-import { parentOf, PeerProcesses, untilOpen } from '../peer-processes.js'
+import { parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
 import { whyNotOnPath, type System } from '../system.js'
 import { lineWire } from '../wires.js'
@@ -44,26 +44,35 @@ function flooding(name: string, note: string, isLinked: boolean, program: Progra
   }
 }
 
+/** Starts a clock, and linked servers that run this file of `servers/`. */
+export async function startOrdered(
+  program: string,
+  servers: number,
+  shape: Shape,
+  hasJournal = false,
+): Promise<PeerProcesses> {
+  const processes = await PeerProcesses.of(program, servers)
+  const clockPort = await freePort()
+  processes.start(undefined, process.execPath, [serverFile('clock'), String(clockPort)])
+  await untilOpen(clockPort)
+  for (const [server, port] of processes.ports.entries()) {
+    const parent = parentOf(server, shape)
+    const place =
+      parent === undefined
+        ? ['root', String(clockPort)]
+        : [parent === 0 ? 'below-root' : 'deeper', String(processes.portOf(parent))]
+    const journal = hasJournal ? [join(processes.folder, `journal-${server}`)] : []
+    processes.start(server, process.execPath, [serverFile(program), String(port), ...place, ...journal])
+    await untilOpen(port)
+  }
+  return processes
+}
+
 const ordered: System = {
   name: 'ref-node-ordered',
   note: 'the journey of a message in JWP and nothing else: up, held, clock, log, acknowledged, committed, down',
   whyMissing: () => undefined,
-  async start(servers, shape) {
-    const processes = await PeerProcesses.of(ordered.name, servers)
-    const clockPort = await freePort()
-    processes.start(undefined, process.execPath, [serverFile('clock'), String(clockPort)])
-    await untilOpen(clockPort)
-    for (const [server, port] of processes.ports.entries()) {
-      const parent = parentOf(server, shape)
-      const place =
-        parent === undefined
-          ? ['root', String(clockPort)]
-          : [parent === 0 ? 'below-root' : 'deeper', String(processes.portOf(parent))]
-      processes.start(server, process.execPath, [serverFile('ordered'), String(port), ...place])
-      await untilOpen(port)
-    }
-    return processes
-  },
+  start: (servers, shape) => startOrdered('ordered', servers, shape),
   connect: (processes, server, _client, role) => RawConnection.open(processes.portOf(server), lineWire(role)),
 }
 

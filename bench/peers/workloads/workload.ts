@@ -1,4 +1,6 @@
 /** What one cell measures, and what it says afterwards. */
+import type { PatternName } from './traffic-patterns.js'
+
 export interface CellOptions {
   readonly system: string
   readonly servers?: number
@@ -24,6 +26,10 @@ export interface CellOptions {
   readonly killsLeader?: boolean
   /** MQTT sessions end with their connections. */
   readonly isClean?: boolean
+  /** Who publishes to whom, in the rows with random traffic. */
+  readonly pattern?: PatternName
+  /** All clients connect to the last server, so the root has none. */
+  readonly isAtLeaf?: boolean
   readonly cpuProfiles?: string
 }
 

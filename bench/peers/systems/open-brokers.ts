@@ -1,0 +1,54 @@
+/** MQTT brokers for the rows with random traffic: JWP, its baseline and Mosquitto, all without logins. */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { whyNotOnPath, type OpenBroker } from '../system.js'
+import { startNetwork } from './jwp.js'
+import { mosquittoCommand, startOne } from './mqtt.js'
+import { serverFile, startOrdered } from './references.js'
+
+function jwp(name: string, note: string, hasDisk: boolean): OpenBroker {
+  const flagsOf = (server: number, folder: string): string[] => [
+    '--no-balance',
+    ...(hasDisk ? ['--data', join(folder, `data-${server}`)] : []),
+  ]
+  return {
+    name,
+    note,
+    whyMissing: () => undefined,
+    start: (servers, cpuProfiles) => startNetwork(name, servers, 'chain', flagsOf, cpuProfiles),
+  }
+}
+
+function baseline(name: string, note: string, hasDisk: boolean): OpenBroker {
+  return {
+    name,
+    note,
+    whyMissing: () => undefined,
+    start: (servers) => startOrdered('ordered-mqtt', servers, 'chain', hasDisk),
+  }
+}
+
+const onDisk = jwp('jwp-mqtt-data', 'MQTT with --data: replicated and fsynced before PUBACK', true)
+
+export const openBrokers: readonly OpenBroker[] = [
+  jwp('jwp-mqtt', 'MQTT in memory', false),
+  onDisk,
+  {
+    ...onDisk,
+    name: 'jwp-mqtt-counted',
+    note: 'the same, and each server counts its allocations',
+    start(servers, cpuProfiles) {
+      // A cell is a process of its own, and the servers inherit its environment.
+      process.env['NODE_OPTIONS'] = `--import=${pathToFileURL(serverFile('allocation-counter')).href}`
+      return onDisk.start(servers, cpuProfiles)
+    },
+  },
+  baseline('ref-node-mqtt', "JWP's message flow for MQTT packets, with one topic lookup per server", false),
+  baseline('ref-node-mqtt-data', 'the same, with fsync before PUBACK', true),
+  {
+    name: 'mosquitto',
+    note: 'one server, nothing stored',
+    whyMissing: () => whyNotOnPath('mosquitto'),
+    start: () => startOne('mosquitto', mosquittoCommand),
+  },
+]

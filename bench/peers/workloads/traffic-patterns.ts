@@ -1,0 +1,51 @@
+/** Who subscribes and publishes to what, in the rows with random traffic. Every message has exactly one receiver. */
+
+export interface Pattern {
+  readonly qos: 0 | 1
+  readonly isRetained?: boolean
+  /** The filters of each client. */
+  readonly filters: readonly (readonly string[])[]
+  /** The clients from the first up to this number publish. */
+  readonly publishers: number
+  readonly topics: readonly string[]
+  /** Client `k` publishes only to topic `k`. Otherwise each message goes to a random topic. */
+  readonly hasOwnTopics?: boolean
+}
+
+const [workers, readers, roomsEach, speakers] = [50, 10, 100, 30]
+const list = <Item>(length: number, itemOf: (k: number) => Item): Item[] =>
+  Array.from({ length }, (_, k) => itemOf(k))
+
+/** Devices without subscriptions publish to their own topics, for a few back ends. */
+const telemetry = (devices: number, backEnds: string[]): Pattern => ({
+  qos: 1,
+  filters: [...list(devices, () => []), ...backEnds.map((filter) => [filter])],
+  publishers: devices,
+  topics: list(devices, (k) => `site/${k % readers}/dev/${k}`),
+  hasOwnTopics: true,
+})
+
+export const patterns = {
+  commands(devices: number): Pattern {
+    const topics = list(devices, (k) => `dev/${k}/cmd`)
+    return { qos: 1, filters: topics.map((topic) => [topic]), publishers: devices, topics }
+  },
+  shared: (devices: number): Pattern =>
+    telemetry(
+      devices,
+      list(workers, () => '$share/workers/site/#'),
+    ),
+  retained: (devices: number): Pattern => ({
+    ...telemetry(
+      devices,
+      list(readers, (k) => `site/${k}/dev/+`),
+    ),
+    isRetained: true,
+  }),
+  rooms(clients: number): Pattern {
+    const filters = list(clients, (k) => list(roomsEach, (n) => `room/${k * roomsEach + n}`))
+    return { qos: 0, filters, publishers: Math.min(clients, speakers), topics: filters.flat() }
+  },
+}
+
+export type PatternName = keyof typeof patterns

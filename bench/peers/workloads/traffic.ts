@@ -1,0 +1,103 @@
+/** MQTT clients that exchange messages between seeded random senders and topics, and check every delivery. */
+import { Device } from '../mqtt-device.js'
+import { field } from '../mqtt-wire.js'
+import { nowUs, numberAt, putNumber } from '../payload.js'
+import type { PeerProcesses } from '../peer-processes.js'
+import { drain } from './drain.js'
+import { patterns, type Pattern } from './traffic-patterns.js'
+import type { CellOptions, Figures } from './workload.js'
+
+const text = '{"seq":"000000000","from":"00000","us":"0000000000","text":""}'
+const template = Buffer.from(text.replace('""', `"${'x'.repeat(100 - text.length)}"`))
+const [seqAt, fromAt, sentAt] = [text.indexOf('seq') + 6, text.indexOf('from') + 7, text.indexOf('us') + 5]
+const [seqDigits, fromDigits, sentDigits] = [9, 5, 10]
+/** So many clients connect at a time. */
+const connectingAtOnce = 500
+/** A duplicate is recognised among this many latest messages. */
+const remembered = 2 ** 22
+
+export class Traffic {
+  sent = 0
+  delivered = 0
+  /** Called with each delivery's delay. */
+  onDelivery: (delayUs: number) => void = () => {}
+  readonly #pattern: Pattern
+  readonly #devices: Device[]
+  readonly #topics: Buffer[]
+  readonly #isDelivered = new Uint8Array(remembered)
+  /** By sender: its last delivered message, and who got it. */
+  readonly #lastSeq: Int32Array
+  readonly #lastReceiver: Int32Array
+  #doubled = 0
+  #misplaced = 0
+  #random = 1
+
+  constructor(
+    processes: PeerProcesses,
+    { pattern = 'commands', clients = 1, isAtLeaf = false }: CellOptions,
+  ) {
+    const { qos, filters, topics, publishers } = (this.#pattern = patterns[pattern](clients))
+    this.#topics = topics.map(field)
+    this.#lastSeq = new Int32Array(publishers)
+    this.#lastReceiver = new Int32Array(publishers)
+    this.#devices = filters.map((own, k) => {
+      const ports = [processes.portOf(isAtLeaf ? processes.servers - 1 : k)]
+      const options = { name: `device-${k}`, password: undefined, filters: own, isPersistent: qos > 0 }
+      const device = new Device({ ...options, qos, ports })
+      device.take = (bytes, offset) => this.#received(k, bytes, offset)
+      return device
+    })
+  }
+
+  /** Resolves when all clients have subscribed. */
+  async connect(): Promise<void> {
+    const waiting = this.#devices.values()
+    const connectInTurn = async (): Promise<void> => {
+      for (const device of waiting) await device.connect().then(() => device.subscribe())
+    }
+    await Promise.all(Array.from({ length: connectingAtOnce }, connectInTurn))
+  }
+
+  publish(count = 1): void {
+    const { publishers, hasOwnTopics = false, isRetained } = this.#pattern
+    for (let k = 0; k < count; k++) {
+      const sender = this.#below(publishers)
+      const payload = Buffer.from(template)
+      this.#isDelivered[this.sent % remembered] = 0
+      putNumber(payload, seqAt, seqDigits, this.sent++)
+      putNumber(payload, fromAt, fromDigits, sender)
+      putNumber(payload, sentAt, sentDigits, nowUs())
+      const topic = this.#topics[hasOwnTopics ? sender : this.#below(this.#topics.length)]!
+      this.#devices[sender]!.publish(topic, payload, isRetained)
+    }
+  }
+
+  /** Waits for the messages in flight. Order is checked between successive deliveries from a sender to one receiver. */
+  async verdict(): Promise<Figures> {
+    this.onDelivery = () => {}
+    const lost = await drain(() => this.sent - this.delivered)
+    return { lost, doubled: this.#doubled, misplaced: this.#misplaced }
+  }
+
+  close(): void {
+    for (const device of this.#devices) device.close()
+  }
+
+  #received(receiver: number, bytes: Buffer, offset: number): void {
+    const seq = numberAt(bytes, offset + seqAt, seqDigits)
+    const sender = numberAt(bytes, offset + fromAt, fromDigits)
+    if (this.#isDelivered[seq % remembered] === 1) return void this.#doubled++
+    this.#isDelivered[seq % remembered] = 1
+    if (this.#lastReceiver[sender] === receiver && seq < this.#lastSeq[sender]!) this.#misplaced++
+    this.#lastReceiver[sender] = receiver
+    this.#lastSeq[sender] = seq
+    this.delivered++
+    this.onDelivery(nowUs() - numberAt(bytes, offset + sentAt, sentDigits))
+  }
+
+  /** The Park–Miller generator. */
+  #below(bound: number): number {
+    this.#random = (this.#random * 48_271) % 2_147_483_647
+    return this.#random % bound
+  }
+}
