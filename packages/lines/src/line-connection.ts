@@ -86,6 +86,8 @@ export class LineConnection implements TurnReader {
   onGarbled: ((info: string, line: Buffer | undefined) => void) | undefined
   /** Instead of all of these, for a protocol without lines. */
   onBytes: ((bytes: Buffer) => void) | undefined
+  /** The socket has read something, which may be less than a line. */
+  onRead: (() => void) | undefined
   /** They have said that they will send no more. `onClosed` follows soon. */
   onEnded: (() => void) | undefined
   /**
@@ -158,6 +160,7 @@ export class LineConnection implements TurnReader {
     socket.setNoDelay(true)
     socket.on('data', (chunk: Buffer) => {
       if (this.#closed) return
+      this.onRead?.()
       if (this.#framing === undefined) this.#chunks.push(chunk)
       else this.#framed.push(chunk)
       this.#hand()
@@ -193,6 +196,11 @@ export class LineConnection implements TurnReader {
   /** Written, and not taken by the system yet. */
   get unsentBytes(): number {
     return this.#socket.writableLength
+  }
+
+  /** False: the socket is paused, and `readBytes` may grow without `onRead`. */
+  get isReading(): boolean {
+    return !this.#socket.isPaused()
   }
 
   /** Since the connection opened. */

@@ -12,6 +12,8 @@ export class BufferWatch {
   readonly #queued = new WeakMap<ClientConnection, number>()
   /** How much had been read when a connection last completed a message. */
   readonly #handled = new WeakMap<ClientConnection, number>()
+  /** Those that may hold something. Idle connections are not visited. */
+  readonly #watched = new Set<ClientId>()
   #timer: NodeJS.Timeout | undefined
 
   constructor(
@@ -20,8 +22,9 @@ export class BufferWatch {
     private readonly handle: (input: ServerInput) => void,
   ) {}
 
-  /** Call when a connection opens. It watches until none is left. */
-  start(): void {
+  /** Call when a connection has read something. */
+  watch(client: ClientId): void {
+    this.#watched.add(client)
     this.#timer ??= setInterval(() => this.#check(), checkEveryMs).unref()
   }
 
@@ -30,27 +33,35 @@ export class BufferWatch {
   }
 
   /** @param unsentBefore its `unsentBytes` before the write */
-  wrote(connection: ClientConnection, unsentBefore: number, sharers: number): void {
+  wrote(client: ClientId, connection: ClientConnection, unsentBefore: number, sharers: number): void {
     const more = connection.unsentBytes - unsentBefore
-    if (more > 0)
-      this.#queued.set(
-        connection,
-        (unsentBefore === 0 ? 0 : (this.#queued.get(connection) ?? 0)) + more / sharers,
-      )
+    if (more <= 0) return
+    this.#queued.set(
+      connection,
+      (unsentBefore === 0 ? 0 : (this.#queued.get(connection) ?? 0)) + more / sharers,
+    )
+    this.watch(client)
   }
 
   #check(): void {
-    if (this.connections.size === 0) {
+    if (this.#watched.size === 0) {
       clearInterval(this.#timer)
       this.#timer = undefined
     }
     const buffers: [ClientId, number][] = []
     let total = 0
-    for (const [client, connection] of this.connections) {
+    for (const client of this.#watched) {
+      const connection = this.connections.get(client)
+      if (connection === undefined) {
+        this.#watched.delete(client)
+        continue
+      }
       const { unsentBytes, readBytes = 0 } = connection
       const input = Math.min(maxInputBytes, readBytes - (this.#handled.get(connection) ?? 0))
       const bytes = input + (unsentBytes === 0 ? 0 : Math.min(unsentBytes, this.#queued.get(connection) ?? 0))
       if (bytes > 0) buffers.push([client, bytes])
+      // A paused socket fills its buffer without an event.
+      else if (connection.isReading !== false) this.#watched.delete(client)
       total += bytes
     }
     if (total > this.limitBytes)

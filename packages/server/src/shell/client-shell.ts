@@ -57,7 +57,8 @@ export class ClientShell {
   ): ClientId {
     const client = asClientId(this.#next++)
     this.#connections.set(client, connection)
-    this.buffers.start()
+    connection.onRead = () => this.buffers.watch(client)
+    this.buffers.watch(client)
     connection.keepAlive(this.silenceMs)
     const reader = new PacedReader(input, this.#maxRate, (isOn) => {
       if (this.#readers.has(client)) this.handle({ type: 'client-throttled', client, isOn })
@@ -140,7 +141,7 @@ export class ClientShell {
     if (connection === undefined) return
     const { unsentBytes } = connection
     connection.writeCommand(command)
-    this.buffers.wrote(connection, unsentBytes, 1)
+    this.buffers.wrote(client, connection, unsentBytes, 1)
   }
 
   deliver({ clients, events }: ServerEffectOf<'deliver'>): void {
@@ -158,7 +159,7 @@ export class ClientShell {
         if (connection.unsentBytes > 0) this.#buffer.giveUp(lines)
         this.counters.bytesOut += lines.length
       }
-      this.buffers.wrote(connection, unsentBytes, clients.length)
+      this.buffers.wrote(client, connection, unsentBytes, clients.length)
     }
   }
 

@@ -25,7 +25,7 @@ type Only<Name extends keyof Parts, Member extends keyof Parts[Name]> = Pick<Par
 export interface ClientServices {
   readonly clients: Only<'clients', 'opened' | 'publishBatch' | 'receive'>
   readonly sessions: Only<'sessions', 'close' | 'get'>
-  readonly directory: Only<'directory', 'find'>
+  readonly directory: Only<'directory', 'additions' | 'find'>
   readonly readFlow: Only<'readFlow', 'isPausedByServer' | 'pause' | 'resume'>
   readonly role: Only<'role', 'isDraining'>
   readonly liveness: Only<'liveness', 'longStallEndedMs'>
@@ -44,7 +44,7 @@ export interface PublishServices {
 export interface StreamServices {
   readonly streams: Only<
     'streams',
-    'hold' | 'isBlocked' | 'isDeduplicating' | 'join' | 'position' | 'release' | 'rewind'
+    'hold' | 'isBlocked' | 'isDeduplicating' | 'join' | 'position' | 'release' | 'rewind' | 'spreadOf'
   >
   readonly topicReaders: Only<'topicReaders', 'add' | 'remove'>
   readonly readingRights: Only<'readingRights', 'mayReadPast' | 'mayUseFilter'>

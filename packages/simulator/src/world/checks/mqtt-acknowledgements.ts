@@ -1,15 +1,16 @@
 /**
- * A message that is never acknowledged, retained or not, comes again on its session's last connection. A shared
- * subscription loses nothing, and repeats nothing that a worker acknowledges, even after UNSUBSCRIBE. Every PINGRESP
- * answers a PINGREQ.
+ * A message that is never acknowledged, retained or not, comes again on its session's last connection, and one that is
+ * acknowledged does not. A shared subscription loses nothing, and repeats nothing that a worker acknowledges, even
+ * after UNSUBSCRIBE. Every PINGRESP answers a PINGREQ.
  */
 import type { GoneBody } from '@jwp/protocol'
 import { isDisturbed } from '../faults/disturbances.js'
+import type { Received } from '../processes/mqtt/inbound.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import { MqttExcuses } from './mqtt-excuses.js'
 import { jsonOf } from './read-bytes.js'
 
-/** By then a worker has acknowledged a message, and its server has logged that. */
+/** By then a client has acknowledged a message, and its server has logged that. */
 const settledWithinMs = 2_000
 
 export class MqttAcknowledgements extends MqttExcuses {
@@ -20,6 +21,8 @@ export class MqttAcknowledgements extends MqttExcuses {
       const { plan, unrequestedPingResponses: count } = client
       if (count > 0) this.accuse('PINGRESP answers a PINGREQ', `${plan.name} got ${count} unrequested ones`)
       if (client.isAlive) this.#judgeWithheld(client)
+      if (!client.isWorker && plan.withholds !== true)
+        for (const sender of mqttClients) this.#judgeAcknowledged(client, sender)
       if (workers.length > 0 && plan.publishes?.text === undefined) this.#judgeShared(workers, client)
     }
   }
@@ -46,6 +49,45 @@ export class MqttAcknowledgements extends MqttExcuses {
       if (!resent.some((each) => each.text === text && each.retain === retain))
         this.accuse(guarantee, `${client.plan.name} did not get "${text}" on its last connection`)
     }
+  }
+
+  /** At QoS 1. `MqttDelivery` checks QoS 2, and equal payloads cannot be told apart. */
+  #judgeAcknowledged(client: MqttClient, sender: MqttClient): void {
+    const guarantee = 'an acknowledged QoS 1 message does not repeat'
+    if (sender.plan.publishes?.text !== undefined) return
+    const arrivals = new Map<string, Received[]>()
+    for (const each of client.inbound.arrived)
+      if (each.qos === 1 && !each.retain) arrivals.set(each.text, [...(arrivals.get(each.text) ?? []), each])
+    for (const { text, qos, atMs, connection, completedAtMs = Infinity } of sender.outbound.all) {
+      const [first, ...repeats] = arrivals.get(text) ?? []
+      if (first === undefined) continue
+      const isResent =
+        (qos === 1 || sender.lostSessions.length > 0) && hasEndedBy(sender, connection, completedAtMs)
+      const excuse =
+        this.forkOf([client, sender], atMs, (repeats.at(-1) ?? first).atMs)?.excuse ??
+        (isResent ? 'its sender may have resent it' : this.#whyUnlogged(client, first))
+      if (this.run.coverage.of(guarantee, 'messages').checksUnless(excuse) && repeats.length > 0)
+        this.accuse(guarantee, `${client.plan.name} got "${text}" ${repeats.length + 1} times`)
+    }
+  }
+
+  /** An acknowledgement is logged when its connection ends in order, and otherwise within an undisturbed period. */
+  #whyUnlogged({ connections, plan }: MqttClient, { connection, atMs }: Received): string | undefined {
+    const { faults } = this.world.plan
+    const { lastHeardMs, endedBy, server } = connections[connection]!
+    if (lastHeardMs === undefined) return undefined
+    const [sentMs, endedMs] = [
+      this.elapsedAt(atMs) + (plan.acknowledgesWithinMs ?? 0),
+      this.elapsedAt(lastHeardMs),
+    ]
+    const isClosed = (endedBy === 'disconnect' || endedBy === 'close') && server.isAlive && sentMs < endedMs
+    const mayCrash = faults.some(
+      ({ atMs, kind }) => kind !== 'mqtt' && Math.abs(atMs - endedMs) < settledWithinMs,
+    )
+    if (isClosed && !mayCrash && !isDisturbed(faults, sentMs, endedMs + settledWithinMs)) return undefined
+    for (let fromMs = sentMs; fromMs + settledWithinMs <= endedMs; fromMs += 250)
+      if (!isDisturbed(faults, fromMs, fromMs + settledWithinMs)) return undefined
+    return 'its connection was lost before an acknowledgement could be logged'
   }
 
   /** All workers share one subscription to `data/#`. */

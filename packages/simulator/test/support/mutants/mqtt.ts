@@ -117,6 +117,21 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
+    title: 'MQTT: the watermark passes a follower that is behind it',
+    file: 'server/dist/core/protocols/mqtt/session.js',
+    from: 'watermark <= this.mark',
+    to: 'true',
+    in: 'mqtt',
+  },
+  {
+    title: 'MQTT: a session that changes hands forgets the watermark',
+    file: sessions,
+    from: '{ mark: this.markOf(key),',
+    to: "{ mark: this.get(key, 'p').mark,",
+    breaks: 'an acknowledged QoS 1 message does not repeat',
+    in: 'mqtt',
+  },
+  {
     title: 'MQTT: UNSUBSCRIBE returns the shared messages in flight',
     file: 'server/dist/core/protocols/mqtt/shares.js',
     from: 'membership.jobs.size > 0',

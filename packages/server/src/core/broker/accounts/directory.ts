@@ -69,6 +69,8 @@ export const usersTable: StoredTable<RegisterBody> = {
 }
 
 export class Directory implements TableProjection {
+  /** Rises whenever a name may have become known. */
+  additions = 0
   readonly #users = new Map<string, Registered>()
   /** Accounts deleted within the retained log, oldest first. */
   #gone: { readonly index: LogIndex; readonly user: Registered }[] = []
@@ -139,6 +141,7 @@ export class Directory implements TableProjection {
     const owner = this.#users.get(body.username)
     if (owner === undefined && !isDeleted) {
       this.#users.set(body.username, registeredAt(index, body))
+      this.additions++
       if (amendments.deletedOf(body.username).length > 0) this.#freed = { index, username: body.username }
     }
     const won = !isDeleted && (owner === undefined || accountOf(owner) === accountOf(body))
@@ -154,6 +157,7 @@ export class Directory implements TableProjection {
   truncateTo(end: LogIndex): void {
     // Another entry will get its index.
     this.#freed = undefined
+    this.additions++
     for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
     for (const { index, user } of this.#gone.toReversed())
       if (index > end && user.index <= end) this.#users.set(user.username, user)
@@ -214,6 +218,7 @@ export class Directory implements TableProjection {
 
   restart({ base: { users, index } }: Restart): void {
     this.#users.clear()
+    this.additions++
     this.#gone = []
     this.#freed = undefined
     for (const user of users) this.#users.set(user.username, registeredAt(index, user))

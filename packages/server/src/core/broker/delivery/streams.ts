@@ -8,7 +8,7 @@ import type { ClientWindows } from './client-windows.js'
 import type { SessionListener } from '../common/session-listener.js'
 import { earliest } from '../../base/earliest.js'
 import type { TurnTime } from '../../base/turn-time.js'
-import { streamOf, type Stream, type Subscription } from './stream.js'
+import { streamOf, type Stream, type Subscription, type Taken } from './stream.js'
 import { TimesBefore } from './times-before.js'
 
 export interface StreamsNeeds {
@@ -80,6 +80,19 @@ export class Streams implements SessionListener {
 
   position(client: ClientId): LogIndex | undefined {
     return this.#byClient.get(client)?.cursor
+  }
+
+  /** The position of the largest of these streams, and the clients of those that are behind it. */
+  spreadOf(taken: Taken): { position: LogIndex; behind: ClientId[] } {
+    const streams = this.#all.filter((stream) => stream.taken === taken)
+    let [position, most] = [0, 0]
+    for (const { cursor, clients } of streams)
+      if (clients.size > most || (clients.size === most && cursor > position))
+        [position, most] = [cursor, clients.size]
+    return {
+      position,
+      behind: streams.flatMap(({ cursor, clients }) => (cursor < position ? [...clients] : [])),
+    }
   }
 
   /** These filters become durable at the client's position, so they apply to the offline periods still ahead of it. */

@@ -85,13 +85,14 @@ export class PersistentSessions extends SessionRows {
 
   /** The sessions that may wait for messages up to this index, each with the revision of its `pendingOf`. */
   *pending(upTo: LogIndex): Generator<readonly [key: string, revision: number]> {
-    for (const key of this.sessions.keys())
-      if ((this.get(key, 'p')?.mark ?? Infinity) < upTo) yield [key, this.pendingRevisionOf(key)]
+    const mayFollowersWait = this.all('', 'm').some(([, watermark]) => watermark < upTo)
+    for (const key of mayFollowersWait ? this.sessions.keys() : this.detached)
+      if (this.markOf(key) < upTo) yield [key, this.pendingRevisionOf(key)]
   }
 
   *pendingOf(key: string): Generator<PendingFilter> {
     const progress = this.get(key, 'p')
-    const { mark = Infinity, sentUpTo = 0 } = progress ?? {}
+    const [mark, sentUpTo] = [this.markOf(key), progress?.sentUpTo ?? 0]
     const inFlight = sentUpTo > 0 ? singledOut(progress!) : []
     const current = this.all(key, 's').map(([filter, { qos, after }]) => ({
       filter,
@@ -132,7 +133,8 @@ export class PersistentSessions extends SessionRows {
         this.set(index, '', ['g', server], index)
     } else if (entry.kind === 'marker' && isRestoredTerm(entry.epoch))
       // Clients have acknowledged things that the backup does not know of.
-      for (const key of [...this.keys()]) this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r', 'w', 'g')
+      for (const key of [...this.keys()])
+        this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r', 'w', 'g', 'm')
   }
 
   override truncateTo(end: LogIndex): void {
@@ -163,6 +165,7 @@ export class PersistentSessions extends SessionRows {
       // It may have died since, unnoticed by a sweep that skipped it as gone.
       return this.needs.onConnected(entry.publisher)
     }
+    if (operation.does === 'watermark') return this.#watermark(operation, at)
     if (operation.does === 'connect')
       return operation.isAgain === true ? this.#rejoin(operation, at) : this.#connect(operation, at)
     if (operation.does === 'end' && !operation.keepsWill) this.set(index, key, ['w', stamp], undefined)
@@ -190,7 +193,8 @@ export class PersistentSessions extends SessionRows {
           this.set(index, key, ['i', operation.id], undefined)
         return
       case 'progress':
-        if (isHolder || row.previous === stamp) this.#progress(operation, index)
+        if (isHolder || row.previous === stamp)
+          this.#progress(operation, at, isHolder && row.endedAt === undefined && row.home === entry.publisher)
         return isHolder ? this.#forgetPrevious(index, key, row) : undefined
       case 'end':
         if (isHolder && row.endedAt === undefined)
@@ -229,6 +233,7 @@ export class PersistentSessions extends SessionRows {
       this.set(index, key, ['w', its], isDue ? { ...row, dueAt: entry.timestamp } : undefined)
     }
     if (resumed === undefined) this.deleteAll(index, key, 'p', 's', 'f', 'i', 'r')
+    else this.#detach(index, key)
     const mayBeLate = resumed !== undefined && (wasConnected || resumed.previous !== undefined)
     const resendsUntil = mayBeLate ? entry.timestamp + resendTicks : resumed?.resendsUntil
     const keepsResends =
@@ -267,11 +272,26 @@ export class PersistentSessions extends SessionRows {
     this.onChanged(key)
   }
 
+  /** It has no effect in another log, which may lack the progress of the sessions that were behind it. */
+  #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: At): void {
+    if (commonIndex(this.needs.log, at, index) === at.at(-1)?.[1] && this.connectedAt.has(entry.publisher))
+      this.set(index, '', ['m', entry.publisher], mark)
+  }
+
+  /** Copies the watermark into the session's row. Call before its connection ends or is replaced. */
+  #detach(index: LogIndex, key: string): void {
+    if (this.get(key, 'p')?.follows === true)
+      this.set(index, key, ['p'], { mark: this.markOf(key), acknowledged: none, assigned: none })
+  }
+
   #progress(
-    { key, at, mark, acknowledged, assigned, sentUpTo, dropsFormer }: OperationOf<'progress'>,
-    index: LogIndex,
+    { key, at, mark, acknowledged, assigned, sentUpTo, dropsFormer, follows }: OperationOf<'progress'>,
+    { index, entry }: At,
+    isConnected: boolean,
   ): void {
     const common = commonIndex(this.needs.log, at, index)
+    const isFollowing = follows === true && isConnected && mark <= common
+    if (isFollowing) this.set(index, '', ['m', entry.publisher], this.get('', 'm', entry.publisher) ?? 0)
     this.set(index, key, ['p'], {
       mark: Math.min(mark, common),
       acknowledged: acknowledged.length === 0 ? none : acknowledged.filter((each) => each <= common),
@@ -280,6 +300,7 @@ export class PersistentSessions extends SessionRows {
           ? none
           : assigned.map((each) => (each.index <= common ? each : { ...each, index: 0 })),
       ...(sentUpTo !== undefined && { sentUpTo: Math.min(sentUpTo, common) }),
+      ...(isFollowing && { follows }),
     })
     const isDelivered = dropsFormer === true ? deliveredTest(this.get(key, 'p')!) : undefined
     for (const row of this.formerOf(key))
@@ -308,6 +329,7 @@ export class PersistentSessions extends SessionRows {
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
     if (will !== undefined) this.set(index, key, ['w', row.stamp], { ...will, dueAt })
     this.#endedMs.set(key, this.needs.time.nowMs)
+    this.#detach(index, key)
     if (row.expiryMs === 0) this.#delete(index, key)
     else this.set(index, key, ['h'], { ...row, endedAt: timestamp })
     this.#forgetIfIdle(index, row.home)
@@ -321,7 +343,9 @@ export class PersistentSessions extends SessionRows {
   }
 
   #forgetIfIdle(index: LogIndex, server: PublisherId | undefined): void {
-    if (server !== undefined && !this.connectedAt.has(server)) this.set(index, '', ['g', server], undefined)
+    if (server === undefined || this.connectedAt.has(server)) return
+    this.set(index, '', ['g', server], undefined)
+    this.set(index, '', ['m', server], undefined)
   }
 
   /** Only the first counts, and before it is due only one from its connection's server. */

@@ -104,6 +104,8 @@ export interface ProgressRow {
   readonly assigned: readonly Assignment[]
   /** Of the messages up to here, the session waits only for those in `assigned`. Feature level 5. */
   readonly sentUpTo?: LogIndex | undefined
+  /** It is connected, and the watermark of its server counts as its mark if that is higher. Feature level 6. */
+  readonly follows?: boolean | undefined
 }
 
 /** The messages up to `sentUpTo` that must be read again, in order. */
@@ -180,6 +182,8 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
   | { readonly does: 'expire' }
   /** The publishing server was declared gone, but lives. `key` is empty. */
   | { readonly does: 'alive' }
+  /** The mark of the sessions that follow the publishing server. `key` is empty. Feature level 6. */
+  | { readonly does: 'watermark'; readonly mark: LogIndex; readonly at: LogPosition }
 )
 
 export type OperationOf<Does extends Operation['does']> = Extract<Operation, { readonly does: Does }>
@@ -201,6 +205,7 @@ const progress = {
   acknowledged: list(count, maxExceptions),
   assigned: list(assignment, maxExceptions),
   sentUpTo: maybe(count),
+  follows: maybe(flag),
 }
 
 export const sessionRowShape: Check<SessionRow> = record({
@@ -246,6 +251,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   lose: record({ term: text(352) }),
   expire: record({}),
   alive: record({}),
+  watermark: record({ mark: count, at: logPositionShape }),
 }
 
 export const operationsShape = operationList<Operation>(record({ key: text(64), stamp: count }), fieldsOf)

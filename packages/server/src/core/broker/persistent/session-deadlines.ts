@@ -2,6 +2,7 @@
  * The root ends the sessions of gone servers and deleted accounts, expires offline ones, and publishes wills that are due.
  */
 import { asPublisherId, type LogEntry, type LogIndex } from '@jwp/protocol'
+import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Isolation } from './isolation.js'
 import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
 import type { Operation, WillRow } from './rows.js'
@@ -17,7 +18,7 @@ export interface SessionDeadlinesNeeds extends TableParts {
   readonly publishing: { publishWill(will: WillRow): PendingEntry }
 }
 
-/** A check visits every session, so changes are looked at no more often than this. */
+/** Changes are collected for this long. */
 const checkEveryMs = 200
 /**
  * A root that has lost more servers than it has left is probably the one that is partitioned. The wills that it publishes
@@ -39,8 +40,14 @@ export class SessionDeadlines {
   /** When each of them was last seen to be silent. */
   readonly #silentMs = new Map<number, number>()
   #wasOutnumbered = false
-  #checked = -1
+  /** Otherwise a check visits only the sessions that have changed or are due. */
+  #checksAll = true
+  #hasChanges = false
+  /** Also those that the last check has logged something for, since that may have had no effect. */
+  #changed = new Set<string>()
+  readonly #dueSessions = new DeadlineQueue<string>()
   #checkedMs = -Infinity
+  /** For the servers that are gone. */
   #dueMs = Infinity
   /** What this server logged last. Until it is committed, the table still shows those things as due. */
   #pending = noWait
@@ -51,26 +58,31 @@ export class SessionDeadlines {
   constructor(private readonly needs: SessionDeadlinesNeeds) {
     this.#deadlines = new LogDeadlines(needs)
     this.#owners = new SessionOwners(needs)
+    needs.persistent.onLifecycle = (key) => {
+      this.#hasChanges = true
+      this.#checksAll ||= !needs.role.isRoot
+      this.#dueSessions.delete(key)
+      if (!this.#checksAll) this.#changed.add(key)
+    }
   }
 
   /** After a deletion it checks at once, so that the room is free before the name is registered again. */
   applied({ kind }: LogEntry, index: LogIndex): void {
     if (kind !== 'account' && kind !== 'register') return
-    this.#checked = -1
+    this.#checksAll = true
     if (kind === 'account' && this.needs.directory.freedAt(index) !== undefined) this.#checkedMs = -Infinity
   }
 
   tick(): void {
-    const { time, role, persistent, sessionOperations, self } = this.needs
+    const { time, role, sessionOperations, self } = this.needs
     if (!role.isRoot) {
       this.#goneSinceMs.clear()
       this.#wasOutnumbered = false
-      this.#checked = -1
+      this.#checksAll = true
     }
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     if (this.#isDeclaredGone) this.#pending = sessionOperations.add({ does: 'alive', key: '', stamp: 0 })
     else this.#check(self.publisher)
-    this.#checked = persistent.lifecycleRevision
     this.#checkedMs = time.nowMs
     sessionOperations.flush()
   }
@@ -78,8 +90,8 @@ export class SessionDeadlines {
   nextDeadlineMs(): number | undefined {
     const { role, persistent, sessionOperations } = this.needs
     if (persistent.rows.size === 0 || this.#pending.n > sessionOperations.committed) return undefined
-    const isChanged = this.#isDeclaredGone || (role.isRoot && this.#checked !== persistent.lifecycleRevision)
-    const dueMs = isChanged ? 0 : role.isRoot ? this.#dueMs : Infinity
+    const isChanged = this.#isDeclaredGone || (role.isRoot && (this.#checksAll || this.#hasChanges))
+    const dueMs = isChanged ? 0 : role.isRoot ? Math.min(this.#dueMs, this.#dueSessions.nextMs) : Infinity
     return dueMs === Infinity
       ? undefined
       : Math.max(dueMs, this.#checkedMs + checkEveryMs, this.needs.time.nowMs)
@@ -90,12 +102,12 @@ export class SessionDeadlines {
   }
 
   #check(self: string): void {
-    const { time, options, log, persistent, sessionOperations, droppedBacklogs, directory } = this.needs
+    const { time, options, log, persistent, droppedBacklogs, directory } = this.needs
     const isBanned = (username: string): boolean => directory.banOf(username) !== undefined
     this.#dueMs = Infinity
     const lost = this.#lostServers(self)
     let counted = 0
-    for (const key of persistent.keys()) {
+    for (const key of this.#takeKeys(lost.size > 0)) {
       const row = persistent.sessions.get(key)
       if (row !== undefined && this.#owners.isAbandoned(key, row)) {
         this.#remove(key, row.stamp)
@@ -103,19 +115,19 @@ export class SessionDeadlines {
       }
       const isConnected = row !== undefined && row.endedAt === undefined
       if (isConnected && lost.has(row.home))
-        this.#pending = sessionOperations.add({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
+        this.#log({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
       // Log time can jump ahead, which must expire nothing early.
       const endedMs = persistent.endedMs(key) ?? -Infinity
       if (
         row?.endedAt !== undefined &&
-        this.#isDue(Math.max(this.#deadlines.of(row, row.endedAt), endedMs) + row.expiryMs)
+        this.#isDue(Math.max(this.#deadlines.of(row, row.endedAt), endedMs) + row.expiryMs, key)
       ) {
         // A shorter expiry is the client's own wish.
         const isCapped = row.expiryMs >= options.limits.backlogMs
-        if (isCapped && counted++ >= maxCounted) this.#dueMs = time.nowMs
+        if (isCapped && counted++ >= maxCounted) this.#dueSessions.set(key, time.nowMs)
         else {
           if (isCapped) droppedBacklogs.expire(persistent.pendingOf(key))
-          this.#pending = sessionOperations.add({ does: 'expire', key, stamp: row.stamp })
+          this.#log({ does: 'expire', key, stamp: row.stamp })
         }
       }
       // A new connection publishes the will of the one before. A ban must also end one whose server is lost.
@@ -124,7 +136,11 @@ export class SessionDeadlines {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
         const waitMs = row?.previous === Number(stamp) && row.previous !== row.stamp ? overtakenMs : 0
         if (isBanned(username) || directory.isFree(username)) this.#end(key, Number(stamp), row?.expiryMs)
-        else if (will.dueAt !== undefined && this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs)) {
+        else if (
+          will.dueAt !== undefined &&
+          this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs, key)
+        ) {
+          this.#changed.add(key)
           const published = this.needs.publishing.publishWill(will)
           if (this.#pending.n !== Infinity) this.#pending = published
         }
@@ -132,28 +148,39 @@ export class SessionDeadlines {
     }
   }
 
+  #takeKeys(isAnyServerLost: boolean): Iterable<string> {
+    const { persistent, time } = this.needs
+    const keys = this.#changed
+    for (const key of this.#dueSessions.takeDue(time.nowMs)) keys.add(key)
+    const takesAll = this.#checksAll || isAnyServerLost
+    this.#changed = new Set()
+    this.#checksAll = this.#hasChanges = false
+    return takesAll ? persistent.keys() : keys
+  }
+
   #remove(key: string, stamp: number): void {
-    const { persistent, sessionOperations } = this.needs
-    for (const [its] of persistent.all(key, 'w')) if (Number(its) !== stamp) this.#end(key, Number(its))
+    for (const [its] of this.needs.persistent.all(key, 'w'))
+      if (Number(its) !== stamp) this.#end(key, Number(its))
     this.#end(key, stamp)
-    this.#pending = sessionOperations.add({ does: 'expire', key, stamp })
+    this.#log({ does: 'expire', key, stamp })
   }
 
   /** Drops the will of this connection. If it is still connected, it ends too. */
   #end(key: string, stamp: number, expiryMs = 0): void {
-    this.#pending = this.needs.sessionOperations.add({
-      does: 'end',
-      key,
-      stamp,
-      expiryMs,
-      keepsWill: false,
-    })
+    this.#log({ does: 'end', key, stamp, expiryMs, keepsWill: false })
   }
 
-  /** Sets the next check if that time has not come. */
-  #isDue(atMs: number): boolean {
-    if (atMs > this.needs.time.nowMs) this.#dueMs = Math.min(this.#dueMs, atMs)
-    return atMs <= this.needs.time.nowMs
+  #log(operation: Operation): void {
+    this.#changed.add(operation.key)
+    this.#pending = this.needs.sessionOperations.add(operation)
+  }
+
+  /** If that time has not come, it sets the next check: of this session, or else of the servers. */
+  #isDue(atMs: number, key?: string): boolean {
+    if (atMs <= this.needs.time.nowMs) return true
+    if (key === undefined) this.#dueMs = Math.min(this.#dueMs, atMs)
+    else this.#dueSessions.lower(key, atMs)
+    return false
   }
 
   /** The gone servers whose grace is over. */

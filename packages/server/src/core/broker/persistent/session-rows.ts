@@ -23,6 +23,8 @@ interface Parts {
   readonly w: rows.WillRow
   /** Under the empty session, by server: the index at which it was declared gone. */
   readonly g: number
+  /** Under the empty session, by server: its watermark. It exists while a session follows. Feature level 6. */
+  readonly m: LogIndex
 }
 
 const shapes: { readonly [Part in keyof Parts]: Check<Parts[Part]> } = {
@@ -34,6 +36,7 @@ const shapes: { readonly [Part in keyof Parts]: Check<Parts[Part]> } = {
   r: count,
   w: rows.willRowShape,
   g: count,
+  m: count,
 }
 
 export const sessionsTable: StoredTable = {
@@ -82,6 +85,7 @@ function sizeOf(name: string, row: unknown): Partial<Size> {
     case 'r':
       return { ids: heapCosts.mqttReceipt, receipts: 1 }
     case 'g':
+    case 'm':
       return {}
   }
 }
@@ -96,8 +100,10 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
-  /** Changes when a session connects or ends, or a will or a server's state changes. */
-  lifecycleRevision = 0
+  /** The sessions with progress that follows no watermark. */
+  protected readonly detached = new Set<string>()
+  /** Called when a session connects or ends, or its will changes; with the empty key for a server's state. */
+  onLifecycle: (key: string) => void = () => undefined
 
   constructor() {
     super(sessionsTable)
@@ -137,13 +143,20 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return found
   }
 
+  /** The session's mark, including the watermark that it follows. Infinity: it has no progress. */
+  markOf(key: string): LogIndex {
+    const { mark = Infinity, follows = false } = this.get(key, 'p') ?? {}
+    return follows ? Math.max(mark, this.get('', 'm', this.#sessions.get(key)?.home) ?? 0) : mark
+  }
+
   formerOf(key: string): rows.FormerRow[] {
     return (this.#parts.get(key)?.taken.former ?? 0) === 0 ? [] : this.all(key, 'f').map(([, row]) => row)
   }
 
   /** Changes with its subscriptions and its progress. */
   protected pendingRevisionOf(key: string): number {
-    return this.#parts.get(key)?.pendingRevision ?? 0
+    const own = this.#parts.get(key)?.pendingRevision ?? 0
+    return this.detached.has(key) ? own : Math.max(own, this.#parts.get('')?.pendingRevision ?? 0)
   }
 
   /** The number of its rows. */
@@ -182,8 +195,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)
-    if ('psf'.includes(name[0]!)) parts.pendingRevision = this.revision
-    if ('hwg'.includes(name[0]!)) this.lifecycleRevision++
+    if ('psfm'.includes(name[0]!)) parts.pendingRevision = this.revision
+    if ('hwg'.includes(name[0]!)) this.onLifecycle(key)
+    if (name === 'p' && row !== undefined && (row as rows.ProgressRow).follows !== true)
+      this.detached.add(key)
+    else if (name === 'p') this.detached.delete(key)
     if (name !== 'h') return
     this.#count(this.#sessions.get(key), -1)
     this.#count(row as rows.SessionRow | undefined, 1)

@@ -2,6 +2,7 @@
  * Expires time-limited logins, such as those by token, unless they are renewed. The connection is closed but the
  * session stays, so a client that returns with a new token misses nothing.
  */
+import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
 import type { Sessions } from './sessions.js'
@@ -12,17 +13,12 @@ export interface LoginEndsNeeds extends Pick<CommonParts, 'outbox' | 'time'> {
 }
 
 export class LoginEnds implements SessionListener {
-  readonly #ends = new Map<ClientState, number>()
-  /** Lower bound of the next expiry. */
-  #nextMs = Infinity
+  readonly #ends = new DeadlineQueue<ClientState>()
 
   constructor(private readonly needs: LoginEndsNeeds) {}
 
   begin(client: ClientState): void {
-    const { untilMs } = client.member ?? {}
-    if (untilMs === undefined) return void this.#ends.delete(client)
-    this.#ends.set(client, untilMs)
-    this.#nextMs = Math.min(this.#nextMs, untilMs)
+    this.#ends.set(client, client.member?.untilMs ?? Infinity)
   }
 
   /** The expiry field for clients that can renew. */
@@ -38,20 +34,15 @@ export class LoginEnds implements SessionListener {
 
   tick(): void {
     const { time, outbox, sessions } = this.needs
-    if (time.nowMs < this.#nextMs) return
-    for (const [client, untilMs] of [...this.#ends]) {
-      if (time.nowMs < untilMs) continue
+    for (const client of this.#ends.takeDue(time.nowMs)) {
       // Released clients log in again after this prefix.
-      // Released clients match this text.
       const info = 'not decided: your login has ended, log in again'
       outbox.sendToClient(client.id, { type: 'refused', request: 'login', info, code: 'login-expired' })
       sessions.close(client)
     }
-    this.#nextMs = Infinity
-    for (const untilMs of this.#ends.values()) this.#nextMs = Math.min(this.#nextMs, untilMs)
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#nextMs === Infinity ? undefined : this.#nextMs
+    return this.#ends.nextMs === Infinity ? undefined : this.#ends.nextMs
   }
 }

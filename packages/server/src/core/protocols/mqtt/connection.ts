@@ -122,6 +122,10 @@ export class Connection {
     else this.close(this.#connect && { reason: reasons.unavailable, info: 'the cluster did not answer' })
   }
 
+  get hasUnknownName(): boolean {
+    return this.#unknownName !== undefined
+  }
+
   /** A client that was admitted as `anonymous` must log in again once its name is known, as after a merge. */
   checkName(): void {
     const name = this.#unknownName

@@ -1,5 +1,6 @@
 /** The adapter for MQTT 3.1.1 and 5: routes packets and deliveries to connections, and runs their timers. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
+import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Adapter, Reliable } from '../../broker/common/adapter.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch, StreamItem } from '../../broker/common/stream-event.js'
@@ -10,17 +11,14 @@ import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
 import { DropLog } from './drop-log.js'
 import { LoginQueue } from './login-queue.js'
-import type { MqttNeeds } from './needs.js'
+import type { MqttNeeds, MqttServices } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
-import { overflowWarning, SessionWarnings, stallWarning } from './session-warnings.js'
+import { ProgressLog, sweepEveryMs } from './progress-log.js'
+import { overflowWarning, SessionWarnings } from './session-warnings.js'
 import { StaleInput } from './stale-input.js'
 import { Statistics } from './statistics.js'
+import { Watermark } from './watermark.js'
 import type { ClientInputOf } from '../inputs.js'
-
-/** Timers have this resolution. It is also the longest delay before acknowledged QoS 1 messages are logged. */
-const sweepEveryMs = 250
-/** How often the marks of sessions without traffic of their own follow the log, and stalls are looked for. */
-const idleMarksEveryMs = 30_000
 
 export class Mqtt implements Adapter {
   readonly #needs: MqttNeeds
@@ -36,27 +34,40 @@ export class Mqtt implements Adapter {
   readonly #logins = new LoginQueue()
   readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
+  /** Acknowledgements are held, and no input tells when that ends. */
+  #isIsolated = false
   #sweptMs = 0
-  #sweepMs = Infinity
-  #idleMarksMs = 0
+  /** Input does not postpone an entry here. It is checked and set again when it is due. */
+  readonly #timeouts = new DeadlineQueue<Connection>()
+  /** Those that were admitted as `anonymous` under an unknown name. */
+  readonly #guests = new Set<Connection>()
+  #knownNames = 0
+  /** As of the last turn. */
+  #applied: LogIndex = 0
   /** A stream was started or released after this turn's delivery. */
   hasMore = false
   readonly statistics: Statistics
   readonly drops: DropLog
-  readonly #stalls: SessionWarnings
+  readonly #progress: ProgressLog
   readonly #staleInput: StaleInput
 
-  constructor(needs: Omit<MqttNeeds, 'overflows'>) {
-    this.#needs = { ...needs, overflows: new SessionWarnings(needs, overflowWarning) }
-    this.#stalls = new SessionWarnings(needs, stallWarning)
+  constructor(needs: MqttServices) {
+    this.#needs = {
+      ...needs,
+      overflows: new SessionWarnings(needs, overflowWarning),
+      watermark: new Watermark(needs),
+    }
+    this.#progress = new ProgressLog(this.#needs, this.#connections)
     this.statistics = new Statistics(needs, this)
     this.drops = new DropLog(needs)
     this.#staleInput = new StaleInput(this.#needs, this.drops, (connection, packets) =>
       this.#handle(connection, packets),
     )
     needs.persistent.onChanged = (key) => {
-      if (key === undefined) this.#isAfterSnapshot = true
-      else if (this.#byKey.has(key)) this.#changedKeys.add(key)
+      if (key === undefined) {
+        this.#isAfterSnapshot = true
+        for (const connection of this.#connections.values()) this.#progress.renew(connection)
+      } else if (this.#byKey.has(key)) this.#changedKeys.add(key)
     }
     needs.persistent.onLost = (key, stamp) => {
       for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
@@ -80,24 +91,22 @@ export class Mqtt implements Adapter {
   }
 
   opened(input: ClientInputOf<'client-opened'>): void {
-    const { clients, sessions, time } = this.#needs
+    const { clients, sessions } = this.#needs
     // The session joins its stream itself, from its own position.
     clients.opened(input, { receivesMessages: false, followsRedirects: false })
     const client = sessions.get(input.client)!
     const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
-    this.#connections.set(
-      client.id,
-      new Connection(
-        this.#needs,
-        client,
-        memory,
-        this.#logins,
-        this.drops,
-        this.statistics,
-        this.#isSessionBusy,
-      ),
+    const connection = new Connection(
+      this.#needs,
+      client,
+      memory,
+      this.#logins,
+      this.drops,
+      this.statistics,
+      this.#isSessionBusy,
     )
-    this.#sweepBy(time.nowMs + 1_000)
+    this.#connections.set(client.id, connection)
+    this.#timeouts.set(connection, connection.timeoutMs)
   }
 
   packets({ client, packets, aliasBytes = 0 }: ClientInputOf<'mqtt-packets'>): void {
@@ -119,12 +128,9 @@ export class Mqtt implements Adapter {
     )
 
   #handle(connection: Connection, packets: readonly ClientPacket[]): void {
-    const { time, turnChanges } = this.#needs
-    if (connection.session === undefined) turnChanges.note()
+    if (connection.session === undefined) this.#needs.turnChanges.note()
     this.#active.add(connection)
     for (const packet of packets) connection.receive(packet)
-    if (connection.session?.hasAdvanced === true && connection.connecting!.isPersistent)
-      this.#sweepBy(time.nowMs + sweepEveryMs)
   }
 
   wake(client: ClientId): void {
@@ -152,6 +158,7 @@ export class Mqtt implements Adapter {
     connection.handle(event)
     const key = connection.connecting?.key
     if (key === undefined || connection.isOver) return
+    if (connection.hasUnknownName) this.#guests.add(connection)
     this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Connection>()).add(connection))
     this.#active.add(connection)
   }
@@ -183,6 +190,9 @@ export class Mqtt implements Adapter {
     this.#connections.delete(id)
     this.#active.delete(connection)
     this.#parked.delete(connection)
+    this.#timeouts.delete(connection)
+    this.#guests.delete(connection)
+    this.#progress.left(connection)
     const key = connection.connecting?.key ?? ''
     if (this.#byKey.get(key)?.delete(connection) === true && this.#byKey.get(key)!.size === 0)
       this.#byKey.delete(key)
@@ -191,6 +201,7 @@ export class Mqtt implements Adapter {
   truncateTo(end: LogIndex): void {
     for (const connection of this.#connections.values()) {
       connection.session?.truncateTo(end)
+      if (end < this.#applied) this.#progress.renew(connection)
       this.#active.add(connection)
     }
   }
@@ -198,22 +209,27 @@ export class Mqtt implements Adapter {
   /** After each turn's delivery. */
   flush(): void {
     this.hasMore = false
+    this.#applied = this.#needs.commit.applied
     if (this.#connections.size === 0) return
+    this.#checkNames()
     if (this.#isAfterSnapshot || this.#changedKeys.size > 0) this.#checkHolders()
     this.#staleInput.flush()
     const isIsolated = this.#needs.isolation.holdsAcknowledgements
-    if (isIsolated) this.#sweepBy(0)
+    this.#isIsolated = isIsolated
     this.#wakeParked()
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
       const awaited = connection.advance(isIsolated)
       const session = connection.isOver ? undefined : connection.session
       const canContinue = session !== undefined && (session.queueing.regulate() || wasConnecting)
-      if (session !== undefined) this.#sweepBy(connection.keepAliveIfPaused())
+      if (session !== undefined) this.#timeouts.lower(connection, connection.keepAliveIfPaused())
+      this.#progress.note(connection)
       if (typeof awaited === 'object') this.#park(connection, awaited.n)
       else if (!awaited) this.#active.delete(connection)
       this.hasMore ||= canContinue
-      if (wasConnecting) this.#sweepBy(connection.connecting?.deadlineMs ?? connection.timeoutMs)
+      if (!wasConnecting) continue
+      connection.checkName()
+      this.#schedule(connection)
     }
     this.#logins.advance()
   }
@@ -225,25 +241,16 @@ export class Mqtt implements Adapter {
     if (nowMs < this.#nextSweepMs) return
     // After a stall, their input may be unread in the sockets.
     const wasLate = nowMs - this.#nextSweepMs > 2 * sweepEveryMs
-    const areIdleMarksDue = nowMs >= this.#idleMarksMs
-    if (areIdleMarksDue) this.#idleMarksMs = nowMs + idleMarksEveryMs
     this.#sweptMs = nowMs
-    this.#sweepMs = this.#idleMarksMs
-    let toDrain = draining.takeSpareSlots()
-    for (const connection of [...this.#connections.values()]) {
-      const { session, connecting } = connection
-      this.#sweepBy(connection.keepAliveIfPaused())
-      if (areIdleMarksDue && session?.checkStall() === true)
-        this.#stalls.add(connecting!.identity.username, connecting!.clientId)
+    for (const connection of this.#timeouts.takeDue(nowMs)) {
+      if (connection.isOver) continue
+      this.#timeouts.lower(connection, connection.keepAliveIfPaused())
       if (!wasLate && nowMs >= connection.timeoutMs) connection.timeOut()
-      else if (toDrain > 0 && connection.isDrainable && toDrain-- > 0)
-        connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
-      else if (session !== undefined && (session.hasAdvanced || (areIdleMarksDue && session.isMarkStale)))
-        session.logProgress()
-      connection.checkName()
-      if (!connection.isOver)
-        this.#sweepBy(Math.min(connection.timeoutMs, connecting?.deadlineMs ?? Infinity))
+      else this.#schedule(connection)
     }
+    this.#drain(draining.takeSpareSlots())
+    for (const connection of this.#active) this.#progress.note(connection)
+    this.#progress.sweep()
   }
 
   nextDeadlineMs(): number | undefined {
@@ -251,10 +258,36 @@ export class Mqtt implements Adapter {
     return Math.min(this.#nextSweepMs, this.statistics.nextDeadlineMs(), this.#staleInput.nextDeadlineMs())
   }
 
+  /** All timers have the resolution of the sweeps. */
   get #nextSweepMs(): number {
     if (this.#connections.size === 0) return Infinity
     const earliestMs = this.#sweptMs + sweepEveryMs
-    return this.#needs.role.isDraining ? earliestMs : Math.max(earliestMs, this.#sweepMs)
+    if (this.#needs.role.isDraining || this.#isIsolated) return earliestMs
+    return Math.max(earliestMs, Math.min(this.#timeouts.nextMs, this.#progress.nextDeadlineMs))
+  }
+
+  #schedule(connection: Connection): void {
+    if (connection.isOver) return
+    this.#timeouts.lower(
+      connection,
+      Math.min(connection.timeoutMs, connection.connecting?.deadlineMs ?? Infinity),
+    )
+  }
+
+  #drain(count: number): void {
+    for (const connection of this.#connections.values()) {
+      if (count <= 0) return
+      if (!connection.isDrainable) continue
+      count--
+      connection.close({ reason: reasons.shuttingDown, info: 'the server is draining' })
+    }
+  }
+
+  #checkNames(): void {
+    const { additions } = this.#needs.directory
+    if (additions === this.#knownNames) return
+    this.#knownNames = additions
+    for (const connection of this.#guests) connection.checkName()
   }
 
   #park(connection: Connection, n: number): void {
@@ -279,11 +312,9 @@ export class Mqtt implements Adapter {
     this.#isAfterSnapshot = false
     this.#changedKeys.clear()
     for (const key of keys)
-      for (const connection of [...(this.#byKey.get(key) ?? [])])
+      for (const connection of [...(this.#byKey.get(key) ?? [])]) {
         if (connection.checkHolder(isAfterSnapshot)) this.#changedKeys.add(key)
-  }
-
-  #sweepBy(atMs: number): void {
-    this.#sweepMs = Math.min(this.#sweepMs, Math.max(atMs, this.#needs.time.nowMs))
+        else if (this.#needs.persistent.get(key, 'p')?.follows !== true) this.#progress.renew(connection)
+      }
   }
 }

@@ -6,13 +6,17 @@ import type { MessageBatch } from '../../broker/common/stream-event.js'
 import type * as Broker from '../../broker/services.js'
 import type { SessionWarnings } from './session-warnings.js'
 import type { ServerPacket } from './packets.js'
+import type { Watermark } from './watermark.js'
 
-export type MqttNeeds = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 'time'> &
+/** What the lower layers provide. */
+export type MqttServices = Pick<Shared, 'turnChanges' | 'options' | 'platform' | 'time'> &
   Broker.ClientServices &
   Broker.PublishServices &
   Broker.StreamServices &
   Broker.PersistentSessionServices &
-  Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect>; readonly overflows: SessionWarnings }
+  Broker.GroupServices & { readonly outbox: ClientOutput<MqttEffect> }
+
+export type MqttNeeds = MqttServices & { readonly overflows: SessionWarnings; readonly watermark: Watermark }
 
 export type MqttEffect =
   /** Encode and write these packets. */

@@ -86,6 +86,8 @@ export class Sending {
   queuedBytes = 0
   /** Counts the messages that have left the queue or the window. */
   moves = 0
+  /** The highest index acknowledged since progress was last logged. Infinity: that message had none. */
+  newestAcknowledged: LogIndex = 0
 
   /** @param seed differs between connections, so that a late acknowledgement matches no new message */
   constructor(
@@ -262,6 +264,7 @@ export class Sending {
     delivery!.state = 'done'
     delivery!.job?.settle('done')
     this.moves++
+    this.newestAcknowledged = Math.max(this.newestAcknowledged, delivery!.index || Infinity)
     this.#inFlight.delete(id)
     if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.add(delivery!.index)
     // The mark passes these, and a session that logs no progress must forget them too.

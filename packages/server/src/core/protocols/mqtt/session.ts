@@ -53,6 +53,9 @@ export class Session {
   #stall: { readonly moves: number; checks: number } | undefined
   /** QoS 1 messages were acknowledged since progress was last logged. */
   hasAdvanced = false
+  #follows = false
+  #hasFollowed = false
+  #mustRenew = false
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -230,6 +233,9 @@ export class Session {
     this.#releaseFormer(over)
     // That deletes their rows.
     if (over.length > 0) this.logProgress()
+    // Until the log lists the messages in flight, the client's own later ones count against its backlog.
+    if (this.subscriptions.noLocal > 0 && sending.inFlight > 0 && this.#hasPassedMessages)
+      this.#mustRenew = this.holder.isPersistent
     sending.endTurn()
     // This turn's packets are held until it ends, so they count until the next one.
     queueing.account()
@@ -242,15 +248,45 @@ export class Session {
     )
   }
 
+  /** Its last progress entry lets the server's watermark stand for its mark. */
+  get follows(): boolean {
+    return this.#follows
+  }
+
+  /** Everything up to here is acknowledged. */
+  get mark(): LogIndex {
+    return this.sending.markAt(this.queueing.position ?? 0)
+  }
+
+  get isProgressDue(): boolean {
+    return this.#mustRenew || (this.hasAdvanced && this.holder.isPersistent)
+  }
+
+  /** Nothing is outstanding, and it needs no progress entry until it gets input or a message. */
+  get isSettled(): boolean {
+    if (this.#progressEntry.n === Infinity) return false
+    if (this.sending.tracked + this.sending.queued > 0 || !this.queueing.isIdle || this.isProgressDue)
+      return false
+    return this.#follows || !this.holder.isPersistent || this.subscriptions.special === 0
+  }
+
+  /** Whether the log tells its progress correctly without a new entry, once the watermark is at this index. */
+  isCoveredBy(watermark: LogIndex): boolean {
+    if (!this.#follows || this.#mustRenew) return !this.isProgressDue
+    return this.sending.newestAcknowledged <= watermark && watermark <= this.mark
+  }
+
+  covered(): void {
+    this.hasAdvanced = false
+  }
+
+  renewProgress(): void {
+    this.#mustRenew ||= this.#hasFollowed
+  }
+
   /** Whether the logged mark trails the stream by messages, which the history keeps meanwhile. */
   get isMarkStale(): boolean {
-    const { log } = this.needs
-    const position = this.queueing.position ?? 0
-    return (
-      this.subscriptions.special > 0 &&
-      position > this.#logged &&
-      log.activitiesBetween(this.#logged, position) > 0
-    )
+    return !this.#follows && this.subscriptions.special > 0 && this.#hasPassedMessages
   }
 
   /** Call periodically. @returns true, once per stall, if delivery has waited for the client since the previous call */
@@ -271,6 +307,7 @@ export class Session {
   end(): void {
     const final = this.holder.isPersistent ? this.#operation(true) : undefined
     if (final !== undefined) this.needs.sessionOperations.add(final)
+    this.#follow(false)
   }
 
   truncateTo(end: LogIndex): void {
@@ -279,6 +316,12 @@ export class Session {
     this.subscriptions.truncateTo(end)
     this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
+  }
+
+  /** Since its last progress entry. */
+  get #hasPassedMessages(): boolean {
+    const position = this.queueing.position ?? 0
+    return position > this.#logged && this.needs.log.activitiesBetween(this.#logged, position) > 0
   }
 
   /** Its user has no room for more messages in flight, which are logged when the connection ends. */
@@ -371,6 +414,12 @@ export class Session {
     return unsent.assignments
   }
 
+  #follow(follows: boolean): void {
+    this.needs.watermark.followers += Number(follows) - Number(this.#follows)
+    this.#follows = follows
+    this.#hasFollowed ||= follows
+  }
+
   #operation(isFinal: boolean): Operation | undefined {
     const { sessionOperations, commit } = this.needs
     const { sending } = this
@@ -384,10 +433,13 @@ export class Session {
     }
     // While a message in flight holds the mark, another entry is of use only after further messages.
     this.#logged = sending.inFlight > 0 ? position : progress.mark
-    this.hasAdvanced = false
+    this.hasAdvanced = this.#mustRenew = false
+    sending.newestAcknowledged = 0
     const { key, stamp } = this.holder
     const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
     const dropsFormer = !isFinal && this.#dropDelivered(progress)
+    // For a shared subscription, the mark tells which of its group's losses the client has been told of.
+    this.#follow(!isFinal && this.shares.isEmpty && this.needs.watermark.admits({ ...progress, assigned }))
     return {
       does: 'progress',
       key,
@@ -396,6 +448,7 @@ export class Session {
       ...progress,
       assigned,
       ...(dropsFormer && { dropsFormer }),
+      ...(this.#follows && { follows: true }),
     }
   }
 }

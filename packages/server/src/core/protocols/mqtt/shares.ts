@@ -32,6 +32,10 @@ export class Shares {
     private readonly receiveMaximum: number,
   ) {}
 
+  get isEmpty(): boolean {
+    return this.#all.size + this.#suspended.size === 0
+  }
+
   /** Whether a group must wait for acknowledgements before it can give this client more. */
   get isAnyFull(): boolean {
     return [...this.#all].some(([, { membership }]) => membership.jobs.size >= membership.request.capacity)

@@ -6,7 +6,7 @@ import type { ClientId } from '@jwp/protocol'
 import { isSysFilter } from '@jwp/protocol/internal'
 import { TopicTree } from '../../broker/common/topic-tree.js'
 import { noWait } from '../../broker/services.js'
-import type { MqttNeeds } from './needs.js'
+import type { MqttServices } from './needs.js'
 import { publishLength, type ClientPacket, type OutgoingPublish } from './packets.js'
 import type { Session } from './session.js'
 
@@ -40,7 +40,7 @@ export class Statistics {
   #mostConnected = 0
 
   constructor(
-    private readonly needs: Omit<MqttNeeds, 'overflows'>,
+    private readonly needs: MqttServices,
     private readonly mqtt: { countSubscriptions(): number; wake(client: ClientId): void },
   ) {}
 

@@ -134,6 +134,6 @@ export class MqttClients {
     this.#sys.traffic['bytes/sent'] += bytes.length
     const { unsentBytes } = connection
     connection.write(bytes)
-    this.clients.buffers.wrote(connection, unsentBytes, sharers)
+    this.clients.buffers.wrote(client, connection, unsentBytes, sharers)
   }
 }

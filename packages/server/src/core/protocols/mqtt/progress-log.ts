@@ -1,0 +1,101 @@
+/**
+ * Decides when the sessions' progress is logged, by the watermark or by entries of their own, and notices stalled
+ * clients. It visits only the sessions that have something outstanding, or that do not follow the watermark.
+ */
+import type { ClientId, LogIndex } from '@jwp/protocol'
+import type { Connection } from './connection.js'
+import type { MqttNeeds } from './needs.js'
+import { SessionWarnings, stallWarning } from './session-warnings.js'
+import type { Session } from './session.js'
+
+/** The longest delay before acknowledged QoS 1 messages are logged. */
+export const sweepEveryMs = 250
+/** How often progress follows the log without acknowledgements, and stalls are looked for. */
+const periodMs = 30_000
+/** Sessions that cannot follow the watermark log their idle marks in steps of this size, which keeps turns short. */
+const maxIdleMarks = 500
+
+export class ProgressLog {
+  /** Every other session either follows the watermark and is up to date with its stream, or needs no progress. */
+  readonly #unsettled = new Map<Session, Connection>()
+  readonly #stalls: SessionWarnings
+  #periodEndMs = 0
+  #hasIdleMarks = false
+  #dueMs = Infinity
+
+  constructor(
+    private readonly needs: MqttNeeds,
+    private readonly connections: ReadonlyMap<ClientId, Connection>,
+  ) {
+    this.#stalls = new SessionWarnings(needs, stallWarning)
+  }
+
+  get nextDeadlineMs(): number {
+    return Math.min(this.#dueMs, this.#periodEndMs)
+  }
+
+  /** Call after a connection has had input or deliveries. */
+  note(connection: Connection): void {
+    const { session } = connection
+    if (session === undefined || connection.isOver || session.isSettled) return
+    this.#unsettled.set(session, connection)
+    if (session.isProgressDue) this.#sweepSoon()
+  }
+
+  /** The log may have lost this session's progress entries, or have ended it meanwhile. */
+  renew(connection: Connection): void {
+    connection.session?.renewProgress()
+    this.note(connection)
+  }
+
+  left({ session }: Connection): void {
+    if (session !== undefined) this.#unsettled.delete(session)
+  }
+
+  /** Call by `nextDeadlineMs`, and at most once per `sweepEveryMs`. */
+  sweep(): void {
+    const { time, watermark } = this.needs
+    const isPeriodOver = time.nowMs >= this.#periodEndMs
+    if (isPeriodOver) this.#periodEndMs = time.nowMs + periodMs
+    const mark = Math.max(watermark.mark, this.#nextMark(isPeriodOver))
+    let idleMarks = isPeriodOver || this.#hasIdleMarks ? maxIdleMarks : 0
+    this.#dueMs = Infinity
+    this.#hasIdleMarks = false
+    for (const [session, { connecting }] of this.#unsettled) {
+      if (isPeriodOver && session.checkStall())
+        this.#stalls.add(connecting!.identity.username, connecting!.clientId)
+      if (!session.isCoveredBy(mark)) session.logProgress()
+      else if (idleMarks > 0 && session.isMarkStale) {
+        session.logProgress()
+        this.#hasIdleMarks = --idleMarks === 0
+      } else session.covered()
+      if (session.isSettled) this.#unsettled.delete(session)
+    }
+    if (mark > watermark.mark) watermark.raise(mark)
+    if (this.#hasIdleMarks) this.#sweepSoon()
+  }
+
+  #sweepSoon(): void {
+    this.#dueMs = Math.min(this.#dueMs, this.needs.time.nowMs + sweepEveryMs)
+  }
+
+  /**
+   * The watermark either stays below the slowest follower, and each that has acknowledged more logs that itself, or it
+   * passes the slow ones, and each of those logs twice: to stop following, and to follow again. The cheaper one wins.
+   */
+  #nextMark(isPeriodOver: boolean): LogIndex {
+    const { log, streams, watermark } = this.needs
+    if (watermark.followers === 0 || !(isPeriodOver || this.#dueMs < Infinity)) return 0
+    const { position, behind } = streams.spreadOf('topics')
+    for (const client of behind) {
+      const connection = this.connections.get(client)
+      if (connection?.session?.follows === true) this.#unsettled.set(connection.session, connection)
+    }
+    const followers = [...this.#unsettled.keys()].filter(({ follows }) => follows)
+    const slow = followers.map(({ mark }) => mark).filter((mark) => mark < position)
+    const lowest = slow.reduce((one, other) => Math.min(one, other), position)
+    const ahead = followers.filter((session) => !session.isCoveredBy(lowest)).length
+    const mark = isPeriodOver || 2 * slow.length < ahead ? position : lowest
+    return mark > watermark.mark && log.activitiesBetween(watermark.mark, mark) > 0 ? mark : 0
+  }
+}

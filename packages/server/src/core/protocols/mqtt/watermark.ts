@@ -1,0 +1,37 @@
+/**
+ * This server's watermark: one log index up to which all its *following* sessions have acknowledged everything. A session
+ * follows from a progress entry that says so until one that does not, so idle and prompt clients log nothing themselves.
+ *
+ * A follower that is behind a new watermark must log its own progress first, or a failover would skip its messages.
+ */
+import type { LogIndex } from '@jwp/protocol'
+import { levelSix } from '@jwp/protocol/internal'
+import type { ProgressRow } from '../../broker/services.js'
+import type { MqttNeeds } from './needs.js'
+
+export class Watermark {
+  followers = 0
+  /** It never falls, since an entry that a truncation has undone may be logged again. */
+  #mark: LogIndex = 0
+
+  constructor(private readonly needs: Pick<MqttNeeds, 'commit' | 'levelGate' | 'sessionOperations'>) {}
+
+  /** The highest that was logged, or will be in this turn. */
+  get mark(): LogIndex {
+    return this.#mark
+  }
+
+  /** Whether a session with this progress may follow. Call when its entry is written. */
+  admits({ mark, acknowledged, assigned, sentUpTo }: ProgressRow): boolean {
+    const isPlain = acknowledged.length + assigned.length === 0 && sentUpTo === undefined
+    return isPlain && mark >= this.#mark && this.needs.levelGate.open(levelSix) === undefined
+  }
+
+  /** Call after the followers that are behind it have asked to log their progress, and in the same turn. */
+  raise(mark: LogIndex): void {
+    const { commit, sessionOperations } = this.needs
+    this.#mark = mark
+    const at = sessionOperations.positionAt(commit.applied)
+    sessionOperations.add({ does: 'watermark', key: '', stamp: 0, mark, at })
+  }
+}

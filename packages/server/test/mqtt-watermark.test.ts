@@ -1,0 +1,114 @@
+/** One watermark per server stands for the progress of its up-to-date MQTT sessions. */
+import test from 'ava'
+import { range, type HistoryCore } from './support/history-core.js'
+import { connect, publish, scene, subscribe } from './support/mqtt-scene.js'
+
+const filterOf = (k: number) => ({ filter: `dev/${k}` })
+const command = (k: number, text: string) => publish(text, 1, { topic: `dev/${k}` })
+
+function fleet(count: number, limits: Parameters<typeof scene>[0] = {}) {
+  const { s, say } = scene({ retentionBytes: 10_000_000, ...limits })
+  const devices = range(0, count).map((k) => connect(s, { clientId: `d${k}` }, subscribe(1, filterOf(k))))
+  s.lone.pass(1_000)
+  return { s, say, devices }
+}
+
+/** The kinds of session operations that are logged during an action. */
+function operationsDuring({ lone }: HistoryCore, action: () => void): string[] {
+  const before = lone.core.inspect().lastIndex
+  action()
+  const { lastIndex, entryAt } = lone.core.inspect()
+  return range(before + 1, lastIndex + 1)
+    .map((index) => entryAt(index)!)
+    .filter(({ kind }) => kind === 'session')
+    .flatMap(({ body }) => JSON.parse(Buffer.from(body).toString()) as { does: string }[])
+    .map(({ does }) => does)
+}
+
+/** What a device is sent after its server has crashed and restarted. */
+function resumed(s: HistoryCore, k: number): string[] {
+  const device = connect(s, { clientId: `d${k}` })
+  s.lone.pass(1_000)
+  return device.send()
+}
+
+test('idle sessions log one watermark per period, and nothing once the log is quiet', (t) => {
+  const { s, say } = fleet(50)
+  say(publish('for others'))
+  t.deepEqual(
+    operationsDuring(s, () => s.lone.pass(31_000)),
+    ['watermark'],
+  )
+  t.deepEqual(
+    operationsDuring(s, () => s.lone.pass(61_000)),
+    [],
+  )
+})
+
+test('prompt acknowledgements share one watermark, and do not repeat after a crash', (t) => {
+  const { s, say, devices } = fleet(20)
+  const logged = operationsDuring(s, () => {
+    say(...devices.map((_, k) => command(k, 'first')))
+    for (const device of devices) device.acknowledge()
+    s.lone.pass(250)
+  })
+  t.deepEqual(logged, ['watermark'])
+  say(command(3, 'second'))
+  const next = s.restarted()
+  t.deepEqual([resumed(next, 2), resumed(next, 3)], [[], ['second q1']])
+})
+
+test('the watermark passes a slow session, which keeps its message', (t) => {
+  const { s, say, devices } = fleet(20)
+  const logged = operationsDuring(s, () => {
+    say(...devices.map((_, k) => command(k, 'first')))
+    for (const device of devices.slice(1)) device.acknowledge()
+    s.lone.pass(250)
+  })
+  t.deepEqual(logged, ['progress', 'watermark'])
+  s.lone.pass(61_000)
+  const next = s.restarted()
+  t.deepEqual([resumed(next, 0), resumed(next, 1)], [['first q1'], []])
+})
+
+test('the watermark waits for many slow sessions, and a faster one logs its own progress', (t) => {
+  const { s, say, devices } = fleet(20)
+  const logged = operationsDuring(s, () => {
+    say(...devices.map((_, k) => command(k, 'first')))
+    devices[19]!.acknowledge()
+    s.lone.pass(250)
+  })
+  t.deepEqual(logged, ['progress'])
+  const next = s.restarted()
+  t.deepEqual([resumed(next, 18), resumed(next, 19)], [['first q1'], []])
+})
+
+test('the watermark does not pass a session that has gone offline', (t) => {
+  const { s, say, devices } = fleet(2)
+  devices[0]!.close()
+  say(command(0, 'missed'), command(1, 'seen'))
+  devices[1]!.acknowledge()
+  s.lone.pass(61_000)
+  t.deepEqual(resumed(s, 0), ['missed q1'])
+})
+
+test('the history keeps the message of a session that the watermark has passed', (t) => {
+  const { s, say } = fleet(2, { retentionBytes: 20_000 })
+  say(command(0, 'open'))
+  s.lone.pass(31_000)
+  for (let k = 0; k < 3; k++) s.publish('other', 30)
+  const next = s.restarted()
+  t.deepEqual([resumed(next, 0), resumed(next, 1)], [['open q1'], []])
+})
+
+test('resumed sessions begin to follow the watermark in steps', (t) => {
+  const { s, say, devices } = fleet(600)
+  for (const device of devices) device.close()
+  for (const k of range(0, 600)) connect(s, { clientId: `d${k}` })
+  say(publish('for others'))
+  const steps = range(1, 130).map(() => operationsDuring(s, () => s.lone.pass(250)))
+  t.deepEqual(
+    steps.map((step) => step.filter((does) => does === 'progress').length).filter((count) => count > 0),
+    [500, 100],
+  )
+})
