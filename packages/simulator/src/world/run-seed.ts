@@ -97,8 +97,10 @@ function healed(world: World, judge: Judge): RunResult {
       continue
     }
     world.advance(plan.limits?.retentionMs || plan.limits?.retentionBytes ? steadyWithRetentionMs : steadyMs)
-    // Something may be on its way just then, such as a server's `keep` entry for its silent sessions.
-    isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
+    const hasBacklog = world.alive().some(({ core }) => core.inspect().hasArchivedBacklog())
+    // Something may be on its way just then, such as a server's `keep` entry for its silent sessions. The end of a
+    // backlog from the history cannot be compared with the log, so it needs another round to arrive.
+    isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10) && !hasBacklog
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)

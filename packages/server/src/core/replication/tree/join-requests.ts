@@ -55,7 +55,7 @@ export interface JoinRequestsNeeds extends TreeParts {
   readonly position: Pick<OwnPosition, 'now'>
   readonly topology: Pick<Topology, 'pathBelow' | 'heirs'>
   readonly otherClusters: Pick<ForeignServers, 'note'>
-  readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge'>
+  readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge' | 'expectDefection'>
   /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
   /** Leaves the parent for this server. */
@@ -162,6 +162,7 @@ export class JoinRequests {
     if (requester.root && merging.weAreJuniorTo(ranked)) {
       const ranksByLength = requester.origin === undefined && origins.senior(ranked) === 'they'
       if (address !== undefined) merging.askToMerge(address, ranksByLength)
+      else merging.expectDefection()
       return refuse('senior')
     }
     return { ok: true, rootLineage: log.lineage, hasRules: host.screening.hasRules() }

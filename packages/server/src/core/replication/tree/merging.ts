@@ -15,6 +15,7 @@ import {
   versionsWithLevels,
 } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
+import type { Child } from './child.js'
 import { endpointKey } from './endpoint-key.js'
 import { restoredRefusal, type ForeignServers } from './foreign-servers.js'
 import type { JoinQuestion } from './join-question.js'
@@ -72,6 +73,10 @@ export class Merging implements TreeListener, LinkOwner {
   readonly #probedMs = new Map<string, number>()
   /** The endpoints that have refused their last probe. */
   readonly #refusing = new Set<string>()
+  /** Until then, a child that leaves is probably joining a senior tree. */
+  #defectsUntilMs = -Infinity
+  /** That child, and when it should have attached there. */
+  #defector: { readonly address: Address; readonly askAtMs: number } | undefined
 
   constructor(private readonly needs: MergingNeeds) {}
 
@@ -103,7 +108,7 @@ export class Merging implements TreeListener, LinkOwner {
     const { links } = this.needs
     if (this.#request !== undefined && this.#request.link !== parent) links.close(this.#request.link)
     for (const link of this.#probes.keys()) links.close(link)
-    this.#request = undefined
+    this.#request = this.#defector = undefined
     this.#probes.clear()
     this.#nextProbeMs = Infinity
   }
@@ -128,6 +133,19 @@ export class Merging implements TreeListener, LinkOwner {
     const link = links.dial(address, 'merge')
     const deadlineMs = time.nowMs + retry.longestOpeningMs(address)
     this.#request = { link, address, deadlineMs, isAsked: false, hidesLength }
+  }
+
+  /** A senior root that cannot reach us has asked a server below, which now leaves to join it. */
+  expectDefection(): void {
+    const { time, timers } = this.needs
+    this.#defectsUntilMs = time.nowMs + timers.attachTimeoutMs()
+  }
+
+  /** A root that has lost its only heir stops committing, so it follows at once instead of waiting for its probes. */
+  childLost({ address }: Child): void {
+    const { role, time, timers } = this.needs
+    if (role.isRoot && time.nowMs < this.#defectsUntilMs)
+      this.#defector = { address, askAtMs: time.nowMs + timers.retryMs() }
   }
 
   opened(link: LinkId): void {
@@ -267,6 +285,10 @@ export class Merging implements TreeListener, LinkOwner {
       retry.ranOut(address)
       this.#giveUp(link)
     }
+    if (this.#defector !== undefined && time.nowMs >= this.#defector.askAtMs) {
+      this.askToMerge(this.#defector.address)
+      this.#defector = undefined
+    }
     if (time.nowMs < this.#nextProbeMs) return
     this.#nextProbeMs = time.nowMs + this.needs.timers.probeEveryMs()
     const contact = this.#leastRecentlyProbed()
@@ -275,7 +297,7 @@ export class Merging implements TreeListener, LinkOwner {
 
   nextDeadlineMs(): number | undefined {
     if (!this.needs.role.isRoot) return undefined
-    let nextMs = earliest(this.#request?.deadlineMs, this.#nextProbeMs)
+    let nextMs = earliest(earliest(this.#request?.deadlineMs, this.#defector?.askAtMs), this.#nextProbeMs)
     for (const { deadlineMs } of this.#probes.values()) nextMs = earliest(nextMs, deadlineMs)
     return nextMs
   }
