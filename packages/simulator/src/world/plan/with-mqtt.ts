@@ -90,9 +90,16 @@ export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   }
   const shared = [{ filter: '$share/g/data/#', qos: 1 }] as const
   const own = ['data/#', 'state/#'].map((filter) => ({ filter, qos: 2 as const }))
+  const withholders = (): MqttClientPlan[] => {
+    const [client, retainedTopics] = [draw('withholder', own), random.pick([0, 12, 70])]
+    if (retainedTopics > 0) return [{ ...client, withholds: true, retainedTopics }]
+    // Beside enough prompt subscribers, its server's watermark passes the open message.
+    const prompt = { ...client, subscriptions: [{ filter: 'data/#', qos: 1 as const }] }
+    return [{ ...prompt, withholds: true }, ...['p0', 'p1'].map((name) => ({ ...prompt, name }))]
+  }
   const added =
     kind === 'withholder'
-      ? [{ ...draw('withholder', own), withholds: true, retainedTopics: random.pick([12, 70]) }]
+      ? withholders()
       : [
           draw('steady', shared),
           { ...draw('toggler', shared), togglesEveryMs: random.pick([100, 500]), acknowledgesWithinMs: 300 },

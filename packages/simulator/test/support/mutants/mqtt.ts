@@ -121,6 +121,7 @@ export const mqttMutants: readonly Mutant[] = [
     file: 'server/dist/core/protocols/mqtt/session.js',
     from: 'watermark <= this.mark',
     to: 'true',
+    breaks: 'an unacknowledged MQTT message comes again',
     in: 'mqtt',
   },
   {
