@@ -110,24 +110,31 @@ for (const [count, isPresent] of [
     if (isPresent) await eventually('all jobs arrive', () => packets.length === count)
   })
 
-test.serial('a cluster reports the jobs that are gone behind one that is left', async (t) => {
-  const network = new RealNetwork(t)
-  const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
-  // The root keeps jobs that the child has evicted.
-  const { port } = await network.startServer('a', undefined, limits.with(1, '2MiB'))
-  const child = await network.startServer('b', 'a', limits)
-  const producer = await open(t, port)
-  await (await producer.consume('jobs/#', { group: 'g' }, () => undefined)).stop()
-  await producer.send({}, { topic: 'jobs/quiet' })
-  const text = 'x'.repeat(10_000)
-  await Promise.all(Array.from({ length: 400 }, () => producer.send({ text }, { topic: 'jobs/busy' })))
-  await eventually('every job waits or is missed', async () => {
-    const [, lag, missed] =
-      /\ng +\S+ +0 +(\d+) +0 +0 +([1-9]\d*)/.exec(await jwp(network, child.port, 'groups')) ?? []
-    return Number(lag) + Number(missed) > 400
-  })
-  t.pass()
-})
+for (const joinsLate of [false, true])
+  test.serial(
+    `a cluster reports the jobs that are gone behind one that is left${joinsLate ? ', after a snapshot' : ''}`,
+    async (t) => {
+      const network = new RealNetwork(t)
+      const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
+      // The root keeps jobs that the child has evicted.
+      const { port } = await network.startServer('a', undefined, limits.with(1, '2MiB'))
+      let child = joinsLate ? undefined : await network.startServer('b', 'a', limits)
+      const producer = await open(t, port)
+      await (await producer.consume('jobs/#', { group: 'g' }, () => undefined)).stop()
+      await producer.send({}, { topic: 'jobs/quiet' })
+      const text = 'x'.repeat(10_000)
+      await Promise.all(Array.from({ length: 400 }, () => producer.send({ text }, { topic: 'jobs/busy' })))
+      child ??= await network.startServer('b', 'a', limits)
+      if (joinsLate)
+        await eventually('the child evicts jobs', () => child.printed().includes('dropped up to'))
+      await eventually('every job waits or is missed', async () => {
+        const [, lag, missed] =
+          /\ng +\S+ +0 +(\d+) +0 +0 +([1-9]\d*)/.exec(await jwp(network, child.port, 'groups')) ?? []
+        return Number(lag) + Number(missed) > 400
+      })
+      t.pass()
+    },
+  )
 
 test.serial('a connected $share member that falls too far behind loses its session', async (t) => {
   const network = new RealNetwork(t)

@@ -68,8 +68,8 @@ export const accountsMutants: readonly Mutant[] = [
   {
     title: 'a login outlives its token',
     file: 'server/dist/core/broker/sessions/login-ends.js',
-    from: 'if (time.nowMs < untilMs)',
-    to: 'if ((this.#ends.delete(client), true))',
+    from: 'this.#ends.takeDue(time.nowMs)',
+    to: 'this.#ends.takeDue(time.nowMs).slice(0, 0)',
     in: 'tokens',
   },
   {

@@ -82,7 +82,7 @@ export class GroupReports {
    * @param lost an upper bound of those that no server has
    */
   #unassigned(group: Group, lost = 0): number {
-    const { groups, openReader, log } = this.needs
+    const { groups, openReader, log, remoteReads } = this.needs
     const { filter, cursor, lifetime } = group.row
     const counted = groups.unassigned.get(group) ?? -1
     // The history drops the QoS 0 messages of MQTT sessions without a trace.
@@ -92,7 +92,11 @@ export class GroupReports {
     const { count, isFinal } = reader.count()
     // Other servers may have jobs that this one has evicted.
     if (isCounted) return Math.max(count, counted - lost)
-    if (isFinal) groups.unassigned.set(group, count)
-    return count
+    const mayLack = cursor < log.base && remoteReads.isPossible(true)
+    const lacking = mayLack
+      ? openJobs(this.needs, group.row, cursor, log.base, 'none').lostIn(cursor, log.base)
+      : 0
+    if (isFinal && lacking === 0) groups.unassigned.set(group, count)
+    return count + Math.max(0, lacking - lost)
   }
 }

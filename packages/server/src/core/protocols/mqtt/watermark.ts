@@ -6,15 +6,19 @@
  */
 import type { LogIndex } from '@jwp/protocol'
 import { levelSix } from '@jwp/protocol/internal'
-import type { ProgressRow } from '../../broker/services.js'
-import type { MqttNeeds } from './needs.js'
+import type { PersistentSessionServices, ProgressRow, StreamServices } from '../../broker/services.js'
 
 export class Watermark {
   followers = 0
   /** It never falls, since an entry that a truncation has undone may be logged again. */
   #mark: LogIndex = 0
 
-  constructor(private readonly needs: Pick<MqttNeeds, 'commit' | 'levelGate' | 'sessionOperations'>) {}
+  constructor(
+    private readonly needs: Pick<
+      StreamServices & PersistentSessionServices,
+      'commit' | 'levelGate' | 'sessionOperations'
+    >,
+  ) {}
 
   /** The highest that was logged, or will be in this turn. */
   get mark(): LogIndex {
