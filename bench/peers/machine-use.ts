@@ -54,7 +54,7 @@ export function watchUse(processes: PeerProcesses): () => Use {
       seconds,
       generator,
       servers,
-      byServer: each.filter((_, k) => processes.all[k]!.server !== undefined),
+      byServer: each.filter((_, k) => processes.all[k]?.server !== undefined),
       hottest: Math.max(0, ...each),
       idleShare,
       othersCores: Math.max(0, busyCores - (generator + servers) / seconds),

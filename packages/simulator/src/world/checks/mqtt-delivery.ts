@@ -86,6 +86,7 @@ export class MqttDelivery extends MqttExcuses {
         Math.max(passed.get(message)!, message.completedAtMs ?? Infinity),
       )?.excuse
     const counts = countsOf(client.inbound.delivered)
+    const lostSubscription = this.#whySubscriptionLost(client)
     for (const [text, equal] of byText(sender.outbound.all)) {
       const qos = Math.min(equal[0]!.qos, grantedQos(client, equal[0]!.topic))
       const count = counts.get(text) ?? 0
@@ -106,7 +107,8 @@ export class MqttDelivery extends MqttExcuses {
         .filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > (client.subscribedAtMs ?? Infinity))
         .filter((message) =>
           counter.checksUnless(
-            this.#whyUnsubscribed(client, message, passed.get(message)!) ??
+            lostSubscription ??
+              this.#whyUnsubscribed(client, message, passed.get(message)!) ??
               (this.#survivesFork(message) ? undefined : byFork(message)),
           ),
         ).length
@@ -129,6 +131,17 @@ export class MqttDelivery extends MqttExcuses {
   #whyResent(sender: MqttClient, { atMs, completedAtMs = Infinity }: Published): string | undefined {
     const lost = sender.lostSessions.find((each) => each.atMs >= atMs && each.atMs <= completedAtMs)
     return lost && this.whySessionMayEnd(sender, lost)
+  }
+
+  /** A dead server acknowledged the subscription on an abandoned branch, and no other has ever delivered for it. */
+  #whySubscriptionLost(client: MqttClient): string | undefined {
+    const { connections, inbound, subscribedAtMs } = client
+    if (subscribedAtMs === undefined) return undefined
+    const subscribing = connections.findLastIndex(({ atMs }) => atMs <= subscribedAtMs)
+    const { server } = connections[subscribing]!
+    if (server.isAlive || inbound.arrived.some(({ connection }) => connection > subscribing)) return undefined
+    const fork = this.forkOf([client], subscribedAtMs, subscribedAtMs)
+    return fork?.servers.has(server) === true ? fork.excuse : undefined
   }
 
   /** The end of a session costs the messages that waited in it or were in flight, and those before the next SUBACK. */
