@@ -34,7 +34,7 @@ const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.jso
 
 /** Processes of a simulation that the playground never starts, and code that only they would reach. */
 const leftOut = new RegExp(
-  `(?:message-record|monitoring/trace|persistent/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
+  `(?:record-codec|monitoring/trace|persistent/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/mqtt/(greedy-client|mqtt-client|wire)',
     'processes/(groups/worker|token-issuer)',
@@ -116,10 +116,6 @@ const withoutThem = {
       onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
         contents: `export { Idle as ${name} } from 'idle'`,
       }))
-    // Its logs are short.
-    onLoad({ filter: /run-page\.js$/ }, () => ({
-      contents: 'export class RunPage {}; export const isShort = () => false',
-    }))
     onLoad({ filter: leftOut }, ({ path }) => {
       const names = [...readFileSync(path, 'utf8').matchAll(/^export (?:class|const|function\*?) (\w+)/gm)]
       return { contents: names.map(([, name]) => `export class ${name} {}`).join('\n') }

@@ -6,26 +6,19 @@
  * `readClientLine` takes it, and says what is wrong if something is.
  */
 import type { ClientLine } from './client-line.js'
+import { endOfMembers } from './json-members.js'
 import {
   afterPlain,
-  afterScalar,
-  afterString,
   ascii,
-  backslash,
   closeCurly,
-  closeSquare,
-  colon,
   comma,
   failed,
   hasLineSeparator,
   isDigit,
-  openCurly,
-  openSquare,
   plainText,
   quote,
   standsAt,
 } from './json-tokens.js'
-import { maxJsonDepth } from './limits.js'
 
 /** Neighbours with the same topic. */
 export interface TopicStretch {
@@ -55,15 +48,9 @@ const opening = ascii('{"command":"ACTIVITY_MESSAGE",')
 const numbered = ascii('"id":')
 const about = ascii('"topic":"')
 const named = ascii('"activity":{')
-const userName = ascii('authenticated_user')
-const [lineFeed, carriageReturn, space, zero] = [0x0a, 0x0d, 0x20, 0x30]
+const [lineFeed, carriageReturn, zero] = [0x0a, 0x0d, 0x30]
 /** All numbers of so many digits are exact. */
 const mostDigits = 15
-/** The line and its activity are open where the activity's members stand. */
-const memberDepth = 2
-
-/** 1: the container at this depth is an object. Scratch of the pass under way. */
-const isObjectAt = new Uint8Array(maxJsonDepth + 1)
 
 /**
  * The lines that `bytes` begins with, as far as they are of the usual kind; undefined: the first is not, or has not ended.
@@ -133,66 +120,6 @@ export function* linesOneByOne({ bytes, spans, firstId, topics }: ActivityLines)
       }
       yield { value, activity: bytes.subarray(spans[2 * k], spans[2 * k + 1]) }
     }
-}
-
-/** From behind the activity's opening brace to its closing one. */
-function endOfMembers(bytes: Uint8Array, from: number): number {
-  if (bytes[from] === closeCurly) return from
-  let depth = memberDepth
-  isObjectAt[depth] = 1
-  let at = from
-  for (;;) {
-    if (isObjectAt[depth] === 1) {
-      at = afterSpaces(bytes, at)
-      if (bytes[at] !== quote) return failed
-      const afterKey = afterString(bytes, at + 1)
-      if (afterKey === failed) return failed
-      if (depth === memberDepth && mayBeUserName(bytes, at + 1, afterKey - 1)) return failed
-      at = afterSpaces(bytes, afterKey)
-      if (bytes[at] !== colon) return failed
-      at++
-    }
-    at = afterSpaces(bytes, at)
-    const first = bytes[at]
-    if (first === quote) at = afterString(bytes, at + 1)
-    else if (first === openCurly || first === openSquare) {
-      if (depth === maxJsonDepth) return failed
-      const isObject = first === openCurly
-      at = afterSpaces(bytes, at + 1)
-      if (bytes[at] !== (isObject ? closeCurly : closeSquare)) {
-        isObjectAt[++depth] = isObject ? 1 : 0
-        continue
-      }
-      at++
-    } else at = afterScalar(bytes, at)
-    if (at === failed) return failed
-    // A value has ended, and perhaps what it stands in.
-    for (;;) {
-      at = afterSpaces(bytes, at)
-      const next = bytes[at]
-      if (next === comma) break
-      if (next !== (isObjectAt[depth] === 1 ? closeCurly : closeSquare)) return failed
-      if (depth === memberDepth) return at
-      depth--
-      at++
-    }
-    at++
-  }
-}
-
-/** Escaped letters are left to whoever looks more closely. */
-function mayBeUserName(bytes: Uint8Array, from: number, to: number): boolean {
-  // An escaped letter makes it longer.
-  if (to - from <= userName.length) return to - from === userName.length && standsAt(bytes, from, userName)
-  for (let at = from; at < to; at++) if (bytes[at] === backslash) return true
-  return false
-}
-
-/** Other white space must not stand in a finished line. */
-function afterSpaces(bytes: Uint8Array, from: number): number {
-  let at = from
-  while (bytes[at] === space) at++
-  return at
 }
 
 function afterDigits(bytes: Uint8Array, from: number): number {

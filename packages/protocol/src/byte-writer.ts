@@ -20,6 +20,20 @@ const poolBytes = 8_192
 let pool = new Uint8Array(poolBytes)
 let pooled = 0
 
+const messagePoolBytes = 32_768
+let messagePool = new ArrayBuffer(0)
+let messagePooled = 0
+
+/** Zeroed memory for a message that is soon copied or sent. Whoever keeps a short one keeps a whole pool. */
+export function pooledBytes(length: number): Uint8Array {
+  if (length > messagePoolBytes / 8) return new Uint8Array(length)
+  if (messagePooled + length > messagePool.byteLength) {
+    messagePool = new ArrayBuffer(messagePoolBytes)
+    messagePooled = 0
+  }
+  return new Uint8Array(messagePool, (messagePooled += length) - length, length)
+}
+
 /** A copy of what was written. */
 export function written(end: number): Uint8Array {
   if (end > poolBytes / 16) return bytes.slice(0, end)

@@ -3,12 +3,13 @@
  * bodies back to back. Unpacking makes views into the bytes that came; no body is looked into, and none is copied.
  *
  * Runs that continue one another are joined as they are packed: what was published bit by bit travels and is kept as one.
+ * A block knows only uniform runs. A mixed run is packed as several, and a server unpacks short ones into a mixed run.
  *
  * Layout: number of entries (u32), of runs (u32), of names (u16); the names (publishers, epochs, topics); the runs; one length
  * (u32) for each entry; the bodies, up to the end. A run: place of its publisher among the names (u16), kind (u8),
  * flags (u8: 1 retained, 2 clears what was), place of its topic (u16), first number (f64), how many (u32); in the log
  * also the place of its epoch (u16) and its first timestamp (f64). A name: its length times two, plus one if its
- * characters need two bytes each (u16); then those.
+ * characters need two bytes each (u16); then those. Names may repeat.
  *
  * Each server does this for every message, and mostly while V8 has not optimised it yet. So it is few functions, and no objects but
  * those that stay.
@@ -16,11 +17,21 @@
 import { countAt, MalformedBytes, tooFewBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
 import { codesOfLength } from './char-codes.js'
-import { entryKinds, noPublisher } from './entry.js'
+import { entryKinds, noPublisher, type EntryKind } from './entry.js'
 import { EntryRun, LogRun, placesContinue } from './entry-run.js'
 import type { Epoch, PublisherId } from './ids.js'
 import { maxTopicBytes } from './limits.js'
+import { maxJoinedCount, maxJoinedMixedCount } from './mixed-runs.js'
 import type { RetainMark } from './retained.js'
+import {
+  ColumnWriter,
+  numberAt,
+  publisherAt,
+  retainAt,
+  timestampAt,
+  topicAt,
+  uniformEnd,
+} from './run-columns.js'
 
 const headBytes = 10
 const pendingRunBytes = 18
@@ -57,65 +68,32 @@ export function packLog(runs: readonly LogRun[]): readonly Uint8Array[] {
  * @param isLog the runs are `LogRun`s
  */
 export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolean): readonly Uint8Array[] {
-  /** Each name is written once. */
-  const places = new Map<string, number>()
-  /** Three for each run that begins a group: the places of its publisher, epoch and topic. */
-  const named: number[] = []
+  const runBytes = isLog ? logRunBytes : pendingRunBytes
+  nameWriter.begin(from + headBytes)
   let entries = 0
+  let headsEnd = 0
   let before: EntryRun | undefined
   for (const run of runs) {
-    entries += run.ends.length
-    if (before === undefined || !goesOn(before, run, isLog)) {
-      const { length } = named
-      const epoch = isLog ? (run as LogRun).epoch : undefined
-      const isSameEpoch = before !== undefined && epoch === (before as LogRun).epoch
-      named.push(
-        run.publisher === before?.publisher ? named[length - 3]! : placeIn(places, run.publisher),
-        epoch === undefined ? 0 : isSameEpoch ? named[length - 2]! : placeIn(places, epoch),
-        run.topic === undefined ? noTopic : placeIn(places, run.topic),
-      )
-    }
+    entries += run.count
+    headsEnd = writeHeads(headsEnd, run, before !== undefined && goesOn(before, run, isLog), isLog)
     before = run
   }
-  const groups = named.length / 3
-  if (places.size > maxNames) throw new RangeError(`${places.size} names in one block`)
-  let at = from + headBytes
-  let view = writerUpTo(at)
+  if (nameWriter.count > maxNames) throw new RangeError(`${nameWriter.count} names in one block`)
+  let lengthAt = nameWriter.end + headsEnd
+  const view = writerUpTo(lengthAt + entries * lengthBytes)
   view.setUint32(from, entries, true)
-  view.setUint32(from + 4, groups, true)
-  view.setUint16(from + 8, places.size, true)
-  for (const name of places.keys()) at = writeName(at, name)
+  view.setUint32(from + 4, headsEnd / runBytes, true)
+  view.setUint16(from + 8, nameWriter.count, true)
+  // Both sizes of a head are even.
+  for (let at = 0; at < headsEnd; at += 2)
+    view.setUint16(nameWriter.end + at, heads.getUint16(at, true), true)
 
-  const runBytes = isLog ? logRunBytes : pendingRunBytes
-  let lengthAt = at + groups * runBytes
-  view = writerUpTo(lengthAt + entries * lengthBytes)
   const parts: Uint8Array[] = [noBytes]
-  /** How many entries the run at hand has: what continues it is counted with it. */
-  let count = 0
   let bytes: Uint8Array = noBytes
   let bodiesFrom = 0
   let bodiesTo = 0
-  let namedAt = 0
-  before = undefined
   for (const run of runs) {
-    if (before === undefined || !goesOn(before, run, isLog)) {
-      count = 0
-      view.setUint16(at, named[namedAt]!, true)
-      view.setUint8(at + 2, entryKinds.indexOf(run.kind))
-      view.setUint8(at + 3, run.retain === undefined ? 0 : retainMarks.indexOf(run.retain))
-      view.setUint16(at + 4, named[namedAt + 2]!, true)
-      view.setFloat64(at + 6, run.firstN, true)
-      if (isLog) {
-        view.setUint16(at + epochOffset, named[namedAt + 1]!, true)
-        view.setFloat64(at + timestampOffset, (run as LogRun).firstTimestamp, true)
-      }
-      at += runBytes
-      namedAt += 3
-    }
-    before = run
     const { ends } = run
-    count += ends.length
-    view.setUint32(at - runBytes + countOffset, count, true)
     let start = run.start
     for (let k = 0; k < ends.length; k++) {
       const end = ends[k]!
@@ -139,20 +117,93 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
 
 const noBytes = new Uint8Array(0)
 
-function placeIn(places: Map<string, number>, name: string): number {
-  let place = places.get(name)
-  if (place === undefined) places.set(name, (place = places.size))
-  return place
+/** The names of the block that is being packed. They are written as they are met. */
+class NameWriter {
+  count = 0
+  end = 0
+  #places = new Map<string, number>()
+
+  begin(at: number): void {
+    this.count = 0
+    this.end = at
+    this.#places = new Map()
+  }
+
+  placeOf(name: string): number {
+    let place = this.#places.get(name)
+    if (place === undefined) this.#places.set(name, (place = this.add(name)))
+    return place
+  }
+
+  /** For a name that seldom repeats, since writing it again costs less than a lookup. */
+  add(name: string): number {
+    this.end = writeName(this.end, name)
+    return this.count++
+  }
 }
 
-/** Of one publisher, one kind and one topic, with numbers that go on, and in the log with places that do. */
+const nameWriter = new NameWriter()
+/** The heads of that block. They follow its names, whose length is not known until the end. */
+let heads = new DataView(new ArrayBuffer(4_096))
+
+/**
+ * @param continues its first entry belongs to the head before
+ * @returns where the heads end
+ */
+function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: boolean): number {
+  const runBytes = isLog ? logRunBytes : pendingRunBytes
+  const isMixed = run.columns !== undefined
+  const most = from + (isMixed ? run.count : 1) * runBytes
+  if (most > heads.byteLength) {
+    const larger = new Uint8Array(2 * most)
+    larger.set(new Uint8Array(heads.buffer))
+    heads = new DataView(larger.buffer)
+  }
+  let at = from
+  let k = 0
+  if (continues) {
+    k = uniformEnd(run, 0)
+    heads.setUint32(at - runBytes + countOffset, heads.getUint32(at - runBytes + countOffset, true) + k, true)
+    if (k === run.count) return at
+  }
+  const kind = entryKinds.indexOf(run.kind)
+  let publisher = publisherAt(run, k)
+  let publisherPlace = nameWriter.placeOf(publisher)
+  const epochPlace = isLog ? nameWriter.placeOf((run as LogRun).epoch) : 0
+  for (; k < run.count; at += runBytes) {
+    const end = uniformEnd(run, k)
+    const topic = topicAt(run, k)
+    const retain = retainAt(run, k)
+    if (publisherAt(run, k) !== publisher)
+      publisherPlace = nameWriter.placeOf((publisher = publisherAt(run, k)))
+    heads.setUint16(at, publisherPlace, true)
+    heads.setUint8(at + 2, kind)
+    heads.setUint8(at + 3, retain === undefined ? 0 : retain === 'keep' ? 1 : 2)
+    heads.setUint16(
+      at + 4,
+      topic === undefined ? noTopic : isMixed ? nameWriter.add(topic) : nameWriter.placeOf(topic),
+      true,
+    )
+    heads.setFloat64(at + 6, numberAt(run, k), true)
+    heads.setUint32(at + countOffset, end - k, true)
+    if (isLog) {
+      heads.setUint16(at + epochOffset, epochPlace, true)
+      heads.setFloat64(at + timestampOffset, timestampAt(run as LogRun, k), true)
+    }
+    k = end
+  }
+  return at
+}
+
+/** Whether the last entry of one and the first of the next could be one uniform run. */
 function goesOn(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
+  const last = before.count - 1
   return (
-    before.publisher === run.publisher &&
+    publisherAt(before, last) === run.publisher &&
     before.kind === run.kind &&
-    before.topic === run.topic &&
-    before.retain === run.retain &&
-    before.firstN + before.ends.length === run.firstN &&
+    topicAt(before, last) === topicAt(run, 0) &&
+    retainAt(before, last) === retainAt(run, 0) &&
+    before.lastN + 1 === run.firstN &&
     (!isLog || placesContinue(before as LogRun, run as LogRun))
   )
 }
@@ -185,6 +236,11 @@ export function unpackLog(bytes: Uint8Array, maxEntries = Infinity): LogRun[] {
   return unpackBlock(bytes, viewOf(bytes), 0, true, maxEntries) as LogRun[]
 }
 
+/** As `unpackLog`, but its short runs are joined into mixed ones. @throws MalformedBytes */
+export function unpackMixedLog(bytes: Uint8Array): LogRun[] {
+  return unpackRuns(bytes, viewOf(bytes), 0, true, Infinity, true) as LogRun[]
+}
+
 /** The number of entries in a block, without unpacking it. */
 export const entryCountOf = (block: Uint8Array): number => viewOf(block).getUint32(0, true)
 
@@ -199,6 +255,21 @@ export function unpackBlock(
   from: number,
   isLog: boolean,
   maxEntries: number,
+): EntryRun[] {
+  return unpackRuns(bytes, view, from, isLog, maxEntries, false)
+}
+
+/**
+ * As `unpackBlock`. Nothing is returned until the whole block has been checked.
+ * @param mixes whether short runs are joined. Pending ones are joined only within a publisher.
+ */
+export function unpackRuns(
+  bytes: Uint8Array,
+  view: DataView,
+  from: number,
+  isLog: boolean,
+  maxEntries: number,
+  mixes: boolean,
 ): EntryRun[] {
   const length = bytes.length
   let at = from + headBytes
@@ -231,7 +302,7 @@ export function unpackBlock(
   // A view into a Buffer would be a Buffer, which is slower to make.
   const bodies = new Uint8Array(bytes.buffer, bytes.byteOffset + bodiesAt, end)
 
-  const runs: EntryRun[] = []
+  const runs = new UnpackedRuns(bodies, ends)
   let covered = 0
   for (; at < lengthsAt; at += runBytes) {
     const publisher = names[view.getUint16(at, true)] as PublisherId | undefined
@@ -252,24 +323,93 @@ export function unpackBlock(
     if (flags >= retainMarks.length) throw new MalformedBytes('unknown flags')
     const retain = retainMarks[flags]
     if (retain !== undefined && topic === undefined) throw new MalformedBytes('retained without a topic')
-    const start = covered === 0 ? 0 : ends[covered - 1]!
     covered += count
     if (covered > entries) break
-    const own = count === entries ? ends : ends.subarray(covered - count, covered)
+    let epoch: Epoch | undefined
+    let timestamp = 0
     if (isLog) {
-      const epoch = names[view.getUint16(at + epochOffset, true)] as Epoch | undefined
-      const firstTimestamp = countAt(view, at + timestampOffset)
+      epoch = names[view.getUint16(at + epochOffset, true)] as Epoch | undefined
+      timestamp = countAt(view, at + timestampOffset)
       if (epoch === undefined) throw noSuchName()
       if (epoch.length > maxEpochLength) throw new MalformedBytes('bad epoch')
-      if (!Number.isSafeInteger(firstTimestamp + count)) throw new MalformedBytes('bad timestamps')
-      runs.push(new LogRun(publisher, kind, firstN, bodies, start, own, epoch, firstTimestamp, topic, retain))
-    } else {
-      if (kind === 'marker') throw new MalformedBytes('a marker on its way up')
-      runs.push(new EntryRun(publisher, kind, firstN, bodies, start, own, topic, retain))
-    }
+      if (!Number.isSafeInteger(timestamp + count)) throw new MalformedBytes('bad timestamps')
+    } else if (kind === 'marker') throw new MalformedBytes('a marker on its way up')
+    const isShort = mixes && kind === 'activity' && count <= maxJoinedCount
+    if (!isShort || !runs.takes(publisher, firstN, epoch))
+      runs.begin(new ColumnWriter(publisher, firstN, timestamp, topic, retain), kind, epoch, isShort)
+    const { open } = runs
+    open.add(publisher, firstN, isLog ? timestamp : open.count, topic, retain, count)
   }
   if (covered !== entries) throw new MalformedBytes('runs do not cover the entries')
-  return runs
+  return runs.end()
+}
+
+/** The runs of one block, as views into its bodies. */
+class UnpackedRuns {
+  readonly #runs: EntryRun[] = []
+  /** The run at hand, and the position of its first entry. */
+  #open: ColumnWriter | undefined
+  #from = 0
+  #kind: EntryKind = 'activity'
+  /** Undefined: it is pending. */
+  #epoch: Epoch | undefined
+  #mayGrow = false
+
+  constructor(
+    private readonly bodies: Uint8Array,
+    private readonly ends: Uint32Array,
+  ) {}
+
+  get open(): ColumnWriter {
+    return this.#open!
+  }
+
+  /** Whether a short run of messages may join the one at hand. */
+  takes(publisher: PublisherId, n: number, epoch: Epoch | undefined): boolean {
+    const open = this.#open!
+    if (!this.#mayGrow || epoch !== this.#epoch) return false
+    if (!open.hasOnePublisher || (publisher === open.publisher && n === open.firstN + open.count)) return true
+    // A long run of one publisher is smaller without the columns for several.
+    return epoch !== undefined && open.count <= maxJoinedMixedCount
+  }
+
+  begin(writer: ColumnWriter, kind: EntryKind, epoch: Epoch | undefined, mayGrow: boolean): void {
+    this.end()
+    this.#open = writer
+    this.#kind = kind
+    this.#epoch = epoch
+    this.#mayGrow = mayGrow
+  }
+
+  /** Ends the run at hand. @returns all so far */
+  end(): EntryRun[] {
+    if (this.#open === undefined) return this.#runs
+    const { bodies, ends } = this
+    const { publisher, firstN, firstTimestamp, count, topic, retain, columns } = this.#open
+    const [from, kind, epoch] = [this.#from, this.#kind, this.#epoch]
+    const start = from === 0 ? 0 : ends[from - 1]!
+    const own = count === ends.length ? ends : ends.subarray(from, from + count)
+    this.#runs.push(
+      epoch === undefined
+        ? new EntryRun(publisher, kind, firstN, bodies, start, own, topic, retain, false, columns)
+        : new LogRun(
+            publisher,
+            kind,
+            firstN,
+            bodies,
+            start,
+            own,
+            epoch,
+            firstTimestamp,
+            topic,
+            retain,
+            columns,
+          ),
+    )
+    this.#from += count
+    this.#open = undefined
+    return this.#runs
+  }
 }
 
 const noSuchName = (): MalformedBytes => new MalformedBytes('a reference to a missing name')

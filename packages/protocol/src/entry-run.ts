@@ -1,6 +1,7 @@
 /**
  * Entries as they are kept and carried: in runs. A run is entries of one publisher, one kind and one topic with rising
- * numbers, all retained or none, whose bodies lie back to back in one buffer.
+ * numbers, all retained or none, whose bodies lie back to back in one buffer. Inside a server, a run may also be mixed
+ * (`run-columns.ts`).
  *
  * Most entries come many at a time from a few publishers. Whoever stores a run, passes it on or writes it to clients does so
  * once for all of its entries, with the bytes that came; an entry becomes an object of its own only where one is asked for.
@@ -8,6 +9,7 @@
 import type { EntryKind, LogEntry, PendingEntry } from './entry.js'
 import type { Epoch, PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
+import { numberAt, publisherAt, retainAt, timestampAt, topicAt, type Columns } from './run-columns.js'
 
 /** Entries on their way up: of one publisher, numbered `firstN`, `firstN + 1`… */
 export class EntryRun {
@@ -20,6 +22,7 @@ export class EntryRun {
    * @param topic of activities; undefined: they are for everybody
    * @param retain what each of them does to what is kept of its topic; undefined: nothing
    * @param hadPlace they had their places in the log before, and were cut from it
+   * @param columns internal; only of a mixed run
    */
   constructor(
     readonly publisher: PublisherId,
@@ -31,6 +34,7 @@ export class EntryRun {
     readonly topic: string | undefined = undefined,
     readonly retain: RetainMark | undefined = undefined,
     readonly hadPlace = false,
+    readonly columns: Columns | undefined = undefined,
   ) {
     this.count = ends.length
   }
@@ -39,7 +43,7 @@ export class EntryRun {
     return new EntryRun(publisher, kind, n, body, 0, Uint32Array.of(body.length), topic, retain)
   }
 
-  /** What is left of entries that are cut from the log. */
+  /** What is left of a uniform run that is cut from the log. */
   static cut({ publisher, kind, firstN, bytes, start, ends, topic, retain }: LogRun): EntryRun {
     return new EntryRun(publisher, kind, firstN, bytes, start, ends, topic, retain, true)
   }
@@ -53,7 +57,7 @@ export class EntryRun {
     return EntryRun.joined(bodies.map((body, k) => EntryRun.of({ publisher, n: firstN + k, kind, body })))
   }
 
-  /** @param runs that continue one another; their bodies are copied, unless there is only one run */
+  /** @param runs uniform ones that continue one another; their bodies are copied, unless there is only one run */
   static joined(runs: readonly EntryRun[]): EntryRun {
     const first = runs[0]!
     if (runs.length === 1) return first
@@ -71,7 +75,7 @@ export class EntryRun {
   }
 
   get lastN(): number {
-    return this.firstN + this.ends.length - 1
+    return numberAt(this, this.count - 1)
   }
 
   /** Of all bodies together. */
@@ -95,8 +99,13 @@ export class EntryRun {
 
   /** The entry at this place of the run, from 0 on. */
   pendingAt(k: number): PendingEntry {
-    const entry = { publisher: this.publisher, n: this.firstN + k, kind: this.kind, body: this.bodyAt(k) }
-    return this.topic === undefined ? entry : { ...entry, ...aboutOf(this) }
+    const entry = {
+      publisher: publisherAt(this, k),
+      n: numberAt(this, k),
+      kind: this.kind,
+      body: this.bodyAt(k),
+    }
+    return topicAt(this, k) === undefined ? entry : { ...entry, ...aboutOf(this, k) }
   }
 
   /** How many of the entries have numbers up to this one. */
@@ -107,18 +116,19 @@ export class EntryRun {
   /** The entries from place `from` up to before `to`. */
   slice(from: number, to = this.count): EntryRun {
     if (from === 0 && to === this.count) return this
-    const { publisher, kind, firstN, bytes, ends, topic, retain, hadPlace } = this
-    const start = this.bodyStart(from)
+    const { columns } = this
+    const staysMixed = columns !== undefined && to - from > 1
     return new EntryRun(
-      publisher,
-      kind,
-      firstN + from,
-      bytes,
-      start,
-      ends.subarray(from, to),
-      topic,
-      retain,
-      hadPlace,
+      publisherAt(this, from),
+      this.kind,
+      numberAt(this, from),
+      this.bytes,
+      this.bodyStart(from),
+      this.ends.subarray(from, to),
+      staysMixed ? this.topic : topicAt(this, from),
+      staysMixed ? this.retain : retainAt(this, from),
+      this.hadPlace,
+      staysMixed ? { ...columns, from: columns.from + from } : undefined,
     )
   }
 
@@ -158,8 +168,9 @@ export class LogRun extends EntryRun {
     readonly firstTimestamp: Timestamp,
     topic?: string,
     retain?: RetainMark,
+    columns?: Columns,
   ) {
-    super(publisher, kind, firstN, bytes, start, ends, topic, retain)
+    super(publisher, kind, firstN, bytes, start, ends, topic, retain, false, columns)
   }
 
   static override of(entry: LogEntry): LogRun {
@@ -168,41 +179,54 @@ export class LogRun extends EntryRun {
 
   /** Entries that have got their place. */
   static ordered(run: EntryRun, epoch: Epoch, firstTimestamp: Timestamp): LogRun {
-    const { publisher, kind, firstN, bytes, start, ends, topic, retain } = run
-    return new LogRun(publisher, kind, firstN, bytes, start, ends, epoch, firstTimestamp, topic, retain)
+    const { publisher, kind, firstN, bytes, start, ends, topic, retain, columns } = run
+    return new LogRun(
+      publisher,
+      kind,
+      firstN,
+      bytes,
+      start,
+      ends,
+      epoch,
+      firstTimestamp,
+      topic,
+      retain,
+      columns,
+    )
   }
 
   get lastTimestamp(): Timestamp {
-    return this.firstTimestamp + this.count - 1
+    return timestampAt(this, this.count - 1)
   }
 
   entryAt(k: number): LogEntry {
     const entry = {
-      publisher: this.publisher,
-      n: this.firstN + k,
+      publisher: publisherAt(this, k),
+      n: numberAt(this, k),
       kind: this.kind,
       body: this.bodyAt(k),
       epoch: this.epoch,
-      timestamp: this.firstTimestamp + k,
+      timestamp: timestampAt(this, k),
     }
-    return this.topic === undefined ? entry : { ...entry, ...aboutOf(this) }
+    return topicAt(this, k) === undefined ? entry : { ...entry, ...aboutOf(this, k) }
   }
 
   /** The same entries in memory of their own. */
   copy(): LogRun {
-    const { publisher, kind, firstN, start, epoch, firstTimestamp, topic, retain } = this
+    const { publisher, kind, firstN, start, epoch, firstTimestamp, topic, retain, columns } = this
     const [bytes, ends] = [new Uint8Array(this.bodies), this.ends.map((end) => end - start)]
-    return new LogRun(publisher, kind, firstN, bytes, 0, ends, epoch, firstTimestamp, topic, retain)
+    return new LogRun(publisher, kind, firstN, bytes, 0, ends, epoch, firstTimestamp, topic, retain, columns)
   }
 
   override slice(from: number, to = this.count): LogRun {
     if (from === 0 && to === this.count) return this
-    return LogRun.ordered(super.slice(from, to), this.epoch, this.firstTimestamp + from)
+    return LogRun.ordered(super.slice(from, to), this.epoch, timestampAt(this, from))
   }
 }
 
 /** What an activity has that is not for everybody. */
-function aboutOf({ topic, retain }: EntryRun): Pick<PendingEntry, 'topic' | 'retain'> {
+function aboutOf(run: EntryRun, k: number): Pick<PendingEntry, 'topic' | 'retain'> {
+  const [topic, retain] = [topicAt(run, k), retainAt(run, k)]
   return retain === undefined ? { topic } : { topic, retain }
 }
 

@@ -6,6 +6,7 @@ import type { ActivityLines } from './activity-lines.js'
 import type { LogRun } from './entry-run.js'
 import type { Epoch, LogIndex, PublisherId } from './ids.js'
 import { jsonForOneLine, nameForOneLine } from './json-line.js'
+import { ascii, plainText, standsAt } from './json-tokens.js'
 import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 
@@ -34,9 +35,21 @@ export function endingFor(username: string, { encodeUtf8 }: Pick<Platform, 'enco
 /** No name is so long that its ending takes more. */
 const mostEndingBytes = 8_192
 const userAtEnd = /"authenticated_user":("(?:[^"\\]|\\.)*")\}\}\n$/
+const [userOpening, userClosing] = [ascii('"authenticated_user":"'), ascii('"}}\n')]
+const isPlain = (byte: number): boolean => byte >= 0x20 && byte < 0x80 && byte !== 0x22 && byte !== 0x5c
 
 /** Who has published it. */
 export function userOfLine(line: Uint8Array, { decodeUtf8 }: Pick<Platform, 'decodeUtf8'>): string {
+  const end = line.length - userClosing.length
+  let from = end
+  // Most names are plain ASCII, which needs neither decoding nor parsing.
+  while (from > 0 && isPlain(line[from - 1]!)) from--
+  if (
+    from >= userOpening.length &&
+    standsAt(line, from - userOpening.length, userOpening) &&
+    standsAt(line, end, userClosing)
+  )
+    return plainText(line, from, end)
   const [, name] = userAtEnd.exec(decodeUtf8(line.subarray(-mostEndingBytes))) ?? []
   return name === undefined ? '' : (JSON.parse(name) as string)
 }

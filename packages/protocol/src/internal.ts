@@ -1,7 +1,23 @@
 /** Shared by JWP's own packages. Unstable: any release may change or remove these names. */
 export { isSysFilter } from './access.js'
 export { deadLetterIn, deadReasons, errorTextOf, maxErrorLength, metaOfDeadLetter } from './dead-letters.js'
-export { entryCountOf } from './entry-block.js'
+export { entryCountOf, unpackMixedLog } from './entry-block.js'
+export { isShort, joinedInLog, RunBuilder, runsOfLines, uniformFrom, uniformRuns } from './mixed-runs.js'
+export { pooledBytes } from './byte-writer.js'
+export { hasMetaMember, stampOf } from './message-meta.js'
+export { readPayload, writeRecord } from './record-codec.js'
+export { unpackMessage } from './packed-wire.js'
+export {
+  mayRetain,
+  numberAt,
+  publisherAt,
+  publisherEnd,
+  retainAt,
+  timestampAt,
+  topicAt,
+  uniformEnd,
+  uniformStart,
+} from './run-columns.js'
 export { describeLoss, lossCauses } from './loss-words.js'
 export { withMeta } from './with-meta.js'
 export {

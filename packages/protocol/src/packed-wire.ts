@@ -7,7 +7,7 @@
  */
 import { countAt, expectLength, finiteAt, MalformedBytes, tooFewBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
-import { packBlock, unpackBlock } from './entry-block.js'
+import { packBlock, unpackRuns } from './entry-block.js'
 import type { LogRun } from './entry-run.js'
 import { maxBatchEntries } from './limits.js'
 import { PackedMessage } from './packed-message.js'
@@ -106,15 +106,18 @@ function packLogMessage(message: ServerMessageOf<'LOG'>): PackedMessage {
   return new PackedMessage(packBlock(end, message.runs, true))
 }
 
-/** @throws MalformedMessage with words on what is wrong */
-export function unpackMessage(bytes: Uint8Array): ServerMessage {
+/**
+ * @param mixes the runs may be mixed (`run-columns.ts`)
+ * @throws MalformedMessage with words on what is wrong
+ */
+export function unpackMessage(bytes: Uint8Array, mixes = false): ServerMessage {
   const tag = bytes[0] ?? 0
   try {
     switch (tag) {
       case tags.HEARTBEAT:
         return unpackHeartbeat(bytes)
       case tags.LOG:
-        return unpackLogMessage(bytes)
+        return unpackLogMessage(bytes, mixes)
       case tags.ACK:
         expectLength(bytes, shortBytes)
         return { type: 'ACK', index: countAt(viewOf(bytes), 1) }
@@ -122,7 +125,7 @@ export function unpackMessage(bytes: Uint8Array): ServerMessage {
         expectLength(bytes, shortBytes)
         return { type: 'HELD', batch: countAt(viewOf(bytes), 1) }
       case tags.UP:
-        return unpackUp(bytes)
+        return unpackUp(bytes, mixes)
     }
   } catch (error) {
     if (error instanceof MalformedBytes) throw new MalformedMessage(`${names[tag] ?? tag}: ${error.message}`)
@@ -131,11 +134,11 @@ export function unpackMessage(bytes: Uint8Array): ServerMessage {
   throw new MalformedMessage('not a message between servers')
 }
 
-function unpackUp(bytes: Uint8Array): ServerMessage {
+function unpackUp(bytes: Uint8Array, mixes: boolean): ServerMessage {
   const flags = flagsIn(bytes, flagPrompt + flagConfirm, upBytes)
   const view = viewOf(bytes)
   const batch = countAt(view, 2)
-  const runs = unpackBlock(bytes, view, upBytes, false, maxBatchEntries)
+  const runs = unpackRuns(bytes, view, upBytes, false, maxBatchEntries, mixes)
   // Written out, since copying fields that may be there or not is slow, and this is said most often.
   if (flags === 0) return { type: 'UP', batch, runs }
   return {
@@ -145,7 +148,7 @@ function unpackUp(bytes: Uint8Array): ServerMessage {
   }
 }
 
-function unpackLogMessage(bytes: Uint8Array): ServerMessage {
+function unpackLogMessage(bytes: Uint8Array, mixes: boolean): ServerMessage {
   const flags = flagsIn(bytes, flagAck + flagCut + flagPrompt + flagEverywhere + flagHeld, logBytes)
   const heldAt = (flags & flagEverywhere) === 0 ? logBytes : logBytes + 8
   const blockAt = (flags & flagHeld) === 0 ? heldAt : heldAt + 8
@@ -156,7 +159,7 @@ function unpackLogMessage(bytes: Uint8Array): ServerMessage {
   const ack = (flags & flagAck) !== 0
   const everywhere = (flags & flagEverywhere) === 0 ? undefined : countAt(view, logBytes)
   const held = (flags & flagHeld) === 0 ? undefined : countAt(view, heldAt)
-  const runs = unpackBlock(bytes, view, blockAt, true, maxBatchEntries) as LogRun[]
+  const runs = unpackRuns(bytes, view, blockAt, true, maxBatchEntries, mixes) as LogRun[]
   // As for UP.
   if (everywhere !== undefined && (flags & (flagCut + flagPrompt)) === 0) {
     if (held === undefined) return { type: 'LOG', from, runs, commit, ack, everywhere }

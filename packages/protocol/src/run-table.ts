@@ -25,6 +25,11 @@ export class RunTable {
 
   /** Whether one of these entries' numbers is here. */
   hasAnyOf({ publisher, firstN, lastN }: EntryRun): boolean {
+    return this.hasAnyBetween(publisher, firstN, lastN)
+  }
+
+  /** @internal */
+  hasAnyBetween(publisher: PublisherId, firstN: number, lastN: number): boolean {
     const next = this.#byPublisher.get(publisher)?.from(firstN)
     return next !== undefined && next.firstN <= lastN
   }

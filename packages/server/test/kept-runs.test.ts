@@ -18,7 +18,7 @@ const step = fc.oneof(
     weight: 4,
     arbitrary: fc.record({ do: fc.constant('append' as const), count: fc.integer({ min: 1, max: 9 }) }),
   },
-  // Enough for several pages.
+  // Enough for several compactions.
   {
     weight: 1,
     arbitrary: fc.record({ do: fc.constant('flood' as const), runs: fc.integer({ min: 100, max: 300 }) }),
@@ -116,10 +116,10 @@ test('many thousand short runs are dropped bit by bit, and those that remain are
   t.true(kept.isEmpty)
 })
 
-test('compacted runs keep their topics, marks and bodies across pages and drops, and release their frames', (t) => {
+test('compacted runs keep their topics, marks and bodies across joins and drops, and release their frames', (t) => {
   const kept = new KeptRuns(0)
   const runs = Array.from({ length: 5_000 }, (_, k) => {
-    const body = new Uint8Array([1, 30, 300, 2_048, 2_049][k % 5]!).fill(k)
+    const body = new Uint8Array([1, 30, 300, 8_192, 8_193][k % 5]!).fill(k)
     const about = k % 7 === 0 ? { topic: 'state', retain: 'keep' as const } : k % 3 ? { topic: `t/${k}` } : {}
     const run = EntryRun.of({ publisher, n: k + 1, kind: k % 33 ? 'activity' : 'access', body, ...about })
     return LogRun.ordered(run, asEpoch(`${1 + (k >> 10)}.r`), 2 ** 50 + 3 * k)

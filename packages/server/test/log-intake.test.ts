@@ -1,13 +1,6 @@
 /** The intake of the log alone: what continues ours, what cuts it, and what is acknowledged when. */
 import test from 'ava'
-import {
-  asPublisherId,
-  LogRun,
-  logRuns,
-  type EntryRun,
-  type LogEntry,
-  type ServerMessageOf,
-} from '@jwp/protocol'
+import { asPublisherId, LogRun, logRuns, EntryRun, type LogEntry, type ServerMessageOf } from '@jwp/protocol'
 import { LogIntake } from '#dist/core/replication/log/log-intake.js'
 import { bytes, effectsOf, Ground, namesIn, pending, pendingRun, term } from './support/pieces.js'
 import { partial } from './support/partial.js'
@@ -176,6 +169,8 @@ test('what the last parent was owed is not told to the next', (t) => {
 test('messages whose number another one has taken are counted', (t) => {
   const bench = new Bench()
   bench.isReplaced = true
+  for (const n of [1, 2])
+    bench.queue.add(EntryRun.cut(LogRun.of({ ...pending('a', n), epoch: term(1), timestamp: n })))
   bench.receive(1, ['a1', 'a2'])
   t.deepEqual(
     effectsOf(bench.take(), 'report').map(({ event }) => event),

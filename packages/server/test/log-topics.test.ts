@@ -8,7 +8,7 @@ import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 import { partial } from './support/partial.js'
 
 const runOf = (topic: string, count: number, index: number): LogRun =>
-  partial({ topic, count, byteLength: count, firstTimestamp: index })
+  partial({ topic, count, ends: Uint32Array.of(1, 2, 3), bodyStart: (k: number) => k, firstTimestamp: index })
 
 /** @returns by index: the topic, or the kind of another entry behind a colon */
 function fill(logTopics: LogTopics, entries: string[], runs: number, seed: number): void {

@@ -1,6 +1,7 @@
 /** The log by itself: what it holds, what a cut gives back, what a baseline remembers. */
 import test from 'ava'
 import { asEpoch, asPublisherId, countOf, entriesIn, LogRun, noPublisher, type LogEntry } from '@jwp/protocol'
+import { joinedInLog } from '@jwp/protocol/internal'
 import fc from 'fast-check'
 import { Log, LogGap } from '#dist/core/replication/log/log.js'
 
@@ -187,4 +188,21 @@ test('a few entries do not keep their large frame in memory', (t) => {
   log.append(LogRun.of(small))
   t.deepEqual(log.at(1), small)
   t.is(log.runFrom(1, 1).bytes.buffer.byteLength, 100)
+})
+
+test('a mixed run with a gap in any publisher is refused whole', (t) => {
+  const log = sample()
+  const [last, p, q] = [log.last, log.lastNumber(asPublisherId('p')), log.lastNumber(asPublisherId('q'))]
+  const runOf = (...numbered: [string, number][]): LogRun =>
+    joinedInLog(numbered.map(([name, n], k) => LogRun.of(entry('9.z', 100 + k, name, n))))
+  const numbers = (): number[] => ['p', 'q', 'new'].map((name) => log.lastNumber(asPublisherId(name)))
+  t.throws(() => log.append(runOf(['p', p + 1], ['new', 1], ['p', p + 2], ['q', q + 2])), {
+    instanceOf: LogGap,
+  })
+  t.deepEqual([log.last, ...numbers()], [last, p, q, 0])
+  log.append(runOf(['p', p + 1], ['new', 1], ['p', p + 2], ['q', q + 1]))
+  t.deepEqual(numbers(), [p + 2, q + 1, 1])
+  t.is(log.runFrom(last + 1, log.last).count, 1)
+  t.is(log.truncateTo(last + 1).length, 3)
+  t.deepEqual(numbers(), [p + 1, q, 0])
 })

@@ -83,6 +83,20 @@ test('the watermark waits for many slow sessions, and a faster one logs its own 
   t.deepEqual([resumed(next, 18), resumed(next, 19)], [['first q1'], []])
 })
 
+test('an acknowledgement waits one sweep for the slower sessions, but no longer than 250 ms', (t) => {
+  const { s, say, devices } = fleet(20)
+  const loggedIfOthersAre = (arePrompt: boolean): string[] =>
+    operationsDuring(s, () => {
+      say(...devices.map((_, k) => command(k, 'first')))
+      devices[19]!.acknowledge()
+      s.lone.pass(125)
+      if (arePrompt) for (const device of devices) device.acknowledge()
+      s.lone.pass(125)
+    })
+  t.deepEqual(loggedIfOthersAre(true), ['watermark'])
+  t.deepEqual(loggedIfOthersAre(false), ['progress'])
+})
+
 test('the watermark does not pass a session that has gone offline', (t) => {
   const { s, say, devices } = fleet(2)
   devices[0]!.close()

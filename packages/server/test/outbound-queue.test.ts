@@ -1,6 +1,7 @@
 /** The outbound queue: what clients publish within a turn is in it at once, and is one run per publisher at the turn's end. */
 import test from 'ava'
 import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId } from '@jwp/protocol'
+import { uniformRuns } from '@jwp/protocol/internal'
 import fc from 'fast-check'
 import { OutboundQueue } from '#dist/core/replication/log/outbound-queue.js'
 import { QueueJournal } from '#dist/core/replication/storage/queue-journal.js'
@@ -35,11 +36,13 @@ test('long runs are not copied, short ones between them become one', (t) => {
   t.is(queue.bytes, 20_060)
 })
 
-test('what is retained, and what is not, stay apart though one turn brings both', (t) => {
+test('one run of a turn tells what is retained from what is not', (t) => {
   const said = (n: number, retain?: 'keep' | 'clear') => ({ ...pending('a', n), topic: 'lamp', retain })
   const queue = queueWith(said(1, 'keep'), said(2), said(3), said(4, 'clear'))
+  const published = queue.takePublished()
+  t.is(published.length, 1)
   t.deepEqual(
-    queue.takePublished().map(({ firstN, lastN, retain }) => [firstN, lastN, retain]),
+    uniformRuns(published).map(({ firstN, lastN, retain }) => [firstN, lastN, retain]),
     [
       [1, 1, 'keep'],
       [2, 3, undefined],

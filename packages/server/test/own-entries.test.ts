@@ -24,6 +24,7 @@ class Bench {
     this.own = new OwnEntries({
       ...{ self: me, platform, log: new Log(platform), random: new Random(options.seed) },
       publish: ({ firstN }) => !this.used.has(firstN),
+      publishMessage: (_publisher, n) => !this.used.has(n),
       onForgotten: () => void this.wasForgotten++,
     })
   }

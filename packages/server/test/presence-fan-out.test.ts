@@ -60,7 +60,7 @@ class Bench {
       get base() {
         return bench().base
       },
-      runFrom: () => LogRun.of(login),
+      mixedRunFrom: () => LogRun.of(login),
       epochAt: () => epoch,
       lineageUpTo: (index: number): Lineage => [[epoch, index]],
       activitiesBetween: () => 0,

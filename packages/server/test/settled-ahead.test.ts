@@ -7,8 +7,8 @@ test('each held job that is done counts once, until its entry is applied or its 
   const settle = (outcome: string, ...indexes: number[]) =>
     Buffer.from(JSON.stringify([{ does: 'settle', group: 'g', member: 1, lease: 'l', outcome, indexes }]))
   const bodies = [settle('done', 1, 2), settle('done', 2, 9), settle('failed', 3)]
-  const runFrom = (index: number) => ({ kind: 'group', count: 1, bodyAt: () => bodies[index - 1] })
-  const log = { last: 3, lastEpoch: 'first', runFrom }
+  const mixedRunFrom = (index: number) => ({ kind: 'group', count: 1, bodyAt: () => bodies[index - 1] })
+  const log = { last: 3, lastEpoch: 'first', mixedRunFrom }
   const commit = { applied: 0 }
   const platform = { decodeUtf8: (bytes: Buffer) => bytes.toString() }
   const ahead = new SettledAhead({ log, commit, platform } as unknown as SettledAheadNeeds)

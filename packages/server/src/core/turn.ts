@@ -2,6 +2,7 @@
  * One turn: inputs are handled one by one, then `end` runs. The turn's output leaves as one batch per receiver, in the
  * order of the steps below.
  */
+import { mayRetain } from '@jwp/protocol/internal'
 import type { Housekeeping } from './broker/housekeeping.js'
 import type { Parts } from './parts.js'
 
@@ -50,7 +51,7 @@ export class Turn {
     // A scan allocates no memory for bodies, which projections keep only of retained messages and other entries.
     for (const stored of persistence.scanLog()) {
       if (commit.applied + stored.count >= commit.index) break
-      const run = stored.kind === 'activity' && stored.retain === undefined ? stored : stored.copy()
+      const run = stored.kind === 'activity' && !mayRetain(stored) ? stored : stored.copy()
       projections.applyRun(run, commit.advanceApplied(run.count) + 1 - run.count)
       if (run.kind !== 'activity') projections.endApply()
     }
@@ -180,7 +181,7 @@ export class Turn {
     log.compact(from - 1)
     let isNews = false
     let index = from
-    for (const run of log.runsBetween(from, to)) {
+    for (const run of log.mixedRunsBetween(from, to)) {
       projections.applyRun(run, index)
       index += run.count
       isNews ||= run.kind !== 'activity'

@@ -13,6 +13,7 @@ import {
   type MachineFacts,
   type ServerMessage,
 } from '@jwp/protocol'
+import { unpackMessage } from '@jwp/protocol/internal'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import type { DialAttempt, DialIdentity } from '@jwp/lines'
 import { dialLink, type Link } from '@jwp/transport'
@@ -144,7 +145,7 @@ export class LinkShell {
     if (this.#links.get(id) !== link) return false
     let message: ServerMessage | ForeignMessage
     try {
-      message = fromWire(raw, serverProtocolVersions)
+      message = raw instanceof Uint8Array ? unpackMessage(raw, true) : fromWire(raw, serverProtocolVersions)
       // What is packed is said again and again, and never first.
       const spoken = raw instanceof Uint8Array ? undefined : versionSpoken(raw)
       if (spoken !== undefined) this.#spoken.set(link, spoken)

@@ -26,7 +26,7 @@ export interface ClientServices {
   readonly clients: Only<'clients', 'opened' | 'publishBatch' | 'receive'>
   readonly sessions: Only<'sessions', 'close' | 'get'>
   readonly directory: Only<'directory', 'additions' | 'find'>
-  readonly readFlow: Only<'readFlow', 'isPausedByServer' | 'pause' | 'resume'>
+  readonly readFlow: Only<'readFlow', 'isAnyPaused' | 'isPausedByServer' | 'pause' | 'resume'>
   readonly role: Only<'role', 'isDraining'>
   readonly liveness: Only<'liveness', 'longStallEndedMs'>
   readonly draining: Only<'draining', 'takeSpareSlots'>

@@ -185,6 +185,7 @@ export function createReplication(
   const ownEntries: OwnEntries = new OwnEntries({
     ...early,
     publish: (run) => uplink.publish(run),
+    publishMessage: (publisher, n, message) => uplink.publishMessage(publisher, n, message),
     onForgotten: () => host.publishers.ownEntriesLost(),
   })
   const persistence: Persistence = new Persistence({

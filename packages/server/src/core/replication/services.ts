@@ -60,6 +60,8 @@ export type LogView = Pick<
   | 'lineage'
   | 'lineageUpTo'
   | 'marksOf'
+  | 'mixedRunFrom'
+  | 'mixedRunsBetween'
   | 'runFrom'
   | 'runUpTo'
   | 'runsBetween'
@@ -80,7 +82,10 @@ export interface LogServices {
 
 /** Appending to it. */
 export interface WriteServices {
-  readonly ownEntries: Pick<OwnEntries, 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'>
+  readonly ownEntries: Pick<
+    OwnEntries,
+    'mayContinueRun' | 'publish' | 'publishActivity' | 'publishJson' | 'publishLines'
+  >
   readonly levelGate: Pick<LevelGate, 'mayOccur' | 'needsOperator' | 'open' | 'whyNot'>
   readonly restoration: Pick<NumberRestoration, 'restore'>
   readonly uplink: Pick<Uplink, 'awaitHeld' | 'publish'>

@@ -9,7 +9,7 @@ import { pack, unpack } from 'msgpackr'
 import { DamagedData } from './record.js'
 
 /** Of a block: it has places for so many names only. */
-const limits: BatchLimits = { maxEntries: 32_768, maxBytes: 16_777_216 }
+const limits: BatchLimits = { maxEntries: 16_384, maxBytes: 16_777_216 }
 const lengthBytes = 4
 
 /** What is written in one go. */

@@ -1,7 +1,7 @@
 /** The `LogStore` of a data folder: the `log` table as of the last checkpoint. */
 import type { LogIndex, LogRun } from '@jwp/protocol'
-import { countOf, MalformedBytes, unpackLog } from '@jwp/protocol'
-import { entryCountOf } from '@jwp/protocol/internal'
+import { countOf, MalformedBytes } from '@jwp/protocol'
+import { entryCountOf, uniformFrom, uniformStart, unpackMixedLog } from '@jwp/protocol/internal'
 import type { LogStore, StoredBlock } from '@jwp/server/core'
 import type { LogBlocks } from './log-blocks.js'
 import { DamagedData, decodeBlock, uncheckedBlock } from './record.js'
@@ -40,7 +40,8 @@ export class DiskLogStore implements LogStore {
     const block = this.#block(index, this.#borrow)
     let { first } = block
     const run = block.runs.find(({ count }) => (first += count) > index)!
-    return { first: first - run.count, runs: [run.copy()] }
+    const start = uniformStart(run, index - first + run.count)
+    return { first: first - run.count + start, runs: [uniformFrom(run, start).copy()] }
   }
 
   /** @param isVerified the checksums need no second look. @throws DamagedData */
@@ -126,7 +127,9 @@ const contentOf = (record: Buffer, key: LogIndex): Buffer =>
 
 function runsIn(record: Buffer | undefined, key: LogIndex, isVerified: boolean): LogRun[] {
   try {
-    return record === undefined ? [] : unpackLog(isVerified ? uncheckedBlock(record) : contentOf(record, key))
+    return record === undefined
+      ? []
+      : unpackMixedLog(isVerified ? uncheckedBlock(record) : contentOf(record, key))
   } catch (error) {
     throw error instanceof MalformedBytes ? new DamagedData(error.message) : error
   }

@@ -4,6 +4,7 @@
  */
 import type { Address, LogIndex } from '@jwp/protocol'
 import { bytesOf, count } from '@jwp/protocol'
+import { uniformRuns } from '@jwp/protocol/internal'
 import type { LogStore, ServerInput, StoreChange, StoredBlock, StoredState } from '@jwp/server/core'
 import { CannotStart } from '../server-process-options.js'
 import { ChangeKeeper } from './change-keeper.js'
@@ -140,7 +141,9 @@ export class DiskStore {
   takeRestored(): { restored?: StoredState } {
     const { restored } = this.takeForCore()
     if (restored === undefined) return {}
-    return { restored: { ...restored, runs: [...this.#log.blocks()].flatMap(({ runs }) => runs) } }
+    return {
+      restored: { ...restored, runs: [...this.#log.blocks()].flatMap(({ runs }) => uniformRuns(runs)) },
+    }
   }
 
   #read(index: LogIndex, isSparse?: boolean): StoredBlock {

@@ -3,13 +3,18 @@
  * core changes afterwards, gets across. JSON stands in for MessagePack; what is bytes there is bytes here.
  */
 import { fromWire, PackedMessage, toWire, type ServerMessage } from '@jwp/protocol'
+import { unpackMessage } from '@jwp/protocol/internal'
 
 export function copyMessages(messages: readonly ServerMessage[]): ServerMessage[] {
-  return messages.map((message) => fromWire(copyOf(toWire(message))) as ServerMessage)
+  return messages.map((message) => {
+    const wire = toWire(message)
+    return wire instanceof PackedMessage
+      ? unpackMessage(wire.toBytes(), true)
+      : (fromWire(copyOf(wire)) as ServerMessage)
+  })
 }
 
 function copyOf(message: unknown): unknown {
-  if (message instanceof PackedMessage) return message.toBytes()
   const text = JSON.stringify(message, listed)
   // Few have bytes, and looking at each value costs several times the parsing.
   return text.includes('"bytes":[') ? JSON.parse(text, unlisted) : JSON.parse(text)

@@ -33,8 +33,8 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'publishers are told the place after the one of their message',
     file: 'server/dist/core/broker/publishing/acknowledgements.js',
-    from: 'positions?.add(run, first);',
-    to: 'positions?.add(run, first + 1);',
+    from: 'positions.add(part, first + k);',
+    to: 'positions.add(part, first + k + 1);',
     in: 'processes',
   },
   {

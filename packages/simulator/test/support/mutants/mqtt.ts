@@ -88,8 +88,8 @@ export const mqttMutants: readonly Mutant[] = [
   {
     title: 'MQTT: every copy of a will counts',
     file: sessions,
-    from: '? this.#takeWill(index, session, stamp, run.publisher)',
-    to: '? this.#takeWill(index, session, stamp, run.publisher) || true',
+    from: '? this.#takeWill(index, session, stamp, publisherAt(run, k))',
+    to: '? this.#takeWill(index, session, stamp, publisherAt(run, k)) || true',
     in: 'mqtt',
   },
   {

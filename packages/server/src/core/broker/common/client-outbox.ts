@@ -67,6 +67,7 @@ export class ClientOutbox<Effect = never> extends Outbox<Effect | ClientEffect> 
 
   deliver(all: readonly ClientId[], events: readonly StreamItem[]): void {
     const { adapter } = this
+    if (all.length === 1 && adapter?.owns(all[0]!) === true) return adapter.deliver(all, events)
     const clients = adapter === undefined || adapter.count === 0 ? all : all.filter((id) => !adapter.owns(id))
     if (clients.length > 0) this.push(this.defaultAdapter.deliver(clients, events))
     if (clients.length < all.length)

@@ -8,7 +8,14 @@ import type {
   Platform,
   RetainMark,
 } from '@jwp/protocol'
-import { deadLetterIn, decodeProperties, metaOfDeadLetter, withMeta } from '@jwp/protocol/internal'
+import {
+  deadLetterIn,
+  decodeProperties,
+  metaOfDeadLetter,
+  pooledBytes,
+  withMeta,
+  writeRecord,
+} from '@jwp/protocol/internal'
 
 /** A message ready for the log. */
 export interface StoredMessage {
@@ -52,6 +59,11 @@ const projectionMarks: readonly string[] = [
 
 export class MessageCodec {
   readonly #suffixes = new WeakMap<User, Uint8Array>()
+  /** A fleet often has one user, and then needs no entry per connection. */
+  readonly #last: { username: string | undefined; suffix: Uint8Array } = {
+    username: undefined,
+    suffix: new Uint8Array(0),
+  }
 
   constructor(private readonly platform: Platform) {}
 
@@ -60,9 +72,9 @@ export class MessageCodec {
     return stored.finishLine(payload, this.#suffixOf(user))
   }
 
-  /** For a payload of any bytes. Undefined: it is too large. */
+  /** For a payload of any bytes. The result may share a pool. Undefined: it is too large. */
   buildRaw(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
-    return stored.buildRecord(payload, meta, this.#suffixOf(user), this.platform)
+    return writeRecord(payload, meta, this.#suffixOf(user), this.platform, pooledBytes)
   }
 
   /** As `build`, with a `meta` if one is given. Undefined: it is too large. */
@@ -147,9 +159,11 @@ export class MessageCodec {
   }
 
   #suffixOf(user: User): Uint8Array {
+    if (user.username === this.#last.username) return this.#last.suffix
     let suffix = this.#suffixes.get(user)
     if (suffix === undefined)
       this.#suffixes.set(user, (suffix = stored.endingFor(user.username, this.platform)))
-    return suffix
+    this.#last.username = user.username
+    return (this.#last.suffix = suffix)
   }
 }

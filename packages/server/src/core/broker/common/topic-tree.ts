@@ -79,7 +79,7 @@ export class TopicTree<Value> {
   /** In a tree of filters: the values of those that match this topic. */
   matchedBy(topic: string): Value[] {
     const found: Value[] = []
-    if (!this.isEmpty) collect(this.#root, topic.split('/'), 0, !isReservedTopic(topic), found)
+    if (!this.isEmpty) collect(this.#root, topic, 0, !isReservedTopic(topic), found)
     return found
   }
 }
@@ -88,27 +88,47 @@ function* unreserved<Item>(byName: ReadonlyMap<string, Item>): Generator<Item> {
   for (const [name, item] of byName) if (!isReservedTopic(name)) yield item
 }
 
-/** Adds the values at and below this node whose filters match the topic's levels from `from` on. */
+/**
+ * Adds the values at and below this node whose filters match the rest of the topic. Every message passes here, so no
+ * name is split.
+ * @param from where the topic's next level begins; beyond its length if there is none
+ */
 function collect<Value>(
   node: Node<Value> | undefined,
-  keys: readonly string[],
+  topic: string,
   from: number,
   takesWildcards: boolean,
   found: Value[],
 ): void {
   if (node === undefined) return
-  let k = from
-  for (const level of levelsOf(node)) {
-    if (level === '#') return void found.push(node.value!)
-    if (k === keys.length || (level !== '+' && level !== keys[k])) return
-    k++
+  const { tail, next } = node
+  let at = from
+  for (let start = 1; start <= tail.length;) {
+    const length = levelEnd(tail, start) - start
+    if (length === 1 && tail[start] === '#') return void found.push(node.value!)
+    if (at > topic.length) return
+    const end = levelEnd(topic, at)
+    if (length !== 1 || tail[start] !== '+') {
+      if (length !== end - at) return
+      for (let k = 0; k < length; k++) if (tail.charCodeAt(start + k) !== topic.charCodeAt(at + k)) return
+    }
+    start += length + 1
+    at = end + 1
   }
-  const rest = takesWildcards ? node.next?.get('#')?.value : undefined
+  const rest = takesWildcards ? next?.get('#')?.value : undefined
   if (rest !== undefined) found.push(rest)
-  if (k < keys.length) {
-    if (takesWildcards) collect(node.next?.get('+'), keys, k + 1, true, found)
-    collect(node.next?.get(keys[k]!), keys, k + 1, true, found)
-  } else if (node.value !== undefined) found.push(node.value)
+  if (at > topic.length) {
+    if (node.value !== undefined) found.push(node.value)
+  } else if (next !== undefined) {
+    const end = levelEnd(topic, at)
+    if (takesWildcards) collect(next.get('+'), topic, end + 1, true, found)
+    collect(next.get(topic.slice(at, end)), topic, end + 1, true, found)
+  }
+}
+
+function levelEnd(name: string, from: number): number {
+  const slash = name.indexOf('/', from)
+  return slash === -1 ? name.length : slash
 }
 
 /** Ends the node before this level of its tail. Its content moves to a new node below it. */

@@ -1,6 +1,6 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
-import { isMemberTopic } from '@jwp/protocol/internal'
+import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import { sketchKeysOf, type LevelSketch } from '../history/level-sketch.js'
 import type { LoggedTopic } from '../history/log-topics.js'
 import { firstStretchOf } from '../history/message-expiry.js'
@@ -72,6 +72,9 @@ export class StreamReader implements LogProjection {
     const maxBytes = takeStep(stream)
     const skipsExpired = isBehind && !this.#isAdapters(stream)
     let maySkip = isBehind
+    /** The run at the cursor, which may be mixed, and the index before it. */
+    let run: LogRun | undefined
+    let before = 0
     while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
       const room = streams.roomIn(stream) - buffer.activities
       if (room === 0) break
@@ -87,18 +90,25 @@ export class StreamReader implements LogProjection {
       bytes += skipped * skippedEntryBytes
       maySkip = skipped === maxSkipped
       if (skipped > 0) continue
-      const run = log.runFrom(stream.cursor + 1, to)
+      if (run === undefined || stream.cursor < before || stream.cursor >= before + run.count) {
+        before = stream.cursor
+        run = log.mixedRunFrom(before + 1, applied)
+      }
+      const k = stream.cursor - before
+      const end = Math.min(run.count, to - before)
       if (run.kind === 'activity') {
         const first = stream.cursor + 1
-        const recipients = readingRights.among(
-          this.#subscribersOf(run.topic, stream, logTopics.at(first)),
-          run.topic,
-          first,
-          stream.clients,
-        )
+        const topic = topicAt(run, k)
+        const subscribers = this.#subscribersOf(topic, stream, logTopics.at(first))
+        const recipients = readingRights.among(subscribers, topic, first, stream.clients)
         maySkip = isBehind && recipients.length === 0
-        const stretch = skipsExpired && recipients.length > 0 ? firstStretchOf(this.needs, run) : undefined
-        const part = stretch === undefined || stretch.count === run.count ? run : run.slice(0, stretch.count)
+        if (recipients.length === 0) {
+          bytes += this.#pass(stream, uniformEnd(run, k, end) - k)
+          continue
+        }
+        const whole = uniformFrom(run, k, end)
+        const stretch = skipsExpired ? firstStretchOf(this.needs, whole) : undefined
+        const part = stretch === undefined ? whole : whole.slice(0, stretch.count)
         const hidden = stretch?.isExpired === true ? part.count : this.#hiddenIn(part, first, isBehind)
         bytes += this.#add(buffer, stream, part, recipients, hidden, maxBytes - bytes, room)
       } else if (run.kind === 'skip') {
@@ -116,11 +126,11 @@ export class StreamReader implements LogProjection {
         readingRights.begin(isBehind)
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
         // After a failover, each of thousands of streams passes thousands of logins.
-        stream.cursor += run.count
+        stream.cursor += end - k
         maySkip = isBehind
       } else {
         stream.cursor++
-        bytes += control.add(buffer, stream, run.entryAt(0))
+        bytes += control.add(buffer, stream, run.entryAt(k))
       }
     }
     writer.write(stream, buffer)
@@ -256,11 +266,7 @@ export class StreamReader implements LogProjection {
   ): number {
     const { control } = this.needs
     const first = stream.cursor + 1
-    if (recipients !== 'all' && recipients.length === 0) {
-      stream.cursor += run.count
-      control.schedulePosition(stream)
-      return passedRunBytes
-    }
+    if (recipients.length === 0) return this.#pass(stream, run.count)
     const count = Math.min(run.endWithin(0, maxBytes), room)
     const had = stream.had?.get(run.publisher) ?? 0
     const from = Math.min(count, Math.max(run.countUpTo(had), hidden))
@@ -274,6 +280,13 @@ export class StreamReader implements LogProjection {
       control.schedulePosition(stream)
     }
     return part.byteLength
+  }
+
+  /** Moves the stream past a run that none of its clients gets. @returns its cost in bytes */
+  #pass(stream: Stream, count: number): number {
+    stream.cursor += count
+    this.needs.control.schedulePosition(stream)
+    return passedRunBytes
   }
 
   /**

@@ -124,7 +124,7 @@ export abstract class GroupRows extends KeyedTable<unknown> {
     return this.#groups
   }
 
-  *matching(topic: string): Generator<Group> {
+  matching(topic: string): readonly Group[] {
     if (this.#byFilter === undefined) {
       const lists = new Map<string, Group[]>()
       for (const group of this.#groups.values())
@@ -132,7 +132,8 @@ export abstract class GroupRows extends KeyedTable<unknown> {
       this.#byFilter = new TopicTree()
       for (const [filter, groups] of lists) this.#byFilter.set(filter, groups)
     }
-    for (const groups of this.#byFilter.matchedBy(topic)) yield* groups
+    const lists = this.#byFilter.matchedBy(topic)
+    return lists.length === 1 ? lists[0]! : lists.flat()
   }
 
   protected set<Part extends keyof Parts>(

@@ -18,6 +18,7 @@ import {
   type Refusal,
   type Timestamp,
 } from '@jwp/protocol'
+import { topicAt, uniformEnd } from '@jwp/protocol/internal'
 import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 import { GroupRows, memberKey, type Group } from './group-rows.js'
@@ -128,10 +129,18 @@ export class Groups extends GroupRows {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    if (this.all.size === 0 || run.topic === undefined) return
-    if (isDeadLetterTopic(run.topic)) this.deadRevision++
-    const jobs = run.count - (this.needs.persistent.voids.has(first) ? 1 : 0)
-    for (const group of this.matching(run.topic)) {
+    for (let k = 0; k < run.count && this.all.size > 0;) {
+      const end = uniformEnd(run, k)
+      const topic = topicAt(run, k)
+      if (topic !== undefined)
+        this.#offer(topic, end - k - (this.needs.persistent.voids.has(first + k) ? 1 : 0))
+      k = end
+    }
+  }
+
+  #offer(topic: string, jobs: number): void {
+    if (isDeadLetterTopic(topic)) this.deadRevision++
+    for (const group of this.matching(topic)) {
       this.#count(group, jobs)
       for (const listener of this.listeners) listener(group.id)
     }

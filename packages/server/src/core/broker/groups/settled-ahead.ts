@@ -23,7 +23,7 @@ export class SettledAhead {
     if (this.#term !== log.lastEpoch) [this.#term, this.#found, this.#readUpTo] = [log.lastEpoch, [], 0]
     if (this.#found.length > 0) this.#found = this.#found.filter(([index]) => index > commit.applied)
     for (let first = Math.max(this.#readUpTo, commit.applied) + 1; first <= log.last;) {
-      const run = log.runFrom(first, log.last)
+      const run = log.mixedRunFrom(first, log.last)
       for (let k = 0; run.kind === 'group' && k < run.count; k++)
         for (const each of bodyOf({ kind: 'group', body: run.bodyAt(k) }, operationsShape, platform) ?? []) {
           if (each.does !== 'settle' || each.outcome !== 'done') continue

@@ -1,5 +1,6 @@
 /** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
 import type { EntryKind, LogEntry, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import { timestampAt, topicAt, uniformEnd } from '@jwp/protocol/internal'
 import { type LogProjection, entryOverheadBytes, type LogView } from '../../replication/services.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { TopicMatch } from '../sessions/topic-readers.js'
@@ -145,32 +146,40 @@ export class LogTopics implements LogProjection {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    if (!this.voids.has(first)) this.#add(run, first)
-    else if (run.count > 1) this.#add(run.slice(1), first + 1)
+    for (let k = 0; k < run.count;) {
+      const end = uniformEnd(run, k)
+      if (this.voids.size > 0 && this.voids.has(first + k)) k++
+      if (k < end) this.#add(run, k, end, first + k)
+      k = end
+    }
   }
 
   apply({ kind }: LogEntry, index: LogIndex): void {
     if (stopKinds.includes(kind)) this.#stops.push(index)
   }
 
-  #add(run: LogRun, first: LogIndex): void {
-    const { topic = '', count, byteLength, firstTimestamp } = run
+  /** Adds the uniform part of the run from position `from`, which is at the index `first`, up to before `to`. */
+  #add(run: LogRun, from: number, to: number, first: LogIndex): void {
+    const { columns } = run
+    const topic = topicAt(run, from) ?? ''
+    const count = to - from
     let totals = this.#totals.get(topic)
     if (totals === undefined) {
       this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0, readers: undefined, revision: 0 }))
       this.heapBytes += heapCosts.loggedTopic(topic)
     }
     // An equal string, so that the log keeps one per topic instead of one per run.
-    else if (topic !== '') (run as { topic: string }).topic = totals.topic
+    else if (topic !== '' && columns === undefined) (run as { topic: string }).topic = totals.topic
+    else if (topic !== '') for (let k = from; k < to; k++) columns!.topics[columns!.from + k] = totals.topic
     let page = this.#pages[this.#pages.length - 1]
     if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
-    const size = byteLength + count * entryOverheadBytes
+    const size = run.ends[to - 1]! - run.bodyStart(from) + count * entryOverheadBytes
     totals.count += count
     totals.bytes += size
     page.distinct = page.sketch = undefined
     const k = page.topics.push(totals) - 1
     page.indexes[k] = first
-    page.timestamps[k] = firstTimestamp
+    page.timestamps[k] = timestampAt(run, from)
     page.counts[k] = count
     page.sizes[k] = size
   }

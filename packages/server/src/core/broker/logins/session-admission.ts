@@ -92,7 +92,7 @@ export class SessionAdmission {
     { username }: Member,
     holder: Holder,
     id: number,
-    open: ReadonlySet<number>,
+    open: Pick<ReadonlySet<number>, 'has' | 'size'>,
   ): string | undefined {
     const { persistent, quotas } = this.needs
     const count = Math.max(open.size, persistent.takenBy(holder.key)?.taken.receipts ?? 0)

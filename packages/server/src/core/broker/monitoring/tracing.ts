@@ -3,6 +3,7 @@
  * server. Without an active trace, nothing is recorded or scanned.
  */
 import type { EntryRun, LogIndex } from '@jwp/protocol'
+import { uniformRuns } from '@jwp/protocol/internal'
 import type { LogFollower } from '../../replication/services.js'
 import { Arrivals, type Arrival } from './arrivals.js'
 import { reachOf, type AudienceNeeds } from './audience.js'
@@ -40,8 +41,10 @@ export class Tracing implements LogFollower {
   /** Entries were queued here to await their log indexes. */
   arrived(run: EntryRun, from: Arrival['from']): void {
     if (this.#traces.size === 0 || run.kind !== 'activity') return
-    for (const trace of this.#traces.values())
-      if (trace.matches(run.topic)) return this.#arrivals.came(run, { atMs: this.needs.time.nowMs, from })
+    const traces = [...this.#traces.values()]
+    for (const part of uniformRuns([run]))
+      if (traces.some((trace) => trace.matches(part.topic)))
+        this.#arrivals.came(part, { atMs: this.needs.time.nowMs, from })
   }
 
   truncateTo(end: LogIndex): void {

@@ -5,7 +5,6 @@
 import {
   asPublisherId,
   goneBodyShape,
-  hasMeta,
   isRestoredTerm,
   metaOf,
   ticksPerMs,
@@ -16,6 +15,7 @@ import {
   type PublisherId,
   type Timestamp,
 } from '@jwp/protocol'
+import { hasMetaMember, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { bodyOf, defined } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
@@ -107,19 +107,30 @@ export class PersistentSessions extends SessionRows {
     }
   }
 
-  /** A message that names its connection is published after another kind of entry, so it begins a run. */
-  applyActivities(run: LogRun, index: LogIndex): void {
-    if (!hasMeta(run.bytes, run.start)) return
-    const { session, stamp, receipt, origin, resent } = metaOf(run.bodyAt(0), this.needs.platform)
-    if (session === undefined) return
-    if (origin?.length === 3 && !this.#receiveResendable(index, session, origin, run.firstTimestamp))
-      this.voids.add(index)
-    if (stamp === undefined) return
+  /** A message that may be void is published so that it begins a uniform run. */
+  applyActivities(run: LogRun, first: LogIndex): void {
+    for (let k = 0; k < run.count; k = uniformEnd(run, k))
+      if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
+        this.voids.add(first + k)
+  }
+
+  #mayBeVoid(bytes: Uint8Array, start: number): boolean {
+    return (
+      hasMetaMember(bytes, start, 'stamp') || (this.expectsResends && hasMetaMember(bytes, start, 'origin'))
+    )
+  }
+
+  #counts(run: LogRun, k: number, index: LogIndex): boolean {
+    const { session, stamp, receipt, origin, resent } = metaOf(run.bodyAt(k), this.needs.platform)
+    if (session === undefined) return true
+    const timestamp = timestampAt(run, k)
+    const isFirst = origin?.length !== 3 || this.#receiveResendable(index, session, origin, timestamp)
+    if (stamp === undefined) return isFirst
     const counts =
       receipt === undefined
-        ? this.#takeWill(index, session, stamp, run.publisher)
-        : this.#receive(index, session, stamp, receipt, resent === true ? 0 : run.firstTimestamp)
-    if (!counts) this.voids.add(index)
+        ? this.#takeWill(index, session, stamp, publisherAt(run, k))
+        : this.#receive(index, session, stamp, receipt, resent === true ? 0 : timestamp)
+    return isFirst && counts
   }
 
   apply(entry: LogEntry, index: LogIndex): void {

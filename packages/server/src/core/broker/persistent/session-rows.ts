@@ -100,6 +100,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
+  /** The rows of resends, and the sessions that may get some. */
+  #resending = 0
   /** The sessions with progress that follows no watermark. */
   protected readonly detached = new Set<string>()
   /** Called when a session connects or ends, or its will changes; with the empty key for a server's state. */
@@ -111,6 +113,11 @@ export abstract class SessionRows extends KeyedTable<unknown> {
 
   get sessions(): ReadonlyMap<string, rows.SessionRow> {
     return this.#sessions
+  }
+
+  /** False: no QoS 1 message can be taken for a resend, or for the original of one. */
+  protected get expectsResends(): boolean {
+    return this.#resending > 0
   }
 
   /** The number of connections by server. */
@@ -192,6 +199,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     for (const quota of quotaNames) this.usage[quota].settle(path)
     if (name.startsWith('s$share/'))
       add(this.#shares, name.slice(1), Number(row !== undefined) - Number(parts.has(name)))
+    if (name[0] === 'r') this.#resending += Number(row !== undefined) - Number(parts.has(name))
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)
@@ -223,6 +231,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
 
   #count(row: rows.SessionRow | undefined, more: number): void {
     if (row === undefined) return
+    if (row.resendsUntil !== undefined) this.#resending += more
     if (row.endedAt === undefined) add(this.#connectedAt, row.home, more)
   }
 }

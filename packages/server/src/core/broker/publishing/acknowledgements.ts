@@ -1,5 +1,6 @@
 /** Sends clients with `numbersMessages` one cumulative acknowledgement per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { LogProjection } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import { MessagePositions } from './message-positions.js'
@@ -85,8 +86,18 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    this.#progress.get(run.publisher)?.positions?.add(run, first)
-    this.logged(run.publisher, run.lastN, first + run.count - 1)
+    for (let k = 0; k < run.count && this.#progress.size > 0;) {
+      const end = publisherEnd(run, k)
+      const publisher = publisherAt(run, k)
+      const positions = this.#progress.get(publisher)?.positions
+      while (positions !== undefined && k < end) {
+        const part = uniformFrom(run, k, end)
+        positions.add(part, first + k)
+        k += part.count
+      }
+      this.logged(publisher, numberAt(run, end - 1), first + end - 1)
+      k = end
+    }
   }
 
   apply(entry: LogEntry, index: LogIndex): void {

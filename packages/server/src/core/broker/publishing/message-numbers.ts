@@ -3,6 +3,7 @@
  * the missing one arrives or is withdrawn.
  */
 import { EntryRun, maxIdWindow, type FinishedLines, type PublisherId, type TopicStretch } from '@jwp/protocol'
+import { runsOfLines } from '@jwp/protocol/internal'
 import type { Acknowledgements } from './acknowledgements.js'
 import type { StoredMessage } from '../common/message-codec.js'
 import { heapCosts } from '../quotas/heap-costs.js'
@@ -80,18 +81,10 @@ export class MessageNumbers {
   }
 
   /** Fast path for a session's next messages. False: use the slow path; some may already be published. */
-  takeBatch(
-    session: NumberedSession,
-    { bytes, ends }: FinishedLines,
-    topics: readonly TopicStretch[],
-  ): boolean {
-    const all = new EntryRun(session.publisher, 'activity', session.receivedUpTo + 1, bytes, 0, ends)
-    let from = 0
-    for (const { topic, end } of topics) {
-      const run = all.slice(from, end).about(topic)
+  takeBatch(session: NumberedSession, lines: FinishedLines, topics: readonly TopicStretch[]): boolean {
+    for (const run of runsOfLines(session.publisher, session.receivedUpTo + 1, lines, topics)) {
       if (!this.needs.uplink.publish(run)) return false
       session.receivedUpTo = run.lastN
-      from = end
     }
     this.#awaitLevel(session)
     return true
@@ -168,7 +161,11 @@ export class MessageNumbers {
     if (whyNot !== undefined)
       throw new InvalidCommand(`id ${session.receivedUpTo + 1} is missing, and ${whyNot}`, 'no-room')
     this.needs.connectionUsage.add(client, heapBytesOf(message))
-    session.early.set(id, message)
+    // Its body may be part of a pool.
+    session.early.set(
+      id,
+      length < message.body.buffer.byteLength ? { ...message, body: new Uint8Array(message.body) } : message,
+    )
     session.earlyBytes += length
   }
 }

@@ -52,11 +52,7 @@ export class Publishing {
       const refused = this.#check(client.member, stored)
       if (refused !== undefined) throw refused
       if (isNumbered) numbers.take(client.session!, id!, conditional ?? stored)
-      else
-        pending = this.#append(
-          stored,
-          message.meta?.stamp !== undefined || message.meta?.origin?.length === 3,
-        )
+      else pending = this.#append(stored, message.meta)
     }
     backpressure.apply(client)
     return pending
@@ -142,7 +138,7 @@ export class Publishing {
     const refused = this.#check(author && { ...author, rules }, message)
     if (refused?.reason === 'forbidden') message.topic = deniedWillsTopic
     else if (refused !== undefined) this.#giveUpRetaining(topic)
-    return this.#append(refused === undefined ? message : { ...message, retain: undefined }, true)
+    return this.#append(refused === undefined ? message : { ...message, retain: undefined }, 'will')
   }
 
   /** The message as the log stores it, with `authenticated_user`. @throws RefusedMessage */
@@ -226,10 +222,14 @@ export class Publishing {
     clearOutdated(this.needs, topic)
   }
 
-  /** @param isDeduplicated the projection of persistent sessions checks it for a repeat, so it starts a run */
-  #append(message: StoredMessage, isDeduplicated: boolean): PendingEntry {
+  /**
+   * A will, and a message that the projection of persistent sessions checks for a repeat, must begin a uniform run. The
+   * barrier for a will or a receipt also tells every server that its tables may change.
+   */
+  #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
     const { ownEntries, turnChanges } = this.needs
-    if (isDeduplicated) {
+    const isRecorded = meta === 'will' || meta?.stamp !== undefined
+    if (isRecorded || (meta?.origin?.length === 3 && ownEntries.mayContinueRun(message.topic))) {
       turnChanges.note()
       ownEntries.publish('barrier', new Uint8Array(0))
     }

@@ -3,6 +3,7 @@
  * That is many times the size of small entries, so `--retention-bytes` alone does not bound it.
  */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
+import { retainAt, topicAt, uniformEnd } from '@jwp/protocol/internal'
 import type { LogProjection, Restart } from '../../replication/services.js'
 import { firstWhere } from '../common/first-where.js'
 import { heapFor } from './quotas.js'
@@ -47,10 +48,15 @@ export class LogMemory implements LogProjection {
     return (this.#marks[first] ?? this.#marks.at(-1)!)[0]
   }
 
-  applyActivities({ count, retain, topic = '' }: LogRun, first: LogIndex): void {
-    const inMemory = this.#hasDisk ? 0 : runBytes + topic.length
-    const undo = retain === undefined ? 0 : count * (retainedBytes + 2 * topic.length)
-    this.#add(first + count - 1, indexedRunBytes + inMemory + undo)
+  applyActivities(run: LogRun, first: LogIndex): void {
+    for (let k = 0; k < run.count;) {
+      const end = uniformEnd(run, k)
+      const { length } = topicAt(run, k) ?? ''
+      const inMemory = this.#hasDisk ? 0 : runBytes + length
+      const undo = retainAt(run, k) === undefined ? 0 : (end - k) * (retainedBytes + 2 * length)
+      this.#add(first + end - 1, indexedRunBytes + inMemory + undo)
+      k = end
+    }
   }
 
   apply({ body }: LogEntry, index: LogIndex): void {

@@ -14,7 +14,7 @@ import {
   type LogIndex,
   type Timestamp,
 } from '@jwp/protocol'
-import { withMeta } from '@jwp/protocol/internal'
+import { retainAt, topicAt, withMeta } from '@jwp/protocol/internal'
 import { bodyOf } from '../common/keyed-table.js'
 import { conflictsTopic } from '../common/message-codec.js'
 import type { CommonParts } from '../common/parts.js'
@@ -39,8 +39,9 @@ export class Conditions {
 
   /** @returns the next entries of this run for the log: all up to a conditional one, or that one alone, decided */
   nextOf(run: EntryRun): EntryRun {
-    if (!mayHaveConditions(run)) return run
+    if (run.columns === undefined && !mayHaveCondition(run)) return run
     for (let k = 0; k < run.count; k++) {
+      if (!mayHaveCondition(run, k)) continue
       const { ifLast } = metaOf(run.bodyAt(k), this.needs.platform)
       if (ifLast === undefined) continue
       if (k > 0) return run.slice(0, k)
@@ -76,9 +77,7 @@ export class Conditions {
       return LogRun.of({ ...entry, ...(isLast && { retain }), body: withMeta(entry.body, meta, platform)! })
     }
     const requeued = runs.flatMap((run) =>
-      mayHaveConditions(run)
-        ? Array.from({ length: run.count }, (_, k) => settled(run.slice(k, k + 1)))
-        : run,
+      mayHaveCondition(run) ? Array.from({ length: run.count }, (_, k) => settled(run.slice(k, k + 1))) : run,
     )
     for (const topic of undecided) {
       const info = `the promoted root lacks a compare-and-set on ${topic} that may have been acknowledged: it is decided again, and is lost if the topic has changed`
@@ -136,5 +135,5 @@ export class Conditions {
   }
 }
 
-const mayHaveConditions = ({ retain, topic }: EntryRun): boolean =>
-  retain !== undefined || topic === conflictsTopic
+const mayHaveCondition = (run: EntryRun, k = 0): boolean =>
+  retainAt(run, k) !== undefined || topicAt(run, k) === conflictsTopic

@@ -14,7 +14,16 @@ import {
   type Platform,
   type RetainedRow,
 } from '@jwp/protocol'
-import { isMemberTopic, withMeta } from '@jwp/protocol/internal'
+import {
+  hasMetaMember,
+  isMemberTopic,
+  mayRetain,
+  retainAt,
+  stampOf,
+  uniformEnd,
+  uniformFrom,
+  withMeta,
+} from '@jwp/protocol/internal'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import { bodyOf } from '../common/keyed-table.js'
 import {
@@ -80,7 +89,8 @@ export class Retained implements TableProjection {
   #steps: Step[] = []
   #bytes = 0
   #orders = 0
-  #tree = new TopicTree<RetainedRow>()
+  /** The topics of the rows. */
+  #tree = new TopicTree<string>()
   #changes = 0
   #settled: LogIndex = 0
   /** Topics whose last change was truncated. It will be logged again, and needs no merge. */
@@ -151,14 +161,14 @@ export class Retained implements TableProjection {
 
   /** In log order. */
   matching(filter: string): RetainedRow[] {
-    return [...this.#tree.matching(filter)].sort((a, b) => a.index - b.index)
+    return [...this.#rowsMatching(filter)].sort((a, b) => a.index - b.index)
   }
 
   /** False: no readable topic matches. It gives up after a few hundred that are not. */
   mayMatch(filter: string, mayRead: (topic: string) => boolean = () => true): boolean {
     if (isExactFilter(filter)) return this.#rows.has(filter) && mayRead(filter)
     let left = 256
-    for (const { topic } of this.#tree.matching(filter)) if (--left === 0 || mayRead(topic)) return true
+    for (const topic of this.#tree.matching(filter)) if (--left === 0 || mayRead(topic)) return true
     return false
   }
 
@@ -182,12 +192,19 @@ export class Retained implements TableProjection {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    if (run.retain === undefined) return
+    if (!mayRetain(run)) return
+    for (let k = 0; k < run.count; k = uniformEnd(run, k))
+      if (retainAt(run, k) !== undefined) this.#applyUniform(uniformFrom(run, k), first + k)
+  }
+
+  #applyUniform(run: LogRun, first: LogIndex): void {
     if (isMemberTopic(run.topic!)) return this.#changeMember(run, first)
     for (let k = this.needs.persistent.voids.has(first) ? 1 : 0; k < run.count; k++) {
-      const source = this.#sourceOf(run.bodyAt(k))
-      if (source === undefined || !this.#isOvertaken(run.topic!, source))
-        this.#change(first + k, run.topic!, rowOf(run, k, first + k), run.firstTimestamp + k, source)
+      const row = rowOf(run, k, first + k)
+      const body = row?.line ?? run.bodyAt(k)
+      if (this.#isOvertaken(run.topic!, body)) continue
+      const source = row === undefined ? this.#sourceOf(body) : undefined
+      this.#change(first + k, run.topic!, row, run.firstTimestamp + k, source)
     }
   }
 
@@ -277,7 +294,7 @@ export class Retained implements TableProjection {
   #purge(entry: LogEntry, index: LogIndex): void {
     const purge = bodyOf(entry, purgeBodyShape, this.needs.platform)
     if (purge === undefined) return
-    for (const { topic, timestamp } of [...this.#tree.matching(purge.filter)])
+    for (const { topic, timestamp } of [...this.#rowsMatching(purge.filter)])
       if (timestamp <= purge.before) this.#put(index, topic, undefined)
   }
 
@@ -306,8 +323,12 @@ export class Retained implements TableProjection {
   }
 
   /** A later connection of the same client has changed the topic, before a merge brought this message. */
-  #isOvertaken(topic: string, [session, stamp]: Source): boolean {
+  #isOvertaken(topic: string, body: Uint8Array): boolean {
     const row = this.#rows.get(topic)
+    // The stamps alone mostly tell, which saves parsing both messages.
+    if (row !== undefined && stampOf(row.line) <= stampOf(body)) return false
+    const [session, stamp = Infinity] = this.#sourceOf(body) ?? []
+    if (session === undefined) return false
     const last = row === undefined ? this.needs.clears.rows.get(topic)?.source : this.#sourceOf(row.line)
     return last?.[0] === session && last[1] > stamp
   }
@@ -328,12 +349,16 @@ export class Retained implements TableProjection {
     this.#put(index, topic, row)
   }
 
+  *#rowsMatching(filter: string): Generator<RetainedRow> {
+    for (const topic of this.#tree.matching(filter)) yield this.#rows.get(topic)!
+  }
+
   /** Undefined: so many rows match that a scan, which can pause, is better than sorting them. */
   #fewMatches(filters: readonly string[]): RetainedRow[] | undefined {
     const most = Math.max(1_024, this.#rows.size / 16)
     const found = new Set<RetainedRow>()
     for (const filter of filters)
-      for (const row of this.#tree.matching(filter)) if (found.add(row).size > most) return undefined
+      for (const row of this.#rowsMatching(filter)) if (found.add(row).size > most) return undefined
     return [...found].sort((a, b) => a.index - b.index)
   }
 
@@ -349,7 +374,7 @@ export class Retained implements TableProjection {
     this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
     this.usage.topics.settle(topic)
     if (row === undefined) this.#tree.delete(topic)
-    else this.#tree.set(topic, row)
+    else if (before === undefined) this.#tree.set(topic, topic)
     // Delete first, to keep the map in log order.
     this.#rows.delete(topic)
     if (row !== undefined) this.#rows.set(topic, row)
@@ -373,14 +398,14 @@ export class Retained implements TableProjection {
     this.#rows = rows
     this.#orders++
     this.#tree = new TopicTree()
-    for (const row of rows.values()) this.#tree.set(row.topic, row)
+    for (const topic of rows.keys()) this.#tree.set(topic, topic)
   }
 
   /** @returns its owner */
   #count(row: RetainedRow | undefined, sign: 1 | -1): string | undefined {
     if (row === undefined) return undefined
     const owner = this.ownerOf(row)
-    const { ttl } = metaOf(row.line, this.needs.platform)
+    const ttl = hasMetaMember(row.line, 0, 'ttl') ? metaOf(row.line, this.needs.platform).ttl : undefined
     if (ttl !== undefined && sign === 1) this.expiring.set(row, lifetimeMsOf(ttl))
     else if (ttl !== undefined) this.expiring.delete(row)
     this.#bytes += sign * bytesOf(row)
@@ -404,7 +429,11 @@ function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined
   if (run.retain === 'clear') return undefined
   const { publisher, epoch, firstN, firstTimestamp, topic } = run
   return {
-    ...{ topic: topic!, line: run.bodyAt(k), publisher, epoch, index },
+    topic: topic!,
+    line: run.bodyAt(k),
+    publisher,
+    epoch,
+    index,
     n: firstN + k,
     timestamp: firstTimestamp + k,
   }

@@ -3,13 +3,13 @@
  * that attaches withdraws the queued changes, and their servers decide again from the current table.
  */
 import { EntryRun, metaOf } from '@jwp/protocol'
-import { isMemberTopic } from '@jwp/protocol/internal'
+import { isMemberTopic, mayRetain, uniformRuns } from '@jwp/protocol/internal'
 import type { CommonParts } from '../common/parts.js'
 
 const nothing = new Uint8Array(0)
 
 export function withdrawStaleChanges({ queue, platform }: CommonParts): void {
-  for (const run of queue.all()) {
+  for (const run of uniformRuns(queue.all().filter(mayRetain))) {
     if (run.retain === undefined || !isMemberTopic(run.topic!)) continue
     for (let k = 0; k < run.count; k++) {
       const { publisher, n, body } = run.pendingAt(k)

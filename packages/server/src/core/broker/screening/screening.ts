@@ -50,7 +50,7 @@ export class Screening implements Screens {
     const { directory, permissions, amendments, log, commit } = this.needs
     if (directory.size > 0 || permissions.size > 0 || log.last - commit.applied > maxSearchedEntries)
       return true
-    for (const run of log.runsBetween(commit.applied + 1, log.last))
+    for (const run of log.mixedRunsBetween(commit.applied + 1, log.last))
       if (ruleKinds.includes(run.kind)) return true
     return amendments.rows()[Symbol.iterator]().next().done !== true
   }

@@ -15,6 +15,7 @@ import {
   type LogRun,
   type PublisherId,
 } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 import type { ReplicationHost } from '../../replication/host.js'
 import type { Restart } from '../../replication/services.js'
 import type { Sessions } from './sessions.js'
@@ -85,7 +86,8 @@ export class PublisherOwners extends KeyedTable<string> {
   }
 
   applyActivities(run: LogRun): void {
-    if (run.firstN === 1) this.#began(run.publisher, this.needs.codec.userOf(run.bodyAt(0)))
+    for (let k = 0; k < run.count; k = publisherEnd(run, k))
+      if (numberAt(run, k) === 1) this.#began(publisherAt(run, k), this.needs.codec.userOf(run.bodyAt(k)))
   }
 
   apply(entry: LogEntry, index: LogIndex): void {

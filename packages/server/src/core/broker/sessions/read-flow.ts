@@ -26,6 +26,12 @@ export class ReadFlow implements SessionListener {
 
   constructor(private readonly needs: ReadFlowNeeds) {}
 
+  /** False: no client is paused or throttled. */
+  get isAnyPaused(): boolean {
+    const { deciding, 'too-fast': tooFast, subscribing, 'not-reading': notReading } = this.#paused
+    return deciding.size + tooFast.size + subscribing.size + notReading.size + this.#throttled.size > 0
+  }
+
   isPaused(client: ClientState): boolean {
     const { deciding, 'too-fast': tooFast, subscribing, 'not-reading': notReading } = this.#paused
     return deciding.has(client) || tooFast.has(client) || subscribing.has(client) || notReading.has(client)
@@ -52,7 +58,8 @@ export class ReadFlow implements SessionListener {
   }
 
   resume(client: ClientState, reason: PauseReason): void {
-    if (!this.#paused[reason].delete(client) || this.isPaused(client)) return
+    const paused = this.#paused[reason]
+    if (paused.size === 0 || !paused.delete(client) || this.isPaused(client)) return
     this.needs.onResumed(client)
     this.needs.outbox.push({ type: 'resume-client', client: client.id })
   }

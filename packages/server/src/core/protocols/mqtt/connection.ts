@@ -22,6 +22,7 @@ import {
 } from './packets.js'
 import { isBridgeState, Receiving } from './receiving.js'
 import { classify, reasonFor, type Rejection } from './refusals.js'
+import { leastWindow } from './sending.js'
 import { Session } from './session.js'
 import type { Statistics } from './statistics.js'
 import { Tenure } from './tenure.js'
@@ -47,13 +48,14 @@ export class Connection {
   session: Session | undefined
   #receiving: Receiving | undefined
   /** Packets that followed CONNECT before it was answered. */
-  #early: ClientPacket[] = []
+  #early: ClientPacket[] | undefined
   /**
    * A change of subscriptions waits for the client's earlier messages, so that it applies only to later ones and finds
    * what the client has just retained. Later requests wait behind it.
    */
   readonly #deferred = new Fifo<Request>()
   #hasDeferredPayload = false
+  #hasAliases = false
   /** Its socket has closed before CONNACK. */
   #isLingering = false
   #login: QueuedLogin | undefined
@@ -68,6 +70,8 @@ export class Connection {
   readonly backlog: InputBacklog
   /** It has logged in, and waits for the input of the connection that it will take over. */
   #isQueued = false
+  /** Something other than its own messages has happened since `advance`, or its session waits. */
+  isSessionDue = true
 
   /** @param isSessionBusy whether a connection to this server holds that session, and has input waiting */
   constructor(
@@ -109,7 +113,8 @@ export class Connection {
    * @returns when to call again
    */
   keepAliveIfPaused(): number {
-    const { time } = this.needs
+    const { time, readFlow } = this.needs
+    if (!readFlow.isAnyPaused) return Infinity
     if (this.session === undefined || !this.backlog.checkPause() || this.#keepAliveSeconds === 0)
       return Infinity
     this.client.heardMs = time.nowMs
@@ -133,13 +138,21 @@ export class Connection {
       this.close({ reason: reasons.notAuthorized, info: 'this user name is registered now: log in again' })
   }
 
+  /** @param bytes the heap that the client's topic aliases take */
+  countAliases(bytes: number): void {
+    this.#hasAliases = true
+    this.isSessionDue ||= bytes !== this.memory.aliasBytes
+    this.memory.aliasBytes = bytes
+  }
+
   receive(packet: ClientPacket): void {
+    this.isSessionDue ||= packet.type !== 'publish'
     this.checkName()
     if (this.#isOver) return
     if (this.session !== undefined) return this.#run(packet, this.session)
     const noRoom = this.memory.hold(packet)
     if (noRoom !== undefined) this.close(noRoom)
-    else if (this.#connect !== undefined) this.#early.push(packet)
+    else if (this.#connect !== undefined) (this.#early ??= []).push(packet)
     else if (packet.type === 'connect') this.#logIn(packet)
     else if (packet.type === 'violation') this.close(packet)
     else {
@@ -177,30 +190,29 @@ export class Connection {
    */
   advance(isIsolated: boolean): boolean | PendingEntry {
     const { sessionOperations, readFlow, streams, outbox } = this.needs
-    if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
-    if (!this.#isOver && !this.#isQueued && this.session === undefined && this.connecting?.advance() === true)
-      this.#accept(this.connecting)
+    if (this.isSessionDue) this.#prepare()
     const { session, client } = this
-    const noRoom = this.#isOver || session === undefined ? undefined : this.memory.countAliases()
-    if (noRoom !== undefined) this.close(noRoom)
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
-    this.#runDeferred(session)
-    if (this.#isOver) return false
-    const isWaiting = session.advance() || this.#deferred.length > 0
-    const { replies } = this.#receiving!
-    const packets: ServerPacket[] = []
     const { committed } = sessionOperations
-    const take = (queue: Fifo<readonly [ServerPacket, PendingEntry]>): void => {
-      while (queue.length > 0 && queue.first![1].n <= committed) packets.push(queue.shift()![0])
+    const packets: ServerPacket[] = []
+    if (this.isSessionDue) {
+      const isWaiting = session.advance() || this.#deferred.length > 0
+      takeCommitted(session.outgoing, committed, packets)
+      // This turn's packets are held until it ends, so they count until the next one, unless they are few.
+      const leaving = packets.length > leastWindow ? packets.length : 0
+      session.queueing.account(leaving)
+      this.isSessionDue = isWaiting || session.outgoing.length + leaving > 0
     }
-    take(session.outgoing)
-    if (!isIsolated || !this.connecting!.isPersistent) take(replies)
+    const isWaiting = this.isSessionDue
+    const { replies } = this.#receiving!
+    if (!isIsolated || !session.isPersistent) takeCommitted(replies, committed, packets)
     if (packets.length > 0) outbox.push({ type: 'mqtt-send', client: client.id, packets })
     // Answers must not pile up, in the log's queue or for a client that does not read them.
-    if (replies.length + session.outgoing.length > 2 * receiveMaximum || this.#defersTooMuch)
-      readFlow.pause(client, 'subscribing')
+    const isPiledUp = replies.length + (isWaiting ? session.outgoing.length : 0) > 2 * receiveMaximum
+    if (isPiledUp || (isWaiting && this.#defersTooMuch)) readFlow.pause(client, 'subscribing')
     else readFlow.resume(client, 'subscribing')
-    this.#unread = streams.isBlocked(client.id) ? this.#unread + packets.length : 0
+    if (this.#unread + packets.length > 0)
+      this.#unread = streams.isBlocked(client.id) ? this.#unread + packets.length : 0
     if (this.#unread > 4 * receiveMaximum) readFlow.pause(client, 'not-reading')
     const awaited = replies.first?.[1]
     if (isWaiting || awaited === undefined) return isWaiting
@@ -230,7 +242,8 @@ export class Connection {
    */
   socketClosed(): boolean {
     if (this.session !== undefined) this.#runDeferred(this.session, true)
-    const hasRequests = this.#early.some(({ type }) => type === 'publish' || type.endsWith('subscribe'))
+    const hasRequests =
+      this.#early?.some(({ type }) => type === 'publish' || type.endsWith('subscribe')) ?? false
     return (this.#isLingering = hasRequests && this.memory.linger())
   }
 
@@ -251,6 +264,18 @@ export class Connection {
     if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0)
       this.needs.publishing.publishWill(will)
     sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill })
+  }
+
+  /** Continues its login, and runs the requests that may run now. */
+  #prepare(): void {
+    if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
+    if (!this.#isOver && !this.#isQueued && this.session === undefined && this.connecting?.advance() === true)
+      this.#accept(this.connecting)
+    const { session } = this
+    if (this.#isOver || session === undefined) return
+    const noRoom = this.#hasAliases ? this.memory.countAliases() : undefined
+    if (noRoom !== undefined) this.close(noRoom)
+    this.#runDeferred(session)
   }
 
   #tellUnavailable(info: string): void {
@@ -378,7 +403,9 @@ export class Connection {
     this.statistics.accepted(this.client.id, this.session, packet.maximumPacketSize)
     if (willRejection !== undefined) this.drops.add(connecting, 'the will', packet.will!.topic, willRejection)
     this.memory.release()
-    for (const early of this.#early.splice(0)) this.receive(early)
+    const early = this.#early ?? []
+    this.#early = undefined
+    for (const each of early) this.receive(each)
     if (!this.#isLingering || this.#isOver) return
     this.#runDeferred(this.session, true)
     if (!this.#isOver) this.close()
@@ -404,6 +431,7 @@ export class Connection {
       case 'unsubscribe':
         if (this.#deferred.length === 0 && this.#mayRun(packet)) return this.#request(packet, session)
         this.#deferred.push(packet)
+        this.isSessionDue = true
         this.#hasDeferredPayload ||= packet.type === 'publish'
         if (this.#defersTooMuch) this.needs.readFlow.pause(this.client, 'subscribing')
         return
@@ -478,4 +506,12 @@ export class Connection {
     this.#expiryMs = 0
     this.close({ reason: reasons.quotaExceeded, info: 'messages for this session are past their retention' })
   }
+}
+
+function takeCommitted(
+  queue: Fifo<readonly [ServerPacket, PendingEntry]>,
+  committed: number,
+  packets: ServerPacket[],
+): void {
+  while (queue.length > 0 && queue.first![1].n <= committed) packets.push(queue.shift()![0])
 }

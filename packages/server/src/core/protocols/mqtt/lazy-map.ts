@@ -1,39 +1,52 @@
-const empty: ReadonlyMap<never, never> = new Map<never, never>()
-
-/** A map that most connections never fill. It takes 32 bytes until then, where an empty `Map` takes 184. */
+/**
+ * A map in which most connections have at most one entry. It needs no `Map` for that, which takes 184 bytes and two
+ * cache misses. Entries that are added during an iteration may be missed.
+ */
 export class LazyMap<Key, Value> {
-  #entries: Map<Key, Value> | undefined
-
-  get size(): number {
-    return this.#entries?.size ?? 0
-  }
+  size = 0
+  /** The only entry, while there is no `#entries`. */
+  #key: Key | undefined = undefined
+  #value: Value | undefined = undefined
+  #entries: Map<Key, Value> | undefined = undefined
 
   has(key: Key): boolean {
-    return this.#entries?.has(key) ?? false
+    return this.#entries === undefined ? this.size === 1 && this.#key === key : this.#entries.has(key)
   }
 
   get(key: Key): Value | undefined {
-    return this.#entries?.get(key)
+    if (this.#entries !== undefined) return this.#entries.get(key)
+    return this.#key === key ? this.#value : undefined
   }
 
   set(key: Key, value: Value): void {
-    this.#entries ??= new Map()
-    this.#entries.set(key, value)
+    if (this.#entries === undefined && (this.size === 0 || this.#key === key)) {
+      this.#key = key
+      this.#value = value
+      this.size = 1
+      return
+    }
+    this.#entries ??= new Map<Key, Value>().set(this.#key!, this.#value!)
+    this.#key = this.#value = undefined
+    this.size = this.#entries.set(key, value).size
   }
 
   delete(key: Key): boolean {
-    return this.#entries?.delete(key) ?? false
+    const wasThere = this.#entries?.delete(key) ?? this.has(key)
+    if (wasThere && --this.size === 0) this.#key = this.#value = this.#entries = undefined
+    return wasThere
   }
 
   keys(): Iterable<Key> {
-    return (this.#entries ?? empty).keys()
+    return this.#entries?.keys() ?? (this.size === 0 ? [] : [this.#key!])
   }
 
   values(): Iterable<Value> {
-    return (this.#entries ?? empty).values()
+    return this.#entries?.values() ?? (this.size === 0 ? [] : [this.#value!])
   }
 
   [Symbol.iterator](): Iterator<[Key, Value]> {
-    return (this.#entries ?? empty).entries()
+    if (this.#entries !== undefined) return this.#entries.entries()
+    const entries: [Key, Value][] = this.size === 0 ? [] : [[this.#key!, this.#value!]]
+    return entries.values()
   }
 }

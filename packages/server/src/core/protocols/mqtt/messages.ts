@@ -2,14 +2,14 @@
 import {
   fromBase64,
   metaOf,
-  payloadOfRecord,
   userOfLine,
   type DeadLetter,
   type LogIndex,
+  type LogRun,
   type Platform,
   type Timestamp,
 } from '@jwp/protocol'
-import { deadLetterIn } from '@jwp/protocol/internal'
+import { deadLetterIn, pooledBytes, readPayload } from '@jwp/protocol/internal'
 import { expiryUnixMsOf } from '../../broker/common/lifetime.js'
 import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
 import type { ApplicationMessage, QoS } from './packets.js'
@@ -31,31 +31,41 @@ export interface Stored {
 
 const nothing = new Uint8Array(0)
 
-export const storedMessagesOf = encodeOnce(({ run, first }: MessageBatch, platform): Stored[] =>
-  Array.from(run.ends, (_end, k) => {
-    const body = run.bodyAt(k)
-    const meta = metaOf(body, platform)
-    const { qos = 2, props, ttl, session } = meta
-    const properties = props === undefined ? undefined : fromBase64(props)
-    const dead = deadLetterIn(meta)
-    return {
-      index: first + k,
-      timestamp: run.firstTimestamp + k,
-      topic: run.topic!,
-      // An empty activity clears a retained message, as an empty payload does.
-      payload: run.retain === 'clear' ? nothing : payloadOfRecord(body, platform),
-      qos: qos as QoS,
-      isRetained: run.retain !== undefined,
-      properties:
-        dead === undefined
-          ? properties
-          : withDetails(properties, { ...dead, user: userOfLine(body, platform) }, platform),
-      expiresUnixMs: expiryUnixMsOf(meta, run.firstTimestamp + k),
-      lifetimeSeconds: ttl,
-      session,
-    }
-  }),
-)
+export const storedMessagesOf = encodeOnce(({ run, first }: MessageBatch, platform): Stored[] => {
+  if (run.count === 1) return [storedMessageAt(run, 0, first, platform)]
+  return Array.from(run.ends, (_end, k) => storedMessageAt(run, k, first + k, platform))
+})
+
+export function storedMessageAt(run: LogRun, k: number, index: LogIndex, platform: Platform): Stored {
+  const body = run.bodyAt(k)
+  const meta = metaOf(body, platform)
+  const { qos = 2, props, ttl, session } = meta
+  const properties = props === undefined ? undefined : fromBase64(props)
+  const dead = deadLetterIn(meta)
+  return {
+    index,
+    timestamp: run.firstTimestamp + k,
+    topic: run.topic!,
+    // An empty activity clears a retained message, as an empty payload does.
+    payload: run.retain === 'clear' ? nothing : readPayload(body, meta, platform, pooledBytes),
+    qos: qos as QoS,
+    isRetained: run.retain !== undefined,
+    properties:
+      dead === undefined
+        ? properties
+        : withDetails(properties, { ...dead, user: userOfLine(body, platform) }, platform),
+    expiresUnixMs: expiryUnixMsOf(meta, run.firstTimestamp + k),
+    lifetimeSeconds: ttl,
+    session,
+  }
+}
+
+/** For a message that waits beyond its turn: copies its payload, which would keep a whole pool or frame in memory. */
+export function detach(message: Stored): void {
+  const { payload } = message
+  if (payload.length < payload.buffer.byteLength)
+    (message as { payload: Uint8Array }).payload = new Uint8Array(payload)
+}
 
 const userProperty = 0x26
 
@@ -94,6 +104,6 @@ export const isLiveOnly = ({ qos, lifetimeSeconds }: Stored): boolean => qos ===
 export function hashOf({ topic, payload }: ApplicationMessage): number {
   let hash = 0x811c9dc5
   for (let k = 0; k < topic.length; k++) hash = Math.imul(hash ^ topic.charCodeAt(k), 0x01000193)
-  for (const byte of payload) hash = Math.imul(hash ^ byte, 0x01000193)
+  for (let k = 0; k < payload.length; k++) hash = Math.imul(hash ^ payload[k]!, 0x01000193)
   return hash >>> 0
 }

@@ -20,6 +20,11 @@ import { Statistics } from './statistics.js'
 import { Watermark } from './watermark.js'
 import type { ClientInputOf } from '../inputs.js'
 
+/** A sweep that is later than this follows a stall. */
+const stallMs = 500
+
+const isBatch = (event: StreamItem): event is MessageBatch => event.run !== undefined
+
 export class Mqtt implements Adapter {
   readonly #needs: MqttNeeds
   readonly #connections = new Map<ClientId, Connection>()
@@ -113,7 +118,7 @@ export class Mqtt implements Adapter {
     const connection = this.#connections.get(client)
     if (connection === undefined) return
     connection.client.heardMs = this.#needs.time.nowMs
-    connection.memory.aliasBytes = aliasBytes
+    if (aliasBytes > 0) connection.countAliases(aliasBytes)
     this.#staleInput.receive(connection, packets)
   }
 
@@ -135,7 +140,12 @@ export class Mqtt implements Adapter {
 
   wake(client: ClientId): void {
     const connection = this.#connections.get(client)
-    if (connection !== undefined) this.#active.add(connection)
+    if (connection !== undefined) this.#wake(connection)
+  }
+
+  #wake(connection: Connection): void {
+    connection.isSessionDue = true
+    this.#active.add(connection)
   }
 
   lingers(client: ClientId): boolean {
@@ -160,12 +170,12 @@ export class Mqtt implements Adapter {
     if (key === undefined || connection.isOver) return
     if (connection.hasUnknownName) this.#guests.add(connection)
     this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Connection>()).add(connection))
-    this.#active.add(connection)
+    this.#wake(connection)
   }
 
   deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void {
     const { outbox, wallClock } = this.#needs
-    const batches = events.filter((event): event is MessageBatch => event.run !== undefined)
+    const batches = events.every(isBatch) ? events : events.filter(isBatch)
     if (batches.length === 0) return
     const sharing: ClientId[] = []
     for (const client of clients) {
@@ -174,7 +184,7 @@ export class Mqtt implements Adapter {
       if (connection.takesAnySize && session.takesShared(batches[0]!.first)) sharing.push(client)
       else {
         session.deliver(batches)
-        this.#active.add(connection)
+        this.#wake(connection)
       }
     }
     if (sharing.length > 0)
@@ -202,7 +212,7 @@ export class Mqtt implements Adapter {
     for (const connection of this.#connections.values()) {
       connection.session?.truncateTo(end)
       if (end < this.#applied) this.#progress.renew(connection)
-      this.#active.add(connection)
+      this.#wake(connection)
     }
   }
 
@@ -219,11 +229,12 @@ export class Mqtt implements Adapter {
     this.#wakeParked()
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
+      const wasDue = connection.isSessionDue
       const awaited = connection.advance(isIsolated)
       const session = connection.isOver ? undefined : connection.session
-      const canContinue = session !== undefined && (session.queueing.regulate() || wasConnecting)
+      const canContinue = wasDue && session !== undefined && (session.queueing.regulate() || wasConnecting)
       if (session !== undefined) this.#timeouts.lower(connection, connection.keepAliveIfPaused())
-      this.#progress.note(connection)
+      if (wasDue) this.#progress.note(connection)
       if (typeof awaited === 'object') this.#park(connection, awaited.n)
       else if (!awaited) this.#active.delete(connection)
       this.hasMore ||= canContinue
@@ -240,7 +251,7 @@ export class Mqtt implements Adapter {
     this.statistics.tick()
     if (nowMs < this.#nextSweepMs) return
     // After a stall, their input may be unread in the sockets.
-    const wasLate = nowMs - this.#nextSweepMs > 2 * sweepEveryMs
+    const wasLate = nowMs - this.#nextSweepMs > stallMs
     this.#sweptMs = nowMs
     for (const connection of this.#timeouts.takeDue(nowMs)) {
       if (connection.isOver) continue

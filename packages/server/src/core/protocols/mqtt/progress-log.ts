@@ -8,8 +8,8 @@ import type { MqttNeeds } from './needs.js'
 import { SessionWarnings, stallWarning } from './session-warnings.js'
 import type { Session } from './session.js'
 
-/** The longest delay before acknowledged QoS 1 messages are logged. */
-export const sweepEveryMs = 250
+/** Acknowledged QoS 1 messages are logged by the second sweep after them, so within 250 ms. */
+export const sweepEveryMs = 125
 /** How often progress follows the log without acknowledgements, and stalls are looked for. */
 const periodMs = 30_000
 /** Sessions that cannot follow the watermark log their idle marks in steps of this size, which keeps turns short. */
@@ -57,6 +57,9 @@ export class ProgressLog {
     const { time, watermark } = this.needs
     const isPeriodOver = time.nowMs >= this.#periodEndMs
     if (isPeriodOver) this.#periodEndMs = time.nowMs + periodMs
+    // After a late sweep there is no time for another.
+    if (time.nowMs >= this.#dueMs + sweepEveryMs)
+      for (const session of this.#unsettled.keys()) session.awaited = session.sending.newestAcknowledged
     const mark = Math.max(watermark.mark, this.#nextMark(isPeriodOver))
     let idleMarks = isPeriodOver || this.#hasIdleMarks ? maxIdleMarks : 0
     this.#dueMs = Infinity
@@ -64,8 +67,12 @@ export class ProgressLog {
     for (const [session, { connecting }] of this.#unsettled) {
       if (isPeriodOver && session.checkStall())
         this.#stalls.add(connecting!.identity.username, connecting!.clientId)
-      if (!session.isCoveredBy(mark)) session.logProgress()
-      else if (idleMarks > 0 && session.isMarkStale) {
+      const lack = session.lackAt(mark)
+      if (lack === 'urgent') session.logProgress()
+      else if (lack === 'recent') {
+        session.awaited = session.sending.newestAcknowledged
+        this.#sweepSoon()
+      } else if (idleMarks > 0 && session.isMarkStale) {
         session.logProgress()
         this.#hasIdleMarks = --idleMarks === 0
       } else session.covered()
@@ -80,7 +87,7 @@ export class ProgressLog {
   }
 
   /**
-   * The watermark either stays below the slowest follower, and each that has acknowledged more logs that itself, or it
+   * The watermark either stays below the slowest follower, and each that had acknowledged more by the last sweep logs that itself, or it
    * passes the slow ones, and each of those logs twice: to stop following, and to follow again. The cheaper one wins.
    */
   #nextMark(isPeriodOver: boolean): LogIndex {
@@ -91,11 +98,17 @@ export class ProgressLog {
       const connection = this.connections.get(client)
       if (connection?.session?.follows === true) this.#unsettled.set(connection.session, connection)
     }
-    const followers = [...this.#unsettled.keys()].filter(({ follows }) => follows)
-    const slow = followers.map(({ mark }) => mark).filter((mark) => mark < position)
-    const lowest = slow.reduce((one, other) => Math.min(one, other), position)
-    const ahead = followers.filter((session) => !session.isCoveredBy(lowest)).length
-    const mark = isPeriodOver || 2 * slow.length < ahead ? position : lowest
+    let [slow, lowest] = [0, position]
+    const awaited: LogIndex[] = []
+    for (const session of this.#unsettled.keys()) {
+      if (!session.follows) continue
+      const { mark } = session
+      if (mark < position) slow++
+      lowest = Math.min(lowest, mark)
+      if (session.awaited !== undefined) awaited.push(session.awaited)
+    }
+    const ahead = awaited.filter((index) => index > lowest).length
+    const mark = isPeriodOver || 2 * slow < ahead ? position : lowest
     return mark > watermark.mark && log.activitiesBetween(watermark.mark, mark) > 0 ? mark : 0
   }
 }

@@ -7,7 +7,7 @@ import type { MessageBatch } from '../../broker/common/stream-event.js'
 import { heapCosts, type Assignment } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
-import { isLiveOnly, storedMessagesOf, type Stored } from './messages.js'
+import { isLiveOnly, storedMessageAt, storedMessagesOf, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import type { QoS } from './packets.js'
 import { leastWindow, type Sending } from './sending.js'
@@ -39,6 +39,8 @@ export class Queueing {
   /** Of the user's quota, as of the start of this step, less what has been queued since. */
   #room = 0
   #isHeld = false
+  /** As last counted against the quota. */
+  #countedBytes = 0
 
   /** @param outgoing packets that have left the send queue, and wait for the log */
   constructor(
@@ -70,8 +72,9 @@ export class Queueing {
   deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
     const { streams, platform } = this.needs
     if (this.#stoppedAt !== undefined) return
-    // Reading again would repeat what the stream has left out after a truncation.
-    this.#room = streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaRoom
+    // One message always fits an idle client. Reading again would repeat what the stream has left out after a truncation.
+    const isSingle = batches.length === 1 && batches[0]!.run.count === 1 && this.isIdle
+    this.#room = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaRoom
     const most = this.#room === Infinity ? Infinity : holdAt
     batches: for (const batch of batches)
       for (const message of storedMessagesOf(batch, platform)) {
@@ -137,11 +140,12 @@ export class Queueing {
     for (const { request } of this.#retained) request.after = Math.min(request.after, end)
   }
 
-  /** Counts what the client holds against its user's quota. */
-  account(): void {
+  /** Counts what the client holds against its user's quota. @param leaving packets that have just left `outgoing` */
+  account(leaving = 0): void {
     const { queuedBytes, tracked } = this.sending
-    const bytes = queuedBytes + (this.#waiting + tracked) * heapCosts.waitingMessage
-    this.needs.connectionUsage.setQueued(this.client.id, bytes)
+    const bytes = queuedBytes + (this.#waiting + tracked + leaving) * heapCosts.waitingMessage
+    if (bytes !== this.#countedBytes) this.needs.connectionUsage.setQueued(this.client.id, bytes)
+    this.#countedBytes = bytes
   }
 
   /**
@@ -149,6 +153,7 @@ export class Queueing {
    * @returns whether there is more to queue at once
    */
   regulate(): boolean {
+    if (this.isIdle && !this.#isHeld) return false
     const { streams } = this.needs
     const { id } = this.client
     const { queued, queuedBytes } = this.sending
@@ -207,8 +212,7 @@ export class Queueing {
   #queueRetained({ line: body, index, ...row }: RetainedRow, { request, resumedId }: RetainedRows): void {
     const { options } = request
     const run = LogRun.of({ kind: 'activity', body, ...row })
-    const batch = { run, first: index, format: 'plain', past: 'retained' } as const
-    const message = storedMessagesOf(batch, this.needs.platform)[0]!
+    const message = storedMessageAt(run, 0, index, this.needs.platform)
     if (resumedId === undefined ? message.lifetimeSeconds === 0 : resumedId === 0 && isLiveOnly(message))
       return
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]

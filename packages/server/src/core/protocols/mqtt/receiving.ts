@@ -5,6 +5,7 @@ import type { Message } from '../../broker/common/commands.js'
 import { heapCosts, noWait, type Holder, type PendingEntry } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
+import { LazyMap } from './lazy-map.js'
 import { hashOf } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import {
@@ -21,6 +22,9 @@ import { levelFive } from '../../broker/common/level-five.js'
 export const isBridgeState = (topic: string): boolean =>
   /^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic)
 
+/** By QoS. Frozen, so that the codec encodes each only once. */
+const plainMeta: readonly MessageMeta[] = [0, 1, 2].map((qos) => Object.freeze({ qos }))
+
 /** Decodes a message or a will, and passes it to the broker's `use`. */
 export function submit<Result extends object>(
   { platform }: MqttNeeds,
@@ -32,12 +36,16 @@ export function submit<Result extends object>(
   const whyNot = whyNoTopic(topic)
   if (whyNot !== undefined && !(isBridgeState(topic) && whyNoTopic(`_${topic.slice(1)}`) === undefined))
     return { reason: reasons.badTopic, info: whyNot }
-  const meta = {
-    qos,
-    ...(properties !== undefined && properties.length > 0 && { props: toBase64(properties, platform) }),
-    ...(expirySeconds !== undefined && { ttl: expirySeconds }),
-    ...more,
-  }
+  const hasProperties = properties !== undefined && properties.length > 0
+  const meta =
+    !hasProperties && expirySeconds === undefined && more === undefined
+      ? plainMeta[qos]!
+      : {
+          qos,
+          ...(hasProperties && { props: toBase64(properties, platform) }),
+          ...(expirySeconds !== undefined && { ttl: expirySeconds }),
+          ...more,
+        }
   try {
     return use({ payload, isRaw: true, topic, isRetained, meta })
   } catch (error) {
@@ -56,7 +64,7 @@ const resendsWithinMs = 1_000
 export class Receiving {
   readonly replies = new Fifo<readonly [ServerPacket, PendingEntry]>()
   /** The ids received at QoS 2 on this connection and not yet released. */
-  readonly #open = new Set<number>()
+  readonly #open = new LazyMap<number, true>()
   /** Of the latest message. */
   published = noWait
   /** Until then, its messages may also be on their way from a lost server. */
@@ -110,7 +118,7 @@ export class Receiving {
       this.replies.push([{ type, id, reason: unretained.reason }, pending])
       return unretained
     }
-    if (qos === 2) this.#open.add(id)
+    if (qos === 2) this.#open.set(id, true)
     if (qos === 2) this.needs.connectionUsage.add(this.client.id, heapCosts.openPacketId)
     if (qos > 0) this.replies.push([{ type, id }, pending])
     return unretained

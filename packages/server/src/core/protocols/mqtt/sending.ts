@@ -6,7 +6,7 @@ import type { LogIndex } from '@jwp/protocol'
 import { noWait, type Assignment, type ProgressRow, type PendingEntry } from '../../broker/services.js'
 import { Fifo } from './fifo.js'
 import { LazyMap } from './lazy-map.js'
-import { expirySecondsOf, type Stored } from './messages.js'
+import { detach, expirySecondsOf, type Stored } from './messages.js'
 import {
   publishLength,
   reasons,
@@ -39,13 +39,13 @@ export interface Job {
 }
 
 export interface Delivery extends Match {
-  /** Without its payload once it is sent, so that a client that never acknowledges holds little memory. */
-  message: Stored
+  /** Once it is sent, only a retained one stays, without its payload. So a client that never acknowledges holds little. */
+  message: Stored | undefined
   /** Its log index in the stream. 0: it has none, as a retained message, or after the log was truncated. */
   index: LogIndex
   /** Only of a message that is sent because it is retained. */
   readonly request?: RetainedRequest | undefined
-  readonly job?: Job
+  readonly job?: Job | undefined
   id: number
   state: 'queued' | Assignment['state'] | 'done'
 }
@@ -62,21 +62,25 @@ export const leastWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
+/** It keeps the mark from passing it. */
+const isOpen = ({ index, state, qos }: Delivery): boolean =>
+  index > 0 && qos > 0 && state !== 'done' && state !== 'received'
+
 export class Sending {
   readonly #queue = new Fifo<Delivery>()
   /** From the oldest unacknowledged message on, in order. */
   readonly #sent = new Fifo<Delivery>()
-  readonly #inFlight = new Map<number, Delivery>()
+  readonly #inFlight = new LazyMap<number, Delivery>()
   #exactlyOnce = 0
   /** From the previous connection, until the stream brings them again. */
-  readonly #acknowledged: Set<LogIndex>
+  readonly #acknowledged = new LazyMap<LogIndex, true>()
   readonly #resumed = new LazyMap<number, Assignment>()
   readonly #resumedAt = new LazyMap<LogIndex, Assignment>()
   /** Released ids, which are free once that is committed. */
   readonly #retired = new LazyMap<number, PendingEntry>()
   #lastId: number
   /** Unacknowledged messages that were truncated from the log, each with the index that the log was truncated to. */
-  #truncated: (readonly [Delivery, end: LogIndex])[] = []
+  #truncated: (readonly [Delivery, end: LogIndex])[] | undefined
   /** The first of the queue, which were read in an earlier turn and may have been withdrawn since. */
   #waited = 0
   /** Of the stream. */
@@ -97,7 +101,7 @@ export class Sending {
   ) {
     this.#lastId = seed % maxId
     this.#settledUpTo = sentUpTo
-    this.#acknowledged = new Set(acknowledged)
+    for (const index of acknowledged) this.#acknowledged.set(index, true)
     for (const assignment of assigned) {
       if (assignment.id === 0) continue
       this.#resumed.set(assignment.id, assignment)
@@ -131,7 +135,7 @@ export class Sending {
   /** Adds the retained messages above QoS 0 that wait in the queue. */
   listRetained(unsent: UnsentRetained): void {
     for (const { id, qos, message, request } of this.#queue)
-      if (request !== undefined && id === 0 && qos > 0) unsent.add(request, message)
+      if (request !== undefined && id === 0 && qos > 0) unsent.add(request, message!)
   }
 
   /** @param id of the previous connection, for a retained message */
@@ -150,22 +154,33 @@ export class Sending {
       message,
       index,
       request,
+      job: undefined,
       id: before?.id ?? 0,
       state: 'queued',
     })
   }
 
   /** At QoS 0 or 1. */
-  addJob(message: Stored, match: Match, job: Job): void {
+  addJob(message: Stored, { qos, retain, subscriptionIds }: Match, job: Job): void {
     this.queuedBytes += message.payload.length
-    this.#queue.push({ ...match, message, index: 0, job, id: 0, state: 'queued' })
+    this.#queue.push({
+      qos,
+      retain,
+      subscriptionIds,
+      message,
+      index: 0,
+      request: undefined,
+      job,
+      id: 0,
+      state: 'queued',
+    })
   }
 
   /** Returns the jobs of this shared subscription that have not been sent to their group. */
   returnQueued(share: object): void {
     this.#queue.retain(({ job, message }) => {
       if (job?.share !== share) return true
-      this.queuedBytes -= message.payload.length
+      this.queuedBytes -= message!.payload.length
       job.settle('returned')
       return false
     })
@@ -174,6 +189,7 @@ export class Sending {
   /** The stream has come this far, so earlier assignments that have not come again were purged or are denied. */
   reached(position: LogIndex): void {
     this.#position = position
+    if (this.#resumedAt.size === 0) return
     for (const [index, assignment] of this.#resumedAt) {
       if (index > position) continue
       this.#resumedAt.delete(index)
@@ -196,7 +212,8 @@ export class Sending {
   pump(unixMs: number, span = maxSpan): void {
     const { receiveMaximum, maximumPacketSize } = this.needs
     for (let next = this.#queue.first; next !== undefined; next = this.#queue.first) {
-      const { message, qos, retain, subscriptionIds } = next
+      const { qos, retain, subscriptionIds } = next
+      const message = next.message!
       const dup = next.id !== 0
       const isFull =
         this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
@@ -208,8 +225,7 @@ export class Sending {
       this.moves++
       const isWithdrawn = this.#waited-- > 0 && this.needs.isWithdrawn(message)
       this.queuedBytes -= message.payload.length
-      if (qos > 0 && message.payload.length > 0)
-        next.message = { ...message, payload: nothing, properties: undefined }
+      next.message = next.request && { ...message, payload: nothing, properties: undefined }
       const left = expirySecondsOf(message, unixMs)
       const { topic, payload, properties } = message
       const expirySeconds = left !== undefined && left < 0 ? 1 : left
@@ -241,6 +257,7 @@ export class Sending {
   }
 
   endTurn(): void {
+    for (let k = Math.max(0, this.#waited); k < this.#queue.length; k++) detach(this.#queue.at(k)!.message!)
     this.#waited = this.#queue.length
   }
 
@@ -266,7 +283,7 @@ export class Sending {
     this.moves++
     this.newestAcknowledged = Math.max(this.newestAcknowledged, delivery!.index || Infinity)
     this.#inFlight.delete(id)
-    if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.add(delivery!.index)
+    if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.set(delivery!.index, true)
     // The mark passes these, and a session that logs no progress must forget them too.
     while (this.#sent.first?.state === 'done') this.#acknowledged.delete(this.#sent.shift()!.index)
     if (state === 'qos-1') return
@@ -277,14 +294,9 @@ export class Sending {
 
   /** Everything up to the result is acknowledged. @param position up to where the stream has been read */
   markAt(position: LogIndex): LogIndex {
-    let mark = position
-    for (const list of [this.#sent, this.#queue])
-      for (const { index, state, qos } of list) {
-        if (index === 0 || qos === 0 || state === 'done' || state === 'received') continue
-        mark = Math.min(mark, index - 1)
-        break
-      }
-    return Math.min(mark, this.#truncatedTo)
+    const sent = this.#sent.find(isOpen)?.index ?? Infinity
+    const queued = this.#queue.find(isOpen)?.index ?? Infinity
+    return Math.min(position, sent - 1, queued - 1, this.#truncatedTo)
   }
 
   /** The index before the first message above QoS 0 that has no packet id yet. */
@@ -307,7 +319,7 @@ export class Sending {
     if (this.needs.isPersistent) {
       let last = 0
       for (const { index, state } of this.#sent) if (state === 'done') last = Math.max(last, index)
-      for (const index of this.#acknowledged) last = Math.max(last, index)
+      for (const index of this.#acknowledged.keys()) last = Math.max(last, index)
       const mark = this.markAt(position)
       upTo = Math.min(last, this.sentUpTo(position))
       if (upTo > mark && this.needs.mayOmitAcknowledged())
@@ -315,7 +327,7 @@ export class Sending {
       else upTo = mark
     }
     this.#sent.retain(({ index, state }) => state !== 'done' || index > upTo)
-    for (const index of this.#acknowledged) if (index <= upTo) this.#acknowledged.delete(index)
+    for (const index of this.#acknowledged.keys()) if (index <= upTo) this.#acknowledged.delete(index)
   }
 
   /**
@@ -324,8 +336,8 @@ export class Sending {
    */
   progress(position: LogIndex, isFinal: boolean): ProgressRow {
     const mark = this.markAt(position)
-    for (const index of this.#acknowledged) if (index <= mark) this.#acknowledged.delete(index)
-    const acknowledged = new Set(this.#acknowledged)
+    for (const index of this.#acknowledged.keys()) if (index <= mark) this.#acknowledged.delete(index)
+    const acknowledged = new Set(this.#acknowledged.keys())
     if (isFinal)
       for (const { index, state } of this.#sent) if (state === 'done' && index > mark) acknowledged.add(index)
     const assigned: Assignment[] = []
@@ -334,7 +346,7 @@ export class Sending {
       if (job !== undefined || (state === 'qos-1' && comesAgain && !isFinal)) continue
       const position =
         request !== undefined
-          ? { index: message.index, retained: message.topic, identifier: subscriptionIds[0] }
+          ? { index: message!.index, retained: message!.topic, identifier: subscriptionIds[0] }
           : { index }
       assigned.push({ id, state: state as Assignment['state'], ...position })
     }
@@ -348,9 +360,9 @@ export class Sending {
       if (delivery.request !== undefined) delivery.request.after = Math.min(delivery.request.after, end)
       if (delivery.index <= end) continue
       delivery.index = 0
-      if (delivery.qos > 0) this.#truncated.push([delivery, end])
+      if (delivery.qos > 0) (this.#truncated ??= []).push([delivery, end])
     }
-    for (const index of this.#acknowledged) if (index > end) this.#acknowledged.delete(index)
+    for (const index of this.#acknowledged.keys()) if (index > end) this.#acknowledged.delete(index)
     for (const [index, assignment] of this.#resumedAt) {
       if (index <= end) continue
       this.#resumedAt.delete(index)
@@ -359,6 +371,7 @@ export class Sending {
   }
 
   get #truncatedTo(): LogIndex {
+    if (this.#truncated === undefined) return Infinity
     const isEmpty = this.#queue.length === 0
     this.#truncated = this.#truncated.filter(([{ state }]) =>
       state === 'queued' ? !isEmpty : state !== 'done',
@@ -394,12 +407,16 @@ export class Sending {
     this.needs.send({ type: 'pubrel', id }, after)
   }
 
-  /** Undefined: all ids wait for the log. */
-  #freeId(): number | undefined {
+  #freeRetired(): void {
     for (const [id, pending] of this.#retired) {
       if (!this.needs.isCommitted(pending)) break
       this.#retired.delete(id)
     }
+  }
+
+  /** Undefined: all ids wait for the log. */
+  #freeId(): number | undefined {
+    if (this.#retired.size > 0) this.#freeRetired()
     if (this.#retired.size + this.#resumed.size + this.#inFlight.size >= maxId) return undefined
     do this.#lastId = (this.#lastId % maxId) + 1
     while (

@@ -19,11 +19,11 @@ import {
 } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { Fifo } from './fifo.js'
-import { isLiveOnly } from './messages.js'
+import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
-import { leastWindow, Sending } from './sending.js'
+import { leastWindow, Sending, type SendingNeeds } from './sending.js'
 import { Shares } from './shares.js'
 import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
 import { UnsentRetained } from './unsent-retained.js'
@@ -37,13 +37,16 @@ const maxUnsent = 1_024
 /** With more messages in flight, progress lists only those that an acknowledgement has overtaken. */
 const maxSingled = 64
 
-export class Session {
+export class Session implements SendingNeeds {
   readonly subscriptions = new Subscriptions()
   readonly sending: Sending
   readonly shares: Shares
   /** In order; each waits for its entry and for those before it. */
   readonly outgoing = new Fifo<readonly [ServerPacket, PendingEntry]>()
   readonly queueing: Queueing
+  readonly receiveMaximum: number
+  readonly maximumPacketSize: number
+  readonly isPersistent: boolean
   /** QoS 0 messages up to here were published while the client was offline. */
   #connectedAt: LogIndex
   readonly #isBridge: boolean
@@ -56,6 +59,8 @@ export class Session {
   #follows = false
   #hasFollowed = false
   #mustRenew = false
+  /** What it had acknowledged at the last sweep, if that has neither logged it nor covered it by the watermark. */
+  awaited: LogIndex | undefined
 
   constructor(
     private readonly needs: MqttNeeds,
@@ -63,7 +68,7 @@ export class Session {
     private readonly holder: Holder,
     { receiveMaximum = Infinity, maximumPacketSize = Infinity, isBridge = false }: Connect,
   ) {
-    const { persistent, commit, streams, topicReaders, sessionOperations } = needs
+    const { persistent, commit, streams, topicReaders } = needs
     const { key, stamp } = holder
     const progress: ProgressRow = persistent.get(key, 'p') ?? {
       mark: commit.applied,
@@ -73,22 +78,10 @@ export class Session {
     this.#connectedAt = commit.applied
     this.#isBridge = isBridge
     this.#logged = progress.mark
-    this.sending = new Sending(
-      {
-        receiveMaximum,
-        maximumPacketSize,
-        isPersistent: holder.isPersistent,
-        mayOmitAcknowledged: () => needs.levelGate.open(levelSix) === undefined,
-        send: (packet, after) => this.outgoing.push([packet, after]),
-        logProgress: () => this.logProgress(),
-        isWithdrawn: ({ topic, index, timestamp }) =>
-          timestamp <= needs.policies.purgedUpTo(topic) ||
-          !needs.readingRights.mayReadPast(client.id, topic, index),
-        isCommitted: ({ n }) => n <= sessionOperations.committed,
-      },
-      progress,
-      stamp,
-    )
+    this.receiveMaximum = receiveMaximum
+    this.maximumPacketSize = maximumPacketSize
+    this.isPersistent = holder.isPersistent
+    this.sending = new Sending(this, progress, stamp)
     this.queueing = new Queueing(needs, client, this.sending, this.outgoing)
     this.shares = new Shares(needs, client, this.sending, receiveMaximum)
     for (const [filter, row] of persistent.all(key, 's'))
@@ -104,6 +97,23 @@ export class Session {
     streams.join(client.id, { format: 'plain', taken: 'topics', after })
   }
 
+  mayOmitAcknowledged(): boolean {
+    return this.needs.levelGate.open(levelSix) === undefined
+  }
+
+  send(packet: ServerPacket, after: PendingEntry): void {
+    this.outgoing.push([packet, after])
+  }
+
+  isWithdrawn({ topic, index, timestamp }: Stored): boolean {
+    const { policies, readingRights } = this.needs
+    return timestamp <= policies.purgedUpTo(topic) || !readingRights.mayReadPast(this.client.id, topic, index)
+  }
+
+  isCommitted({ n }: PendingEntry): boolean {
+    return n <= this.needs.sessionOperations.committed
+  }
+
   /** Whether these messages can go out as the QoS 0 packets that all such subscribers share. */
   takesShared(first: LogIndex): boolean {
     const { subscriptions, queueing } = this
@@ -116,7 +126,7 @@ export class Session {
 
   deliver(batches: readonly MessageBatch[]): void {
     this.queueing.deliver(batches, (message) => {
-      let match = this.subscriptions.match(message, this.holder.key)
+      let match = this.subscriptions.match(message, this.holder)
       // A bridge would retain it.
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
         match = { ...match, retain: false }
@@ -219,29 +229,30 @@ export class Session {
     this.outgoing.push([{ type: 'unsuback', id, reasons: results }, pending])
   }
 
-  /** @returns whether it must be called again after the next turn, even without input */
+  /** Fills `outgoing`. @returns whether it must be called again after the next turn, even without input */
   advance(): boolean {
     const { streams, wallClock } = this.needs
     const { sending, queueing, client } = this
     const position = queueing.position ?? 0
     queueing.fill()
     sending.reached(position)
-    if (sending.queued > 0 && !streams.isBlocked(client.id))
-      sending.pump(wallClock.hybridMs, this.#isTight ? leastWindow : undefined)
-    const hasFormer = this.subscriptions.former.size > 0
-    const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : []
-    this.#releaseFormer(over)
-    // That deletes their rows.
-    if (over.length > 0) this.logProgress()
+    if (sending.queued > 0 && !streams.isBlocked(client.id)) {
+      const isTight = sending.queued + sending.tracked > leastWindow && this.#isTight
+      sending.pump(wallClock.hybridMs, isTight ? leastWindow : undefined)
+    }
+    const hasFormer = this.subscriptions.hasFormer
+    const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : undefined
+    if (over !== undefined && over.length > 0) {
+      this.#releaseFormer(over)
+      // That deletes their rows.
+      this.logProgress()
+    }
     // Until the log lists the messages in flight, the client's own later ones count against its backlog.
     if (this.subscriptions.noLocal > 0 && sending.inFlight > 0 && this.#hasPassedMessages)
-      this.#mustRenew = this.holder.isPersistent
+      this.#mustRenew = this.isPersistent
     sending.endTurn()
-    // This turn's packets are held until it ends, so they count until the next one.
-    queueing.account()
     return (
       queueing.hasRetained ||
-      this.outgoing.length > 0 ||
       position < this.#connectedAt ||
       (hasFormer && position < this.subscriptions.newest) ||
       (sending.queued > 0 && sending.inFlight === 0)
@@ -259,7 +270,7 @@ export class Session {
   }
 
   get isProgressDue(): boolean {
-    return this.#mustRenew || (this.hasAdvanced && this.holder.isPersistent)
+    return this.#mustRenew || (this.hasAdvanced && this.isPersistent)
   }
 
   /** Nothing is outstanding, and it needs no progress entry until it gets input or a message. */
@@ -267,17 +278,26 @@ export class Session {
     if (this.#progressEntry.n === Infinity) return false
     if (this.sending.tracked + this.sending.queued > 0 || !this.queueing.isIdle || this.isProgressDue)
       return false
-    return this.#follows || !this.holder.isPersistent || this.subscriptions.special === 0
+    return this.#follows || !this.isPersistent || this.subscriptions.special === 0
   }
 
-  /** Whether the log tells its progress correctly without a new entry, once the watermark is at this index. */
-  isCoveredBy(watermark: LogIndex): boolean {
-    if (!this.#follows || this.#mustRenew) return !this.isProgressDue
-    return this.sending.newestAcknowledged <= watermark && watermark <= this.mark
+  /**
+   * What the log lacks of its progress once the watermark is at this index.
+   * `urgent`: without an entry of its own, a failover would skip messages, or repeat some that were acknowledged before
+   * the last sweep. `recent`: only acknowledgements since then, which the next watermark may cover.
+   */
+  lackAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
+    const { awaited } = this
+    if (this.#mustRenew) return 'urgent'
+    if (!this.#follows) return !this.isProgressDue ? 'nothing' : awaited === undefined ? 'recent' : 'urgent'
+    const isReached = watermark <= this.mark
+    if (!isReached || (awaited ?? 0) > watermark) return 'urgent'
+    return this.sending.newestAcknowledged <= watermark ? 'nothing' : 'recent'
   }
 
   covered(): void {
     this.hasAdvanced = false
+    this.awaited = undefined
   }
 
   renewProgress(): void {
@@ -299,13 +319,13 @@ export class Session {
   }
 
   logProgress(): PendingEntry {
-    if (!this.holder.isPersistent || this.#progressEntry.n === Infinity) return this.#progressEntry
+    if (!this.isPersistent || this.#progressEntry.n === Infinity) return this.#progressEntry
     return (this.#progressEntry = this.needs.sessionOperations.add(() => this.#operation(false)))
   }
 
   /** Call before the client's stream is removed. */
   end(): void {
-    const final = this.holder.isPersistent ? this.#operation(true) : undefined
+    const final = this.isPersistent ? this.#operation(true) : undefined
     if (final !== undefined) this.needs.sessionOperations.add(final)
     this.#follow(false)
   }
@@ -340,7 +360,7 @@ export class Session {
 
   /** Nothing up to here is read from the log again. */
   #markAt(position: LogIndex): LogIndex {
-    return this.holder.isPersistent ? this.sending.markAt(position) : position
+    return this.isPersistent ? this.sending.markAt(position) : position
   }
 
   /** Lets a subscription that is about to change go on applying to the messages so far (MQTT-3.8.4-4, MQTT-3.10.4-3). */
@@ -350,7 +370,7 @@ export class Session {
     const row = { ...all.get(filter)!, filter, until: commit.applied }
     if (Math.max(row.after, this.#markAt(this.queueing.position ?? 0)) >= row.until) return 'needless'
     if ((former.get(filter)?.length ?? 0) >= maxFormer || former.size >= maxFilters) return 'no-room'
-    const isStored = this.holder.isPersistent && levelGate.open(levelFive) === undefined
+    const isStored = this.isPersistent && levelGate.open(levelFive) === undefined
     if (admission.takeFormer(this.client.member!, this.holder, row, isStored) !== undefined) return 'no-room'
     this.#addFormer(row)
     return isStored ? 'stored' : 'here'
@@ -433,7 +453,8 @@ export class Session {
     }
     // While a message in flight holds the mark, another entry is of use only after further messages.
     this.#logged = sending.inFlight > 0 ? position : progress.mark
-    this.hasAdvanced = this.#mustRenew = false
+    this.covered()
+    this.#mustRenew = false
     sending.newestAcknowledged = 0
     const { key, stamp } = this.holder
     const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])

@@ -9,7 +9,7 @@ import {
 } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { LazyMap } from './lazy-map.js'
-import { isLiveOnly, storedMessagesOf } from './messages.js'
+import { isLiveOnly, storedMessageAt } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type QoS } from './packets.js'
 import { reasonFor } from './refusals.js'
@@ -127,7 +127,7 @@ export class Shares {
     const { maxAttempts, lifetime } = groups.all.get(membership.group)!.row
     const hasAttempts = maxAttempts > 0
     for (const [k, { run, index }] of slices.entries()) {
-      const message = storedMessagesOf({ run, first: index, format: 'plain', past: 'job' }, platform)[0]!
+      const message = storedMessageAt(run, 0, index, platform)
       if (index <= desertedUpTo && lifetime === 'shared' && isLiveOnly(message)) {
         membership.settle(first + k, 'done')
         continue

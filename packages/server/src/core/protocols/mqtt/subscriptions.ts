@@ -36,12 +36,12 @@ export const haveSameOptions = (a: SubscriptionOptions, b: SubscriptionOptions):
   (a.retainAsPublished === true) === (b.retainAsPublished === true)
 
 export class Subscriptions {
-  readonly all = new Map<string, SubscriptionRow>()
+  readonly all = new LazyMap<string, SubscriptionRow>()
   /** Those with wildcards. */
-  readonly #tree = new TopicTree<SubscriptionRow>()
+  #tree: TopicTree<SubscriptionRow> | undefined
   /** By filter. */
   readonly former = new LazyMap<string, readonly FormerRow[]>()
-  readonly #formerTree = new TopicTree<readonly FormerRow[]>()
+  #formerTree: TopicTree<readonly FormerRow[]> | undefined
   /** No former subscription ends before this index. */
   #firstUntil = Infinity
   #last: { readonly topic: string; readonly rows: readonly Row[] } | undefined
@@ -52,6 +52,10 @@ export class Subscriptions {
   /** All subscriptions apply after this index. */
   newest = 0
 
+  get hasFormer(): boolean {
+    return this.#formerTree !== undefined
+  }
+
   /** Undefined deletes. */
   set(filter: string, given: SubscriptionRow | undefined): void {
     // The filters of one request mostly share a row.
@@ -61,10 +65,10 @@ export class Subscriptions {
     this.#last = undefined
     if (row === undefined) {
       this.all.delete(filter)
-      return this.#tree.delete(filter)
+      return this.#tree?.delete(filter)
     }
     this.all.set(filter, row)
-    if (!isExactFilter(filter)) this.#tree.set(filter, row)
+    if (!isExactFilter(filter)) (this.#tree ??= new TopicTree()).set(filter, row)
     this.newest = Math.max(this.newest, row.after)
   }
 
@@ -104,25 +108,29 @@ export class Subscriptions {
     return [...filters]
   }
 
-  match(message: Stored, session: string): Match | undefined {
-    const { topic } = message
-    if (this.#last?.topic !== topic) {
-      const rows = this.#tree.matchedBy(topic)
-      if (this.all.has(topic)) rows.push(this.all.get(topic)!)
-      this.#last = {
-        topic,
-        rows: this.former.size === 0 ? rows : rows.concat(this.#formerTree.matchedBy(topic).flat()),
-      }
-    }
-    let [qos, retain, subscriptionIds] = [-1, false, noIds]
-    for (const row of this.#last.rows) {
+  match(message: Stored, session: { readonly key: string }): Match | undefined {
+    let qos = -1
+    let retain = false
+    let subscriptionIds = noIds
+    for (const row of this.#rowsOf(message.topic)) {
       if (message.index <= row.after || message.index > (row.until ?? Infinity)) continue
-      if (row.noLocal === true && message.session === session) continue
+      if (row.noLocal === true && message.session === session.key) continue
       qos = Math.max(qos, row.qos)
       retain ||= row.retainAsPublished === true && message.isRetained
       if (row.identifier !== undefined) subscriptionIds = [...subscriptionIds, row.identifier]
     }
     return qos < 0 ? undefined : { qos: Math.min(qos, message.qos) as QoS, retain, subscriptionIds }
+  }
+
+  #rowsOf(topic: string): readonly Row[] {
+    if (this.#last?.topic === topic) return this.#last.rows
+    const exact = this.all.get(topic)
+    if ((this.#tree ?? this.#formerTree) === undefined) return exact === undefined ? [] : [exact]
+    const rows: Row[] = this.#tree?.matchedBy(topic) ?? []
+    if (exact !== undefined) rows.push(exact)
+    for (const former of this.#formerTree?.matchedBy(topic) ?? []) rows.push(...former)
+    this.#last = { topic, rows }
+    return rows
   }
 
   #count(row: SubscriptionRow | undefined, more: number): void {
@@ -136,9 +144,11 @@ export class Subscriptions {
     this.#last = undefined
     if (rows.length === 0) {
       this.former.delete(filter)
-      return this.#formerTree.delete(filter)
+      if (this.former.size === 0) this.#formerTree = undefined
+      return this.#formerTree?.delete(filter)
     }
     this.former.set(filter, rows)
+    this.#formerTree ??= new TopicTree()
     this.#formerTree.set(filter, rows)
     for (const { until } of rows) {
       this.#firstUntil = Math.min(this.#firstUntil, until)

@@ -177,7 +177,7 @@ export class Downlink implements TreeListener, LogFollower {
     if (from > to) return []
     if (this.#lastBatch?.from === from) return this.#lastBatch.runs
     const limits = { maxEntries: this.needs.options.limits.batchEntries, maxBytes }
-    const [runs = []] = inBatches(this.needs.log.runsBetween(from, to), limits)
+    const [runs = []] = inBatches(this.needs.log.mixedRunsBetween(from, to), limits)
     this.#lastBatch = { from, runs }
     return runs
   }
@@ -189,7 +189,7 @@ export class Downlink implements TreeListener, LogFollower {
     return (
       liveTraffic.isRecent &&
       this.end - after <= lightLoad.entries &&
-      bytesOf([...log.runsBetween(after + 1, this.end)]) <= lightLoad.bytes
+      bytesOf([...log.mixedRunsBetween(after + 1, this.end)]) <= lightLoad.bytes
     )
   }
 

@@ -1,15 +1,14 @@
 /** The log's retained runs, keyed by first index. Supports lookup, truncation and dropping at any index. */
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
-import { isShort, RunPage } from './run-page.js'
+import { isShort, joinedInLog, uniformFrom, uniformStart } from '@jwp/protocol/internal'
 
 const recentRuns = 16
-const pageRuns = 128
-/** Runs so near the oldest are read several times as they leave the log. */
-const leavingEntries = 2_048
+/** `compact` waits until it can look at so many runs. */
+const compactedRuns = 128
 
 export class KeptRuns {
-  /** The first `#dead` slots are dropped, and not yet reclaimed. A page may begin before its slot. */
-  #runs: (LogRun | RunPage | undefined)[] = []
+  /** The first `#dead` slots are dropped, and not yet reclaimed. */
+  #runs: (LogRun | undefined)[] = []
   #firsts: LogIndex[] = []
   /** `compact` has passed the slots before this. */
   #compacted = 0
@@ -17,8 +16,6 @@ export class KeptRuns {
   #last: LogIndex
   /** The slot of the last lookup; the next is usually nearby. */
   #near = 0
-  /** The first index of the run that `#runAround` has returned. */
-  #start: LogIndex = 0
 
   /** @param base the index before the first entry */
   constructor(base: LogIndex) {
@@ -40,19 +37,20 @@ export class KeptRuns {
     this.#last += run.count
   }
 
-  /** Moves short runs up to this index into pages, where they take less memory and are slower to read. */
+  /**
+   * Joins the short runs up to this index. As an object, such a run and the frame that it keeps alive take more memory
+   * than its messages.
+   */
   compact(upTo: LogIndex): void {
     let to = (this.#compacted = Math.max(this.#compacted, this.#dead))
     let from = to
-    for (; from + pageRuns <= this.#runs.length && this.#lastOf(from + pageRuns - 1) <= upTo;) {
-      const runs = this.#runs.slice(from, from + pageRuns) as LogRun[]
-      const isWorthIt = runs.reduce((count, run) => count + Number(isShort(run)), 0) >= pageRuns / 8
-      for (const [k, kept] of (isWorthIt ? [new RunPage(this.#firsts[from]!, runs)] : runs).entries()) {
-        this.#runs[to] = kept
-        this.#firsts[to++] = this.#firsts[from + k]!
+    while (from + compactedRuns <= this.#runs.length && this.#lastOf(from + compactedRuns - 1) <= upTo)
+      for (const limit = from + compactedRuns; from < limit;) {
+        const end = this.#endOfShort(from, limit)
+        this.#runs[to] = joinedInLog(this.#runs.slice(from, end) as LogRun[])
+        this.#firsts[to++] = this.#firsts[from]!
+        from = end
       }
-      from += pageRuns
-    }
     this.#compacted = to
     if (to === from) return
     this.#runs.splice(to, from - to)
@@ -61,28 +59,39 @@ export class KeptRuns {
 
   /** `index` must be retained. */
   at(index: LogIndex): LogEntry {
-    return this.#runAround(index).entryAt(index - this.#start)
+    const slot = this.#slotOf(index)
+    return this.#runs[slot]!.entryAt(index - this.#firsts[slot]!)
   }
 
-  /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
-  runFrom(index: LogIndex, to: LogIndex): LogRun {
-    const run = this.#runAround(index)
-    const first = this.#start
+  /** The entries from `index` up to `to` or the end of its run, which may be mixed. Both indexes must be retained. */
+  mixedRunFrom(index: LogIndex, to: LogIndex): LogRun {
+    const slot = this.#slotOf(index)
+    const run = this.#runs[slot]!
+    const first = this.#firsts[slot]!
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
 
-  /** The run that contains `index`, up to that index, which must be retained. */
+  /** The same as far as they are uniform. */
+  runFrom(index: LogIndex, to: LogIndex): LogRun {
+    const slot = this.#slotOf(index)
+    const run = this.#runs[slot]!
+    const first = this.#firsts[slot]!
+    return uniformFrom(run, index - first, Math.min(run.count, to - first + 1))
+  }
+
+  /** The uniform run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
-    const run = this.#runAround(index)
-    return run.slice(Math.max(0, this.#firsts[this.#dead]! - this.#start), index - this.#start + 1)
+    const slot = this.#slotOf(index)
+    const run = this.#runs[slot]!
+    const k = index - this.#firsts[slot]!
+    return uniformFrom(run, uniformStart(run, k), k + 1)
   }
 
   /** Removes the entries after `end`, and returns their runs, oldest first. */
   truncateTo(end: LogIndex): LogRun[] {
     const removed: LogRun[] = []
     while (this.#last > end) {
-      if (this.#runs.at(-1) instanceof RunPage) this.#unpackLast()
-      const run = this.#runs.pop() as LogRun
+      const run = this.#runs.pop()!
       const first = this.#firsts.pop()!
       if (first > end) {
         removed.push(run)
@@ -104,13 +113,12 @@ export class KeptRuns {
     while (!this.isEmpty && this.#firsts[this.#dead]! <= index) {
       const kept = this.#runs[this.#dead]!
       const first = this.#firsts[this.#dead]!
-      const run = this.runFrom(first, index)
+      const run = this.mixedRunFrom(first, index)
       const last = first + run.count - 1
       dropped.push(run)
       if (last === this.#lastOf(this.#dead)) this.#runs[this.#dead++] = undefined
       else {
-        if (kept instanceof RunPage) kept.release(last)
-        else this.#runs[this.#dead] = kept.slice(run.count)
+        this.#runs[this.#dead] = kept.slice(run.count)
         this.#firsts[this.#dead] = last + 1
       }
     }
@@ -124,29 +132,13 @@ export class KeptRuns {
     return dropped
   }
 
-  #runAround(index: LogIndex): LogRun {
-    const slot = this.#slotOf(index)
-    const kept = this.#runs[slot]!
-    if (!(kept instanceof RunPage)) {
-      this.#start = this.#firsts[slot]!
-      return kept
-    }
-    const place = kept.placeOf(index)
-    this.#start = kept.firstAt(place)
-    return kept.at(place, index < this.#firsts[this.#dead]! + leavingEntries)
-  }
-
-  /** Replaces the page in the last slot by its runs. */
-  #unpackLast(): void {
-    const first = this.#firsts.at(-1)!
-    const runs: LogRun[] = []
-    for (let index = first; index <= this.#last; index += runs.at(-1)!.count)
-      runs.push(this.runFrom(index, this.#last))
-    this.#runs.pop()
-    this.#firsts.pop()
-    this.#last = first - 1
-    this.#compacted = Math.min(this.#compacted, this.#runs.length)
-    for (const run of runs) this.append(run)
+  /** The end of the short runs of one epoch from this slot on; at least the next slot. */
+  #endOfShort(from: number, limit: number): number {
+    const first = this.#runs[from]!
+    let end = from + 1
+    if (isShort(first))
+      while (end < limit && isShort(this.#runs[end]!) && this.#runs[end]!.epoch === first.epoch) end++
+    return end
   }
 
   #slotOf(index: LogIndex): number {

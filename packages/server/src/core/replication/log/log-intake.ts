@@ -1,5 +1,6 @@
 /** Appends the log received from the parent, and acknowledges it. */
 import type { EntryRun, LogIndex, LogRun, ServerMessageOf } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { LogFollower } from './log-follower.js'
 import type { SessionExpiry } from './session-expiry.js'
@@ -111,16 +112,25 @@ export class LogIntake implements TreeListener, LogFollower {
   }
 
   #append(run: LogRun): void {
-    const { log, queue, terms, truncation, expiry, wallClock } = this.needs
+    const { log, queue, terms, expiry, wallClock } = this.needs
     log.append(run)
     expiry.appended(run)
     wallClock.received(run)
     terms.saw(log.lastEpochNumber)
-    const queued = queue.take(run.publisher, run.firstN, run.count)
-    if (this.needs.quarantine.isOn) this.needs.host.screening.overtaken(queued, run)
-    else this.#replaced += truncation.replaced(queued, run)
+    for (let k = 0; k < run.count && queue.size > 0;) k = this.#dequeue(run, k)
     if (run.kind !== 'skip') return
     for (let k = 0; k < run.count; k++)
       for (const [publisher, n] of log.marksOf(run.pendingAt(k))) queue.removeUpTo(publisher, n)
+  }
+
+  /** Takes one publisher's entries from this position on out of the queue. @returns where they end */
+  #dequeue(run: LogRun, from: number): number {
+    const { queue, truncation, quarantine, host } = this.needs
+    const end = publisherEnd(run, from)
+    const queued = queue.take(publisherAt(run, from), numberAt(run, from), end - from)
+    if (quarantine.isOn) host.screening.overtaken(queued, run)
+    else if (queued.some(({ hadPlace }) => hadPlace))
+      this.#replaced += truncation.replaced(queued, run.slice(from, end))
+    return end
   }
 }

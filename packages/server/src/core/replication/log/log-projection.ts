@@ -19,7 +19,8 @@ export interface Restart {
 
 export interface LogProjection {
   /**
-   * The next committed entries, a run of activities. Unless they are retained, their bodies are valid only during the call.
+   * The next committed entries, a run of activities that may be mixed. Unless they are retained, their bodies are
+   * valid only during the call.
    * @param first the index of the first of them
    */
   applyActivities?(run: LogRun, first: LogIndex): void

@@ -1,7 +1,7 @@
 /**
  * This server's copy of the log: a prefix of some root's log, identified by its lineage. It is stored, sent and dropped
- * in runs, as received; individual entries are materialised only on demand. With a store, only the tail is in memory,
- * and any method that reads or removes entries may throw `LogUnreadable`.
+ * in runs, as received; uniform runs and individual entries are materialised only on demand. With a store, only the
+ * tail is in memory, and any method that reads or removes entries may throw `LogUnreadable`.
  *
  * Invariant, checked on every append: each publisher's numbers are 1, 2, 3… without gaps, except those covered by a
  * `skip` entry. This gives FIFO order, deduplication and safe resending through any server. (Tracking only the highest
@@ -19,7 +19,8 @@ import type {
   PublisherMark,
   Timestamp,
 } from '@jwp/protocol'
-import { commonPrefix, cutLineage, epochNumber, lineageEnd, noPublisher } from '@jwp/protocol'
+import { commonPrefix, cutLineage, epochNumber, lineageEnd } from '@jwp/protocol'
+import { uniformRuns } from '@jwp/protocol/internal'
 import type { LogCacheLimits, LogStore } from '../storage/log-store.js'
 import { ActivityCount } from './activity-count.js'
 import { LogCopy } from './log-copy.js'
@@ -114,22 +115,37 @@ export class Log {
     return index > this.#base && index <= this.last ? this.#runs.at(index) : undefined
   }
 
-  /** The entries from `index` up to `to` or the end of its run. Both indexes must be retained. */
+  /** The entries from `index` up to `to` or the end of its uniform run. Both indexes must be retained. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     if (index <= this.#base || to > this.last) throw new RangeError(`entries ${index} to ${to} are not here`)
     return this.#runs.runFrom(index, to)
   }
 
-  /** The run that contains `index`, up to that index, which must be retained. */
+  /** As `runFrom`, but the run may be mixed, which saves an object per topic. */
+  mixedRunFrom(index: LogIndex, to: LogIndex): LogRun {
+    if (index <= this.#base || to > this.last) throw new RangeError(`entries ${index} to ${to} are not here`)
+    return this.#runs.mixedRunFrom(index, to)
+  }
+
+  /** The uniform run that contains `index`, up to that index, which must be retained. */
   runUpTo(index: LogIndex): LogRun {
     if (index <= this.#base || index > this.last) throw new RangeError(`entry ${index} is not here`)
     return this.#runs.runUpTo(index)
   }
 
-  /** Lazily yields the entries from `from` to `to` as runs. All must be retained. */
+  /** Lazily yields the entries from `from` to `to` as uniform runs. All must be retained. */
   *runsBetween(from: LogIndex, to: LogIndex): Generator<LogRun> {
     for (let index = from; index <= to;) {
       const run = this.runFrom(index, to)
+      yield run
+      index += run.count
+    }
+  }
+
+  /** As `runsBetween`, but the runs may be mixed. */
+  *mixedRunsBetween(from: LogIndex, to: LogIndex): Generator<LogRun> {
+    for (let index = from; index <= to;) {
+      const run = this.mixedRunFrom(index, to)
       yield run
       index += run.count
     }
@@ -177,7 +193,7 @@ export class Log {
     return commonPrefix(this.#lineage, other)
   }
 
-  /** @throws LogGap if the run would leave a gap in its publisher's numbers, which means the sender's log is invalid */
+  /** @throws LogGap if the run would leave a gap in a publisher's numbers, which means the sender's log is invalid */
   append(run: LogRun): void {
     // A few entries would keep a whole frame in memory, such as one that carried copied history.
     const isSliver = run.bytes.buffer.byteLength > 4 * run.bytes.length + 16_384
@@ -189,16 +205,12 @@ export class Log {
       for (let k = 0; k < run.count; k++) this.#append(run.slice(k, k + 1))
       return
     }
-    const { publisher, firstN, epoch } = run
-    if (publisher !== noPublisher && firstN !== this.lastNumber(publisher) + 1) {
-      throw new LogGap(
-        `${publisher} has ${this.lastNumber(publisher)} entries, cannot append number ${firstN}`,
-      )
-    }
+    const { epoch } = run
     const first = this.last + 1
+    const gap = this.#lastNumbers.appendIfNext(run, first)
+    if (gap !== undefined) throw new LogGap(gap)
     this.#runs.append(run)
     this.#lastTimestamp = run.lastTimestamp
-    this.#lastNumbers.append(run, first)
     this.#activities.appended(run, first)
     this.#bytes += sizeOfRun(run)
     const lastTerm = this.#lineage.at(-1)
@@ -212,14 +224,14 @@ export class Log {
     this.#runs.stored(this.last, 0)
   }
 
-  /** Removes the entries after `end` and returns them, oldest first. Never truncates below the base. */
+  /** Removes the entries after `end` and returns their uniform runs, oldest first. Never truncates below the base. */
   truncateTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)
     if (keep >= this.last) return []
     let last = this.last
     const lastTimestamp = this.at(keep)?.timestamp ?? this.#baseTimestamp
     for (const copy of this.#copies) copy.keepAfter(keep)
-    const removed = this.#runs.truncateTo(keep)
+    const removed = uniformRuns(this.#runs.truncateTo(keep))
     this.#lastTimestamp = lastTimestamp
     this.#activities.truncateTo(keep)
     for (const run of [...removed].reverse()) {
@@ -238,7 +250,7 @@ export class Log {
     return this.#baseNumbers.of(publisher)
   }
 
-  /** Drops the entries up to `index`, advancing the baseline. Returns them, oldest first. */
+  /** Drops the entries up to `index`, advancing the baseline. Returns their runs, oldest first, which may be mixed. */
   dropTo(index: LogIndex): LogRun[] {
     for (const copy of this.#copies) copy.keepUpTo(index)
     const dropped = this.#runs.dropTo(Math.min(index, this.last))

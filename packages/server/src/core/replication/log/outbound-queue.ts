@@ -2,20 +2,17 @@
  * Entries from this server and its subtree that have no log index yet. Each server on the path to the root keeps them
  * until they appear in its log, so a single crash loses nothing.
  *
- * Local publishes within a turn are coalesced into one run per publisher at the end of the turn.
+ * Local publishes within a turn are coalesced into one run per publisher, which is mixed if their topics differ.
  *
  * Invariant: no entry is in both the log and the queue.
  */
-import { EntryRun, RunTable, type PendingEntry, type PublisherId } from '@jwp/protocol'
+import { RunTable, type EntryKind, type EntryRun, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import type { QueueJournal } from '../storage/queue-journal.js'
-
-/** Shorter runs are concatenated: the copy is cheaper than an extra run at every server. */
-const longRunBytes = 8_192
+import { OpenRuns } from './open-runs.js'
 
 export class OutboundQueue {
   readonly #runs = new RunTable()
-  /** Each publisher's consecutive runs from this turn. */
-  readonly #open = new Map<PublisherId, EntryRun[]>()
+  readonly #open = new Map<PublisherId, OpenRuns>()
   #openSize = 0
   #openBytes = 0
   /** Local runs closed since the last `takePublished`. */
@@ -40,7 +37,7 @@ export class OutboundQueue {
 
   has(publisher: PublisherId, n: number): boolean {
     const open = this.#open.get(publisher)
-    if (open !== undefined && n >= open[0]!.firstN && n <= open.at(-1)!.lastN) return true
+    if (open !== undefined && n >= open.firstN && n <= open.lastN) return true
     return this.#runs.has(publisher, n)
   }
 
@@ -51,21 +48,41 @@ export class OutboundQueue {
 
   /** Enqueues a local publish. Returns false, and enqueues nothing, if any of its numbers is already queued. */
   publish(run: EntryRun): boolean {
-    const { publisher, kind, firstN, topic, retain } = run
-    const open = this.#open.get(publisher)
-    const last = open?.at(-1)
-    const isAlike = last?.kind === kind && last.topic === topic && last.retain === retain
-    const continues = isAlike && last.lastN + 1 === firstN
-    if (last !== undefined && !continues) this.#keepAll(open!)
-    const isTaken = this.#runs.hasAnyOf(run)
+    const open = this.#openFor(run.publisher, run.kind, run.firstN, run.count, run.byteLength)
+    open?.addRun(run)
+    return open !== undefined
+  }
+
+  /** As `publish`, for one message that has no run yet. */
+  publishMessage(
+    publisher: PublisherId,
+    n: number,
+    message: Pick<PendingEntry, 'body' | 'retain' | 'topic'>,
+  ): boolean {
+    const open = this.#openFor(publisher, 'activity', n, 1, message.body.length)
+    open?.addEntry(message)
+    return open !== undefined
+  }
+
+  /** Counts entries that the caller then adds to the result. Undefined: one of their numbers is taken. */
+  #openFor(
+    publisher: PublisherId,
+    kind: EntryKind,
+    firstN: number,
+    count: number,
+    bytes: number,
+  ): OpenRuns | undefined {
+    let open = this.#open.get(publisher)
+    const continues = open?.kind === kind && open.lastN + 1 === firstN
+    if (open !== undefined && !continues) this.#keepAll(open)
+    const isTaken = this.#runs.hasAnyBetween(publisher, firstN, firstN + count - 1)
     // The order of the keys is that of the runs. A map is slow to shrink and grow again, and one key has no order.
     if (!continues && (isTaken || this.#open.size > 1)) this.#open.delete(publisher)
-    if (isTaken) return false
-    if (continues) open!.push(run)
-    else this.#open.set(publisher, [run])
-    this.#openSize += run.count
-    this.#openBytes += run.byteLength
-    return true
+    if (isTaken) return undefined
+    if (!continues) this.#open.set(publisher, (open = new OpenRuns(publisher, kind, firstN)))
+    this.#openSize += count
+    this.#openBytes += bytes
+    return open
   }
 
   /** What was published here since the last call. */
@@ -157,10 +174,8 @@ export class OutboundQueue {
     this.#keepAll(open)
   }
 
-  #keepAll(open: readonly EntryRun[]): void {
-    // A single run is typical when each message has a different topic.
-    if (open.length === 1) this.#keep(open[0]!)
-    else for (const run of joinedWhereShort(open)) this.#keep(run)
+  #keepAll(open: OpenRuns): void {
+    for (const run of open.close()) this.#keep(run)
   }
 
   #keep(run: EntryRun): void {
@@ -169,19 +184,4 @@ export class OutboundQueue {
     if (run.kind === 'activity') this.activitiesPublished += run.count
     for (const part of this.#add(run)) this.#published.push(part)
   }
-}
-
-/** @param runs must be consecutive */
-function* joinedWhereShort(runs: readonly EntryRun[]): Generator<EntryRun> {
-  let short: EntryRun[] = []
-  for (const run of runs) {
-    if (run.byteLength < longRunBytes) {
-      short.push(run)
-      continue
-    }
-    if (short.length > 0) yield EntryRun.joined(short)
-    short = []
-    yield run
-  }
-  if (short.length > 0) yield EntryRun.joined(short)
 }

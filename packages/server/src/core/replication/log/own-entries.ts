@@ -8,11 +8,13 @@ import {
   type LogEntry,
   type LogIndex,
   type PendingEntry,
+  type PublisherId,
   type PublisherMark,
   type TopicStretch,
   asPublisherId,
   EntryRun,
 } from '@jwp/protocol'
+import { runsOfLines } from '@jwp/protocol/internal'
 import type { LogProjection } from './log-projection.js'
 import type { DroppedBranch, restoring } from './publisher-numbers.js'
 import type { TreeParts } from '../parts.js'
@@ -20,18 +22,25 @@ import type { TreeParts } from '../parts.js'
 /** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
 const maxMarksPerEntry = 1_000
 
+type Message = Pick<PendingEntry, 'body' | 'retain' | 'topic'>
+
 /** Called once, when the entry is applied here for the first time. */
 export type WhenApplied = (index: LogIndex) => void
 
 export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
   /** Enqueues a run. Returns false, with no effect, if any of its numbers is taken. */
   readonly publish: (run: EntryRun) => boolean
+  /** The same for one message. */
+  readonly publishMessage: (publisher: PublisherId, n: number, message: Message) => boolean
   /** This server's entries about its users are missing from the log. */
   readonly onForgotten: () => void
 }
 
 export class OwnEntries implements LogProjection {
   #count = 0
+  /** The number and topic of the last message from `publishActivity`. */
+  #lastMessageN = -1
+  #lastTopic: string | undefined
   readonly #waiting = new Map<number, WhenApplied>()
 
   constructor(private readonly needs: OwnEntriesNeeds) {}
@@ -51,22 +60,26 @@ export class OwnEntries implements LogProjection {
   }
 
   /** @returns the entry's number */
-  publishActivity({ body, topic, retain }: Pick<PendingEntry, 'body' | 'topic' | 'retain'>): number {
-    return this.#publish({ kind: 'activity', body, topic, retain })
+  publishActivity(message: Message): number {
+    const { self, publishMessage } = this.needs
+    let n = ++this.#count
+    // As in `#publish`.
+    while (!publishMessage(self.publisher, n, message)) n = ++this.#count
+    this.#lastTopic = message.topic
+    return (this.#lastMessageN = n)
+  }
+
+  /** False: a message with this topic, if it is published next, begins a uniform run at every server. */
+  mayContinueRun(topic: string | undefined): boolean {
+    return this.#lastMessageN !== this.#count || this.#lastTopic === topic
   }
 
   /** Publishes a batch of activities. @param topics must cover all lines */
-  publishLines({ bytes, ends }: FinishedLines, topics: readonly TopicStretch[]): void {
+  publishLines(lines: FinishedLines, topics: readonly TopicStretch[]): void {
     const { self, publish } = this.needs
-    let from = 0
-    for (const { topic, end } of topics) {
-      const start = from === 0 ? 0 : ends[from - 1]!
-      const own = topics.length === 1 ? ends : ends.subarray(from, end)
-      const run = new EntryRun(self.publisher, 'activity', this.#count + 1, bytes, start, own, topic)
-      if (publish(run)) this.#count = run.lastN
-      else for (let k = 0; k < run.count; k++) this.#publish({ kind: 'activity', body: run.bodyAt(k), topic })
-      from = end
-    }
+    for (const run of runsOfLines(self.publisher, this.#count + 1, lines, topics))
+      if (run.firstN === this.#count + 1 && publish(run)) this.#count = run.lastN
+      else for (let k = 0; k < run.count; k++) this.publishActivity(run.pendingAt(k))
   }
 
   /** Covers gaps in publishers' numbers. Uses a fresh publisher id each time, since ours may have a gap too. */

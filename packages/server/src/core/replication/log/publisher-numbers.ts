@@ -14,6 +14,7 @@ import type {
   PublisherMark,
 } from '@jwp/protocol'
 import { noPublisher } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 
 /** The part of a replaced log that had left its retention: the terms of its entries after an index. */
 export interface DroppedBranch {
@@ -53,12 +54,36 @@ export class PublisherNumbers {
    * @param first the index of its first entry
    */
   append(run: LogRun, first: LogIndex): void {
-    if (run.publisher !== noPublisher) this.#numbers.set(run.publisher, run.lastN)
+    for (let k = 0; k < run.count && run.publisher !== noPublisher;) {
+      k = publisherEnd(run, k)
+      this.#numbers.set(publisherAt(run, k - 1), numberAt(run, k - 1))
+    }
+    this.#jump(run, first)
+  }
+
+  /** As `append`, if each entry has its publisher's next number. @returns otherwise why not, and nothing has changed */
+  appendIfNext(run: LogRun, first: LogIndex): string | undefined {
+    for (let k = 0; k < run.count && run.publisher !== noPublisher;) {
+      const publisher = publisherAt(run, k)
+      const n = numberAt(run, k)
+      const last = this.of(publisher)
+      if (n !== last + 1) {
+        while (k-- > 0) this.#set(publisherAt(run, k), numberAt(run, k) - 1)
+        return `${publisher} has ${last} entries, cannot append number ${n}`
+      }
+      k = publisherEnd(run, k)
+      this.#numbers.set(publisher, numberAt(run, k - 1))
+    }
+    this.#jump(run, first)
+    return undefined
+  }
+
+  #jump(run: LogRun, first: LogIndex): void {
     if (run.kind === 'skip') this.#skip(run.entryAt(0), first)
     if (run.kind === 'expire') this.#expire(run.entryAt(0), first)
   }
 
-  /** Undoes the last run. */
+  /** Undoes the last run, which must be uniform. */
   truncate({ publisher, firstN }: LogRun, first: LogIndex): void {
     for (const [other, n] of this.#before.get(first) ?? []) this.#set(other, n)
     this.#before.delete(first)
@@ -97,7 +122,9 @@ export class PublisherNumbers {
 
   /** The publishers whose numbers this run may change. */
   changedBy(run: LogRun): PublisherId[] {
-    const publishers = run.publisher === noPublisher ? [] : [run.publisher]
+    const publishers: PublisherId[] = []
+    for (let k = 0; k < run.count && run.publisher !== noPublisher; k = publisherEnd(run, k))
+      publishers.push(publisherAt(run, k))
     if (makesNumbersJump(run))
       for (const [publisher] of this.marksOf(run.pendingAt(0))) publishers.push(publisher)
     return publishers

@@ -113,7 +113,7 @@ export class Retention implements LogFollower {
     let drop = log.base
     let bytes = log.bytes
     let next = log.base + 1
-    for (const run of log.runsBetween(next, droppable)) {
+    for (const run of log.mixedRunsBetween(next, droppable)) {
       const first = next
       next += run.count
       // A marker's timestamp only continues the log's and implies no age, so it is dropped with its successor.

@@ -16,6 +16,7 @@ import {
   LogRun,
   timestampAtUnixMs,
 } from '@jwp/protocol'
+import { isShort, joinedInLog } from '@jwp/protocol/internal'
 import type { TreeListener } from '../tree/tree-listener.js'
 import type { NumberRestoration } from './number-restoration.js'
 import type { SessionExpiry } from './session-expiry.js'
@@ -82,6 +83,8 @@ export class Sequencer implements TreeListener {
   #readyCount = 0
   /** Each publisher's highest ready number; exceeds its number in the log only while it has ready entries. */
   readonly #readyNumbers = new Map<PublisherId, number>()
+  /** Short runs that have their timestamps, and enter the log together before `#append` returns. */
+  #short: LogRun[] = []
   #request: ClockRequest | undefined
   readonly #reserve = new TimestampReserve()
   #nextNonce = 1
@@ -354,6 +357,8 @@ export class Sequencer implements TreeListener {
       const next = this.#ready[0]!
       const { publisher, n } = next
       const found = queue.runFrom(publisher, n, Math.min(left, next.count))!
+      // Skips and conditions are decided against the log.
+      if (!isShort(found) || conditions !== undefined) this.#appendShort()
       const run = found.kind === 'skip' ? found.slice(0, 1) : (conditions?.nextOf(found) ?? found)
       const timestamp = start + count - left
       left -= run.count
@@ -366,18 +371,30 @@ export class Sequencer implements TreeListener {
         this.#appendRun(run, role.now.epoch, timestamp)
       }
     }
+    this.#appendShort()
     this.needs.demand.placed(this.needs.log.last, this.isIdle)
   }
 
   #appendRun(waiting: EntryRun, epoch: Epoch, timestamp: Timestamp): void {
-    const { log, queue, expiry } = this.needs
     const { publisher, firstN, lastN, count } = waiting
-    queue.take(publisher, firstN, count)
+    this.needs.queue.take(publisher, firstN, count)
     const run = LogRun.ordered(waiting, epoch, timestamp)
-    log.append(run)
-    expiry.appended(run)
+    if (isShort(run)) this.#short.push(run)
+    else this.#log(run)
     if (run.kind === 'expire') this.#expired(run)
     if (this.#readyNumbers.get(publisher) === lastN) this.#readyNumbers.delete(publisher)
     if (run.kind === 'skip') this.#skipped(run)
+  }
+
+  #appendShort(): void {
+    if (this.#short.length === 0) return
+    const runs = this.#short
+    this.#short = []
+    this.#log(joinedInLog(runs))
+  }
+
+  #log(run: LogRun): void {
+    this.needs.log.append(run)
+    this.needs.expiry.appended(run)
   }
 }

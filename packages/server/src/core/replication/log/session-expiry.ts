@@ -15,7 +15,7 @@ import {
   noPublisher,
   unixMsOfTimestamp,
 } from '@jwp/protocol'
-import { levelSix } from '@jwp/protocol/internal'
+import { levelSix, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
 import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { LevelGate } from './level-gate.js'
 import type { LogFollower } from './log-follower.js'
@@ -65,7 +65,10 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   appended(run: LogRun): void {
-    if (run.publisher !== noPublisher) this.#touch(run.publisher, run.lastTimestamp)
+    for (let k = 0; k < run.count && run.publisher !== noPublisher;) {
+      k = publisherEnd(run, k)
+      this.#touch(publisherAt(run, k - 1), timestampAt(run, k - 1))
+    }
     if (makesNumbersJump(run)) this.needs.restoration.appended(run)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
     if (this.needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined

@@ -42,7 +42,7 @@ export class TieredRuns {
   stored(index: LogIndex, maxTailBytes = this.#maxTailBytes): void {
     this.#storedEnd = Math.max(this.#storedEnd, index)
     while (this.#tailBytes > maxTailBytes && this.#coldEnd < this.#storedEnd)
-      this.#takeFromTail(this.#coldEnd + this.#tail.runFrom(this.#coldEnd + 1, this.#storedEnd).count)
+      this.#takeFromTail(this.#coldEnd + this.#tail.mixedRunFrom(this.#coldEnd + 1, this.#storedEnd).count)
   }
 
   /** With a store, the tail is too short-lived to be worth it. */
@@ -56,6 +56,10 @@ export class TieredRuns {
 
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     return this.#around(index).runFrom(index, to)
+  }
+
+  mixedRunFrom(index: LogIndex, to: LogIndex): LogRun {
+    return this.#around(index).mixedRunFrom(index, to)
   }
 
   runUpTo(index: LogIndex): LogRun {
@@ -105,7 +109,7 @@ export class TieredRuns {
 
   #between(from: LogIndex, to: LogIndex): LogRun[] {
     const runs: LogRun[] = []
-    for (let index = from; index <= to; index += runs.at(-1)!.count) runs.push(this.runFrom(index, to))
+    for (let index = from; index <= to; index += runs.at(-1)!.count) runs.push(this.mixedRunFrom(index, to))
     return runs
   }
 }

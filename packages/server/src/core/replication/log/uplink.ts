@@ -6,6 +6,8 @@ import {
   type EntryRun,
   type LinkId,
   type NumberRange,
+  type PendingEntry,
+  type PublisherId,
   type ServerMessageOf,
   inBatches,
   maxBatchBytes,
@@ -49,6 +51,18 @@ export class Uplink implements TreeListener {
     const { queue, log } = this.needs
     if (log.has(run.publisher, run.firstN) || !queue.publish(run)) return false
     this.needs.wallClock.published(run.publisher, run.firstN)
+    return true
+  }
+
+  /** As `publish`, for one message that has no run yet. */
+  publishMessage(
+    publisher: PublisherId,
+    n: number,
+    message: Pick<PendingEntry, 'body' | 'retain' | 'topic'>,
+  ): boolean {
+    const { queue, log } = this.needs
+    if (log.has(publisher, n) || !queue.publishMessage(publisher, n, message)) return false
+    this.needs.wallClock.published(publisher, n)
     return true
   }
 

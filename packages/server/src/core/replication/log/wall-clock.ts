@@ -6,6 +6,7 @@
  * server's entries. It follows the wall clock forward, but never back.
  */
 import { unixMsOfTimestamp, type LogRun, type PublisherId, type Timestamp } from '@jwp/protocol'
+import { numberAt, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/internal'
 import type { Log } from './log.js'
 import type { ReplicationShared } from '../shared.js'
 
@@ -89,11 +90,14 @@ export class WallClock {
   /** Entries sequenced by another server were appended to our log. */
   received(run: LogRun): void {
     if (run.kind === 'marker') return
-    const { publisher, firstN, lastN, firstTimestamp, lastTimestamp } = run
-    const n = this.#probe?.n
-    if (publisher === this.needs.self.publisher && n !== undefined && n >= firstN && n <= lastN)
-      this.#answered(firstTimestamp + n - firstN)
-    this.#noLessThan(lastTimestamp)
+    for (let k = 0; k < run.count && this.#probe !== undefined;) {
+      const end = publisherEnd(run, k)
+      const probed = k + this.#probe.n - numberAt(run, k)
+      if (publisherAt(run, k) === this.needs.self.publisher && probed >= k && probed < end)
+        this.#answered(timestampAt(run, probed))
+      k = end
+    }
+    this.#noLessThan(run.lastTimestamp)
   }
 
   /** The probe was sequenced with this timestamp, at some time between its sending and its return. */

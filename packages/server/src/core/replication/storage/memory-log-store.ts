@@ -37,14 +37,15 @@ export class MemoryLogStore implements LogStore {
     const first = Math.max(this.first, aligned)
     const last = Math.min(this.last, aligned + blockEntries - 1)
     const runs: LogRun[] = []
-    for (let next = first; next <= last; next += runs.at(-1)!.count) runs.push(this.#runs.runFrom(next, last))
+    for (let next = first; next <= last; next += runs.at(-1)!.count)
+      runs.push(this.#runs.mixedRunFrom(next, last))
     return { first, runs }
   }
 
   /** Bodies are erased after use, so that a caller who keeps them fails here as it would on a disk. */
   *scan(): Generator<LogRun> {
     for (let index = this.first; index <= this.last;) {
-      const run = this.#runs.runFrom(index, this.last).copy()
+      const run = this.#runs.mixedRunFrom(index, this.last).copy()
       index += run.count
       yield run
       run.bytes.fill(0)

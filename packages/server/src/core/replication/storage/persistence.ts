@@ -320,7 +320,7 @@ export class Persistence implements LogFollower {
     if (this.#restart !== undefined) change.restart = this.#restart
     if (this.#isTruncated) change.cutTo = this.#end
     const from = Math.max(this.#end, log.base) + 1
-    if (log.last >= from) change.append = { from, runs: [...log.runsBetween(from, log.last)] }
+    if (log.last >= from) change.append = { from, runs: [...log.mixedRunsBetween(from, log.last)] }
     if (this.#drop !== undefined) change.drop = this.#drop
     if (terms.highest > this.#highestEpochNumber) change.highestEpochNumber = terms.highest
     if (this.strict !== this.#storedStrict) change.strict = this.#storedStrict = this.strict!

@@ -123,7 +123,7 @@ export class Decoder {
     let at = 0
     try {
       for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
-        packets.push(this.#decode(bytes, at, ...span))
+        packets.push(this.#decode(bytes, at, span[0], span[1]))
         at = span[1]
       }
     } catch (error) {
@@ -172,6 +172,9 @@ export class Decoder {
 
   #decode(bytes: Buffer, at: number, from: number, end: number): mqtt.ClientPacket {
     const [type, flags] = [bytes[at]! >> 4, bytes[at]! & 0x0f]
+    // Every second packet of a fleet is a PUBACK without a reason code.
+    const id = bytes[at] === 0x40 && end - from === 2 ? (bytes[from]! << 8) | bytes[from + 1]! : 0
+    if (id !== 0) return { type: 'puback', id, reason: 0 }
     const reader = new PacketReader(bytes, from, end)
     if (type === 3) return this.#publish(reader, flags)
     if (flags !== (type === 6 || type === 8 || type === 10 ? 2 : 0)) throw malformed('reserved flags are set')
@@ -210,8 +213,8 @@ export class Decoder {
     const name = reader.text()
     const id = qos === 0 ? 0 : reader.packetId()
     const { numbers, forwarded: properties } = this.#properties(reader, allowed.publish)
-    const topic = topicFrom(this.#resolve(name, numbers.get(p.topicAlias)))
-    const expirySeconds = numbers.get(p.messageExpiry)
+    const topic = topicFrom(numbers.size === 0 ? name : this.#resolve(name, numbers.get(p.topicAlias)))
+    const expirySeconds = numbers.size === 0 ? undefined : numbers.get(p.messageExpiry)
     const packet = {
       type: 'publish',
       id,

@@ -3,7 +3,7 @@ import { mqtt } from '@jwp/server/core'
 import { generate, writeToStream, type Packet } from 'mqtt-packet'
 import type { Decoder } from './decoder.js'
 import { property } from './packet-reader.js'
-import { maxAliasBytes, topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
+import { topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
 
 export type Peer = Pick<Decoder, 'maximumPacketSize' | 'version'> & Partial<Pick<Decoder, 'outgoingAliases'>>
 
@@ -39,23 +39,23 @@ export function encodePackets(
   maxPacketBytes: number,
 ): Buffer {
   const isV5 = peer.version === 5
-  let room = 0
-  const parts = packets.map((packet) => {
-    const part =
-      packet.type === 'publish'
-        ? (peer.outgoingAliases?.apply(packet) ?? packet)
-        : isAcknowledgement(packet)
-          ? packet
-          : encodeControl(packet, peer, maxPacketBytes)
-    room +=
-      part instanceof Uint8Array
-        ? part.length
-        : part.type === 'publish'
-          ? mqtt.publishLength(part) + maxAliasBytes
-          : 5
-    return part
-  })
-  const bytes = Buffer.allocUnsafe(room)
+  let length = 0
+  const parts: (Buffer | mqtt.Acknowledgement | AliasedPublish)[] = []
+  for (const packet of packets)
+    if (packet.type === 'publish') {
+      const aliased = peer.outgoingAliases?.apply(packet) ?? packet
+      const rest = remainingLengthOf(aliased, isV5)
+      length += 1 + mqtt.varintLength(rest) + rest
+      parts.push(aliased)
+    } else if (isAcknowledgement(packet)) {
+      length += isV5 && (packet.reason ?? 0) !== 0 ? 5 : 4
+      parts.push(packet)
+    } else {
+      const control = encodeControl(packet, peer, maxPacketBytes)
+      length += control.length
+      parts.push(control)
+    }
+  const bytes = Buffer.allocUnsafe(length)
   let at = 0
   for (const part of parts) {
     if (part instanceof Uint8Array) at += part.copy(bytes, at)
@@ -65,34 +65,51 @@ export function encodePackets(
       const reason = isV5 ? (part.reason ?? 0) : 0
       bytes[at++] = firstBytes[part.type]
       bytes[at++] = reason === 0 ? 2 : 3
-      at = bytes.writeUInt16BE(part.id, at)
+      at = writeUint16(bytes, at, part.id)
       if (reason !== 0) bytes[at++] = reason
     }
   }
-  return bytes.subarray(0, at)
+  return bytes
 }
 
 const isAcknowledgement = (packet: mqtt.ServerPacket): packet is mqtt.Acknowledgement =>
-  packet.type in firstBytes
+  packet.type === 'puback' || packet.type in firstBytes
+
+/** Faster than a call into Node for short text. */
+function isAscii(text: string): boolean {
+  for (let k = 0; k < text.length; k++) if (text.charCodeAt(k) > 0x7f) return false
+  return true
+}
+
+const propertiesLengthOf = (packet: AliasedPublish): number =>
+  mqtt.propertiesLength(packet) + (packet.alias === undefined ? 0 : 3)
+
+function remainingLengthOf(packet: AliasedPublish, isV5: boolean): number {
+  const { topic, qos, payload } = packet
+  const length =
+    2 + (isAscii(topic) ? topic.length : Buffer.byteLength(topic)) + (qos > 0 ? 2 : 0) + payload.length
+  if (!isV5) return length
+  const properties = propertiesLengthOf(packet)
+  return length + mqtt.varintLength(properties) + properties
+}
 
 function writePublish(bytes: Buffer, from: number, packet: AliasedPublish, isV5: boolean): number {
   const { topic, payload, qos, retain, dup, id, properties, expirySeconds, subscriptionIds, alias } = packet
-  const topicBytes = Buffer.byteLength(topic)
-  const propertyBytes = mqtt.propertiesLength(packet) + (alias === undefined ? 0 : 3)
-  const header =
-    2 + topicBytes + (qos > 0 ? 2 : 0) + (isV5 ? mqtt.varintLength(propertyBytes) + propertyBytes : 0)
   bytes[from] = 0x30 | (dup ? 8 : 0) | (qos << 1) | (retain ? 1 : 0)
-  let at = bytes.writeUInt16BE(topicBytes, writeVarint(bytes, from + 1, header + payload.length))
-  at += bytes.write(topic, at)
-  if (qos > 0) at = bytes.writeUInt16BE(id, at)
+  const topicAt = writeVarint(bytes, from + 1, remainingLengthOf(packet, isV5)) + 2
+  let at = topicAt
+  if (!isAscii(topic)) at += bytes.write(topic, at)
+  else for (let k = 0; k < topic.length; k++) bytes[at++] = topic.charCodeAt(k)
+  writeUint16(bytes, topicAt - 2, at - topicAt)
+  if (qos > 0) at = writeUint16(bytes, at, id)
   if (isV5) {
-    at = writeVarint(bytes, at, propertyBytes)
+    at = writeVarint(bytes, at, propertiesLengthOf(packet))
     if (expirySeconds !== undefined)
       at = bytes.writeUInt32BE(
         Math.min(expirySeconds, 0xff_ff_ff_ff),
         bytes.writeUInt8(property.messageExpiry, at),
       )
-    if (alias !== undefined) at = bytes.writeUInt16BE(alias, bytes.writeUInt8(property.topicAlias, at))
+    if (alias !== undefined) at = writeUint16(bytes, bytes.writeUInt8(property.topicAlias, at), alias)
     for (const each of subscriptionIds)
       at = writeVarint(bytes, bytes.writeUInt8(property.subscriptionId, at), each)
     if (properties !== undefined) bytes.set(properties, at)
@@ -100,6 +117,12 @@ function writePublish(bytes: Buffer, from: number, packet: AliasedPublish, isV5:
   }
   bytes.set(payload, at)
   return at + payload.length
+}
+
+function writeUint16(bytes: Buffer, at: number, value: number): number {
+  bytes[at] = value >> 8
+  bytes[at + 1] = value & 0xff
+  return at + 2
 }
 
 function writeVarint(bytes: Buffer, from: number, value: number): number {

@@ -88,7 +88,13 @@ export class PacketReader {
   }
 
   uint(length: 1 | 2 | 4): number {
-    return this.bytes.readUIntBE(this.#skip(length), length)
+    const { bytes } = this
+    const at = this.#skip(length)
+    return length === 1
+      ? bytes[at]!
+      : length === 2
+        ? (bytes[at]! << 8) | bytes[at + 1]!
+        : bytes.readUInt32BE(at)
   }
 
   packetId(): number {

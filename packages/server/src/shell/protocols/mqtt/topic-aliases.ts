@@ -6,7 +6,7 @@ import { heapLimitBytes } from '../../heap-limit.js'
 /** In each direction. */
 export const topicAliasMaximum = 256
 /** The property, and the two lengths that it may extend by a byte each. */
-export const maxAliasBytes = 5
+const maxAliasBytes = 5
 
 export type AliasedPublish = mqtt.OutgoingPublish & { readonly alias?: number }
 

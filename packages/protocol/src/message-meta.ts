@@ -1,0 +1,100 @@
+/** The member `meta` of a stored message, and ways to read it without parsing. */
+import { firstMemberAt, hasMeta } from './finished-line.js'
+import { ascii, closeCurly, isDigit, standsAt } from './json-tokens.js'
+import type { Platform } from './machine.js'
+
+/** Its JSON ends at the first closing brace, so it has no nested object. */
+export interface MessageMeta {
+  /** The highest quality of service to deliver it with; absent: 2. */
+  readonly qos?: number
+  /** Content type, response topic, correlation data and user properties: base64 of their MQTT 5 encoding. */
+  readonly props?: string
+  /** With a response topic in `props`: whether the publisher may direct a reply there. Absent: it was not checked. */
+  readonly mayReply?: boolean
+  /** It expires this many seconds after its timestamp. */
+  readonly ttl?: number
+  /** With `ttl`: the Unix second by which it was received, since a merge gives it a later timestamp. */
+  readonly received?: number
+  /** A request: its caller waits for this long after its timestamp. */
+  readonly timeoutMs?: number
+  /** Compare-and-set: the timestamp of the retained message that it replaces (0: none), and its own topic and mark. */
+  readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
+  /**
+   * A change of a room member: the publisher and number of the retained message that it replaces, or without one,
+   * an empty name and its server's applied index. It has no effect if the member has changed since. Feature level 6.
+   */
+  readonly replaces?: readonly [publisher: string, n: number]
+  /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
+  readonly dead?: readonly (string | number)[]
+  /** The session that published it, where the broker needs to know. */
+  readonly session?: string
+  /** With `session`: the stamp of its connection. */
+  readonly stamp?: number
+  /** With `stamp`: its packet id and a hash of its content, for exactly-once receipt. Absent: it is the will. */
+  readonly receipt?: readonly [id: number, hash: number]
+  /** With `receipt`: the client has sent it before, perhaps to a server that is lost. Feature level 5. */
+  readonly resent?: true
+  /**
+   * With `session`, in place of `stamp`, which older servers would take for a will: the stamp of its connection, and at
+   * QoS 1 its packet id and hash if it may be resent. Feature level 5.
+   */
+  readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
+  /** Which member of the activity holds the payload; absent: it is the activity. */
+  readonly in?: 'text' | 'base64'
+  /** The payload as base64, where the activity is not byte for byte the same. */
+  readonly raw?: string
+}
+
+/** Where the JSON of `meta` begins in a line. */
+const metaAt = firstMemberAt + '"meta":'.length
+const noMeta: MessageMeta = {}
+
+/** Neighbours mostly have the same `meta`, so the last one is kept with its bytes. */
+const lastBytes = new Uint8Array(256)
+let lastLength = 0
+let lastMeta = noMeta
+
+export function metaOf(body: Uint8Array, { decodeUtf8 }: Pick<Platform, 'decodeUtf8'>): MessageMeta {
+  if (!hasMeta(body)) return noMeta
+  let same = 0
+  while (same < lastLength && body[metaAt + same] === lastBytes[same]) same++
+  if (same > 0 && same === lastLength) return lastMeta
+  const bytes = body.subarray(metaAt, body.indexOf(closeCurly, metaAt) + 1)
+  const meta = JSON.parse(decodeUtf8(bytes)) as MessageMeta
+  if (bytes.length > lastBytes.length) return meta
+  lastBytes.set(bytes)
+  lastLength = bytes.length
+  return (lastMeta = meta)
+}
+
+const keys = {
+  session: ascii('"session":'),
+  stamp: ascii('"stamp":'),
+  origin: ascii('"origin":['),
+  ttl: ascii('"ttl":'),
+}
+
+/** Whether the `meta` of the line at `start` has this member. */
+export const hasMetaMember = (bytes: Uint8Array, start: number, name: keyof typeof keys): boolean =>
+  valueAt(bytes, start, keys[name]) > 0
+
+/** `meta.stamp`, or else the stamp in `meta.origin`; 0: it has neither. */
+export function stampOf(line: Uint8Array): number {
+  let stamp = 0
+  for (
+    let at = valueAt(line, 0, keys.stamp) || valueAt(line, 0, keys.origin);
+    at > 0 && isDigit(line[at]);
+    at++
+  )
+    stamp = 10 * stamp + (line[at]! - 0x30)
+  return stamp
+}
+
+/** Where the value after this key begins; 0: nowhere. A quote within a string is escaped, so no text can pose as a key. */
+function valueAt(bytes: Uint8Array, start: number, key: Uint8Array): number {
+  if (!hasMeta(bytes, start)) return 0
+  const letter = key[1]
+  for (let at = start + metaAt + 1; at < bytes.length && bytes[at] !== 0x7d /* } */; at++)
+    if (bytes[at + 1] === letter && standsAt(bytes, at, key)) return at + key.length
+  return 0
+}

@@ -1,0 +1,157 @@
+/**
+ * The stored form of a message with any payload. It is the line that JSON subscribers get, with a member `meta` before
+ * the activity. The activity is the payload itself if that is a JSON object, else `{text}` or `{base64}`.
+ */
+import { fromBase64, toBase64 } from './base64.js'
+import { readClientLine } from './client-line.js'
+import { maxPlaceBytes, membersAt } from './finished-line.js'
+import { jsonForOneLine } from './json-line.js'
+import { endOfMembers } from './json-members.js'
+import { ascii, backslash, closeCurly, comma, openCurly, quote, standsAt } from './json-tokens.js'
+import { maxFinishedLineBytes } from './limits.js'
+import type { Platform } from './machine.js'
+import type { MessageMeta } from './message-meta.js'
+
+type Text = Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
+/** Provides the memory for a result. */
+type Allocate = (length: number) => Uint8Array
+
+const userMember = ascii('"authenticated_user":"')
+const [wrapperHead, textHead, base64Head] = [ascii('{"activity":'), ascii('"text":"'), ascii('"base64":"')]
+
+/** As `buildRecord`. A frozen `meta` is encoded once for consecutive messages. */
+export function writeRecord(
+  payload: Uint8Array,
+  meta: MessageMeta,
+  ending: Uint8Array,
+  text: Text,
+  allocate: Allocate,
+): Uint8Array | undefined {
+  const isPlain = isPrintableAscii(payload)
+  if (isPlain && payload[0] === openCurly && endOfMembers(payload, 1) === payload.length - 1)
+    return objectLine(headOf(meta, undefined, text), payload, ending, allocate)
+  const build = (more: MessageMeta | undefined, members: Uint8Array): Uint8Array | undefined =>
+    objectLine(
+      headOf(meta, more, text),
+      joined([Uint8Array.of(openCurly), members, Uint8Array.of(closeCurly)], allocate),
+      ending,
+      allocate,
+    )
+  const asMember = (more: MessageMeta, value: string): Uint8Array | undefined =>
+    build(more, text.encodeUtf8(`"${more.in}":${jsonForOneLine(value)}`))
+  const decoded = isPlain ? undefined : textOf(payload, text)
+  let line: Uint8Array | undefined
+  if (isPlain || decoded !== undefined) {
+    const members = membersOf(payload, text, allocate)
+    if (members !== undefined)
+      line = build(
+        isSame(members, payload.subarray(1, -1)) ? undefined : { raw: toBase64(payload, text) },
+        members,
+      )
+    else if (isPlain && !payload.includes(quote) && !payload.includes(backslash))
+      line = objectLine(
+        headOf(meta, inText, text),
+        joined([textOpening, payload, textClosing], allocate),
+        ending,
+        allocate,
+      )
+    else line = asMember(inText, decoded ?? text.decodeUtf8(payload))
+  }
+  return line ?? asMember(inBase64, toBase64(payload, text))
+}
+
+const [inText, inBase64] = [{ in: 'text' }, { in: 'base64' }] as const
+const [textOpening, textClosing] = [ascii('{"text":"'), ascii('"}')]
+
+let lastHead: { meta: MessageMeta; more: MessageMeta | undefined; bytes: Uint8Array } | undefined
+
+/** The line up to the activity's opening brace. */
+function headOf(meta: MessageMeta, more: MessageMeta | undefined, text: Text): Uint8Array {
+  if (lastHead?.meta === meta && lastHead.more === more) return lastHead.bytes
+  const json = JSON.stringify(more === undefined ? meta : { ...meta, ...more })
+  const bytes = text.encodeUtf8(`{"command":"ACTIVITY_BROADCAST","meta":${json},"activity":`)
+  if (Object.isFrozen(meta) && more?.raw === undefined) lastHead = { meta, more, bytes }
+  return bytes
+}
+
+/** @param object with its braces. @returns undefined if the line would be too long for subscribers */
+function objectLine(
+  head: Uint8Array,
+  object: Uint8Array,
+  ending: Uint8Array,
+  allocate: Allocate,
+): Uint8Array | undefined {
+  // A comma takes the place of its closing brace, unless it is empty.
+  const endingAt = head.length + (object.length === 2 ? 1 : object.length)
+  if (endingAt + ending.length + maxPlaceBytes > maxFinishedLineBytes) return undefined
+  const line = allocate(endingAt + ending.length)
+  line.set(head)
+  line.set(object, head.length)
+  line[head.length + object.length - 1] = comma
+  line.set(ending, endingAt)
+  return line
+}
+
+/** As `payloadOfRecord`, with the record's `meta`. The result may be a view into the record. */
+export function readPayload(body: Uint8Array, meta: MessageMeta, text: Text, allocate: Allocate): Uint8Array {
+  if (meta.raw !== undefined) return fromBase64(meta.raw)
+  const from = membersAt(body)
+  let to = body.length - userMember.length
+  while (to > from && !standsAt(body, to, userMember)) to--
+  const end = Math.max(from, to - 1)
+  if (meta.in === undefined) {
+    const object = allocate(end - from + 2)
+    object.set(body.subarray(from - 1, end))
+    object[object.length - 1] = closeCurly
+    return object
+  }
+  const members = body.subarray(from, end)
+  if (meta.in === 'base64') return fromBase64(text.decodeUtf8(members.subarray(base64Head.length, -1)))
+  const literal = members.subarray(textHead.length - 1)
+  return literal.includes(backslash)
+    ? text.encodeUtf8(JSON.parse(text.decodeUtf8(literal)) as string)
+    : literal.subarray(1, -1)
+}
+
+function isPrintableAscii(bytes: Uint8Array): boolean {
+  for (let k = 0; k < bytes.length; k++) if (bytes[k]! < 0x20 || bytes[k]! >= 0x7f) return false
+  return true
+}
+
+/** Undefined: not UTF-8. */
+function textOf(bytes: Uint8Array, { decodeUtf8, encodeUtf8 }: Text): string | undefined {
+  const decoded = decodeUtf8(bytes)
+  return isSame(encodeUtf8(decoded), bytes) ? decoded : undefined
+}
+
+/** Undefined: not one JSON object. */
+function membersOf(payload: Uint8Array, text: Text, allocate: Allocate): Uint8Array | undefined {
+  if (payload.find((byte) => byte > 0x20) !== openCurly) return undefined
+  const read = readClientLine(joined([wrapperHead, payload, Uint8Array.of(closeCurly)], allocate), text)
+  if (!read.ok || read.line.activity === undefined) return undefined
+  const { activity } = read.line
+  if (isSame(activity, payload.subarray(1, -1))) return activity
+  try {
+    // `{},"a":{}` is valid only inside the wrapper.
+    JSON.parse(text.decodeUtf8(payload))
+    return activity
+  } catch {
+    return undefined
+  }
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return a.length === b.length && standsAt(a, 0, b)
+}
+
+function joined(parts: readonly Uint8Array[], allocate: Allocate): Uint8Array {
+  let length = 0
+  for (const part of parts) length += part.length
+  const bytes = allocate(length)
+  length = 0
+  for (const part of parts) {
+    bytes.set(part, length)
+    length += part.length
+  }
+  return bytes
+}

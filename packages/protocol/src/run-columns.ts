@@ -1,0 +1,188 @@
+/**
+ * The columns of a *mixed* run: messages that differ in topic, retain mark or publisher. With many topics or publishers,
+ * a turn's messages are thus one object on links, in the log and on disk. A run without columns is *uniform*.
+ */
+import type { PublisherId, Timestamp } from './ids.js'
+import type { RetainMark } from './retained.js'
+
+/** One value per entry. A missing column follows from the run's own fields, as in a uniform run. */
+export interface Columns {
+  /** The position of the run's first entry. Slices share their arrays. */
+  readonly from: number
+  /** A value may be replaced by an equal string. */
+  readonly topics: (string | undefined)[]
+  readonly marks: readonly (RetainMark | undefined)[] | undefined
+  /** Present together with `numbers`. */
+  readonly publishers: readonly PublisherId[] | undefined
+  readonly numbers: readonly number[] | undefined
+  readonly timestamps: readonly Timestamp[] | undefined
+}
+
+/** The field `topic` of a mixed run. No filter matches it, so code that overlooks the column cannot leak a message. */
+export const mixedTopic = '$mixed'
+
+interface Run {
+  readonly count: number
+  readonly publisher: PublisherId
+  readonly firstN: number
+  readonly topic: string | undefined
+  readonly retain: RetainMark | undefined
+  readonly columns: Columns | undefined
+}
+
+export function topicAt({ columns, topic }: Run, k: number): string | undefined {
+  return columns === undefined ? topic : columns.topics[columns.from + k]
+}
+
+export function retainAt({ columns, retain }: Run, k: number): RetainMark | undefined {
+  return columns?.marks === undefined ? retain : columns.marks[columns.from + k]
+}
+
+export function publisherAt({ columns, publisher }: Run, k: number): PublisherId {
+  return columns?.publishers === undefined ? publisher : columns.publishers[columns.from + k]!
+}
+
+export function numberAt({ columns, firstN }: Run, k: number): number {
+  return columns?.numbers === undefined ? firstN + k : columns.numbers[columns.from + k]!
+}
+
+export function timestampAt(run: Run & { readonly firstTimestamp: Timestamp }, k: number): Timestamp {
+  const { columns } = run
+  return columns?.timestamps === undefined ? run.firstTimestamp + k : columns.timestamps[columns.from + k]!
+}
+
+/** False: none of its messages has a retain mark. */
+export const mayRetain = ({ columns, retain }: Run): boolean =>
+  retain !== undefined || columns?.marks !== undefined
+
+/** The end of the entries from `from` on that have one publisher and consecutive numbers. */
+export function publisherEnd({ columns, count }: Run, from: number): number {
+  if (columns?.publishers === undefined) return count
+  let end = from + 1
+  while (end < count && hasNextNumber(columns, columns.from + end)) end++
+  return end
+}
+
+/** The end of the entries from `from` on that could be one uniform run, at most `to`. */
+export function uniformEnd({ columns, count }: Run, from: number, to = count): number {
+  if (columns === undefined) return to
+  let end = from + 1
+  while (end < to && continues(columns, columns.from + end)) end++
+  return end
+}
+
+/** The first of the entries up to `k` that could be one uniform run. */
+export function uniformStart({ columns }: Run, k: number): number {
+  if (columns === undefined) return 0
+  let start = k
+  while (start > 0 && continues(columns, columns.from + start)) start--
+  return start
+}
+
+function hasNextNumber({ publishers, numbers }: Columns, at: number): boolean {
+  return (
+    publishers === undefined ||
+    (publishers[at] === publishers[at - 1] && numbers![at] === numbers![at - 1]! + 1)
+  )
+}
+
+function continues(columns: Columns, at: number): boolean {
+  const { topics, marks, timestamps } = columns
+  return (
+    topics[at] === topics[at - 1] &&
+    (marks === undefined || marks[at] === marks[at - 1]) &&
+    (timestamps === undefined || timestamps[at] === timestamps[at - 1]! + 1) &&
+    hasNextNumber(columns, at)
+  )
+}
+
+/** Collects the columns of a run. Each comes into being only once its values differ. */
+export class ColumnWriter {
+  count = 0
+  #topics: (string | undefined)[] | undefined
+  #marks: (RetainMark | undefined)[] | undefined
+  #publishers: PublisherId[] | undefined
+  #numbers: number[] | undefined
+  #timestamps: Timestamp[] | undefined
+
+  /** Takes the values of the first entry, which must still be added. */
+  constructor(
+    readonly publisher: PublisherId,
+    readonly firstN: number,
+    readonly firstTimestamp: Timestamp,
+    private readonly firstTopic: string | undefined,
+    private readonly firstRetain: RetainMark | undefined,
+  ) {}
+
+  get hasOnePublisher(): boolean {
+    return this.#publishers === undefined
+  }
+
+  /** The value of the run's own field. */
+  get topic(): string | undefined {
+    return this.#topics === undefined ? this.firstTopic : mixedTopic
+  }
+
+  /** The value of the run's own field. */
+  get retain(): RetainMark | undefined {
+    return this.#marks === undefined ? this.firstRetain : undefined
+  }
+
+  /** Undefined: the run is uniform. */
+  get columns(): Columns | undefined {
+    if (this.#topics === undefined) return undefined
+    // Copies have no spare capacity, and these may stay for as long as the log does.
+    return {
+      from: 0,
+      topics: this.#topics.slice(),
+      marks: this.#marks?.slice(),
+      publishers: this.#publishers?.slice(),
+      numbers: this.#numbers?.slice(),
+      timestamps: this.#timestamps?.slice(),
+    }
+  }
+
+  /** Adds `count` uniform entries. */
+  add(
+    publisher: PublisherId,
+    n: number,
+    timestamp: Timestamp,
+    topic: string | undefined,
+    retain: RetainMark | undefined,
+    count: number,
+  ): void {
+    const before = this.count
+    if (this.#marks === undefined && retain !== this.firstRetain) this.#marks = same(this.firstRetain, before)
+    if (this.#publishers === undefined && (publisher !== this.publisher || n !== this.firstN + before)) {
+      this.#publishers = same(this.publisher, before)
+      this.#numbers = rising(this.firstN, before)
+    }
+    if (this.#timestamps === undefined && timestamp !== this.firstTimestamp + before)
+      this.#timestamps = rising(this.firstTimestamp, before)
+    this.count += count
+    if (this.#topics === undefined) {
+      if (topic === this.firstTopic && (this.#marks ?? this.#publishers ?? this.#timestamps) === undefined)
+        return
+      this.#topics = same(this.firstTopic, before)
+    }
+    for (let k = 0; k < count; k++) {
+      this.#topics.push(topic)
+      this.#marks?.push(retain)
+      this.#publishers?.push(publisher)
+      this.#numbers?.push(n + k)
+      this.#timestamps?.push(timestamp + k)
+    }
+  }
+}
+
+function same<Value>(value: Value, count: number): Value[] {
+  const values: Value[] = []
+  for (let k = 0; k < count; k++) values.push(value)
+  return values
+}
+
+function rising(first: number, count: number): number[] {
+  const values: number[] = []
+  for (let k = 0; k < count; k++) values.push(first + k)
+  return values
+}

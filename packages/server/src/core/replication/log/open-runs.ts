@@ -1,0 +1,51 @@
+/** One publisher's consecutive entries of one kind from this turn, whatever their topics. */
+import type { EntryKind, EntryRun, PendingEntry, PublisherId } from '@jwp/protocol'
+import { RunBuilder } from '@jwp/protocol/internal'
+
+/** Shorter runs are concatenated: the copy is cheaper than an extra run at every server. */
+const longRunBytes = 8_192
+
+export class OpenRuns {
+  lastN: number
+  readonly #closed: EntryRun[] = []
+  /** The short entries since the last long one: a single run as it came, or else a builder. */
+  #single: EntryRun | undefined
+  #builder: RunBuilder | undefined
+
+  constructor(
+    private readonly publisher: PublisherId,
+    readonly kind: EntryKind,
+    readonly firstN: number,
+  ) {
+    this.lastN = firstN - 1
+  }
+
+  addRun(run: EntryRun): void {
+    this.lastN += run.count
+    if (run.byteLength >= longRunBytes) this.close().push(run)
+    else if ((this.#single ?? this.#builder) === undefined) this.#single = run
+    else this.#join().addRun(run)
+  }
+
+  addEntry(entry: Pick<PendingEntry, 'body' | 'retain' | 'topic'>): void {
+    const isLong = entry.body.length >= longRunBytes
+    if (isLong) this.close()
+    this.#join().addEntry(this.publisher, ++this.lastN, entry)
+    if (isLong) this.close()
+  }
+
+  /** Ends the current run. @returns all runs so far */
+  close(): EntryRun[] {
+    const run = this.#single ?? this.#builder?.pending()
+    if (run !== undefined) this.#closed.push(run)
+    this.#single = this.#builder = undefined
+    return this.#closed
+  }
+
+  #join(): RunBuilder {
+    const builder = (this.#builder ??= new RunBuilder(this.kind))
+    if (this.#single !== undefined) builder.addRun(this.#single)
+    this.#single = undefined
+    return builder
+  }
+}
