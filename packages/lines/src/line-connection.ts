@@ -65,6 +65,8 @@ export interface LineConnectionOptions {
  */
 const mostUnsentMarks = 8
 
+const littleBytes = 1_024
+
 const lineFeed = 0x0a
 /** One for all. */
 const none: readonly Buffer[] = []
@@ -352,11 +354,18 @@ export class LineConnection implements TurnReader {
   /** No connection is read further than can be handled. */
   #adjust(): void {
     if (this.#closed) return
+    if (this.#awaitsTurnWithLittle()) return
     if (this.#hasUnread() || this.#isStopped()) this.#socket.pause()
     else {
       if (this.#socket.isPaused()) this.#socket.resume()
       this.#endIfDone()
     }
+  }
+
+  /** Among thousands of clients that is the usual case, and a pause would cost more than the chunk. */
+  #awaitsTurnWithLittle(): boolean {
+    if (this.#chunks.length !== 1 || this.#waiting.length + this.#framed.length > 0) return false
+    return this.#chunks[0]!.length <= littleBytes && !this.#isStopped()
   }
 
   #hasUnread(): boolean {

@@ -131,13 +131,20 @@ test('losses that are added at once are covered like single ones', (t) => {
   const lost = new LostTopics()
   const losses = range(0, 5_000).map((k) => {
     const topic = k % 2 ? `junk/${(k * 31) % 2_003}` : `x${k}/y`
-    return { low: topic, high: topic, index: k + 1, timestamp: k + 1, reliableIndex: k % 3 ? 0 : k + 1 }
+    return { topic, after: k, index: k + 1, timestamp: k + 1, reliableIndex: k % 3 ? 0 : k + 1 }
   })
   for (let k = 0; k < losses.length; k += 1_000) lost.addAll(losses.slice(k, k + 1_000))
   const fields = ['index', 'timestamp', 'reliableIndex'] as const
   t.true(
     losses.every((loss) =>
-      fields.every((field) => lost.matching(loss.low).some((each) => each[field] >= loss[field])),
+      fields.every((field) => lost.matching(loss.topic).some((each) => each[field] >= loss[field])),
+    ),
+  )
+  t.true(
+    losses.every(({ topic, index }) =>
+      lost
+        .matching(topic)
+        .some(({ intervals }) => intervals!.some(([from, to]) => from < index && index <= to)),
     ),
   )
   t.true(lost.ranges.length <= 128)

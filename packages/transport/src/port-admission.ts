@@ -72,7 +72,7 @@ export class PortAdmission {
     // A socket that is closed has no name any more.
     const name = nameOf(socket)
     const verdict = admission.opened(host, performance.now())
-    socket.once('close', () => {
+    socket.on('close', () => {
       this.#noClients.delete(name)
       admission.closed(host, performance.now(), this.#proved.delete(name))
     })

@@ -270,7 +270,8 @@ export class SharedPort {
   /** Every connection begins here, which is the place to count them. */
   #meet(socket: Socket): void {
     this.#sockets.add(socket)
-    socket.once('close', () => {
+    // A socket closes once, and `once` would take 200 bytes more for each.
+    socket.on('close', () => {
       this.#sockets.delete(socket)
     })
     if (this.#options.proxies?.has(hostOf(socket)) === true) this.#detection.readProxyHeader(socket)
@@ -348,7 +349,7 @@ export class SharedPort {
     options: Pick<LineConnectionOptions, 'dialect' | 'framing'>,
     isProxied = false,
   ): void {
-    socket.once('close', this.#admission.clientLeft)
+    socket.on('close', this.#admission.clientLeft)
     const { maxLineBytes } = this.#options
     const connection = new LineConnection(socket, {
       ...options,

@@ -11,12 +11,12 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
- * `garbageBytes` may pile up, unless that is less than `leastPercent` of what is in use: then V8's own pace is right.
+ * `garbageBytes` may pile up, and at least `leastPercent` of what is in use, so that the cost per byte stays constant.
  * With a data folder the log is not in memory, and a small footprint is expected.
  */
 const paces = {
   memory: { garbageBytes: 167_772_160, leastPercent: 100, checkEveryMs: 30_000 },
-  disk: { garbageBytes: 25_165_824, leastPercent: 30, checkEveryMs: 1_000 },
+  disk: { garbageBytes: 25_165_824, leastPercent: 40, checkEveryMs: 1_000 },
 }
 const mostPercent = 1_600
 
@@ -25,7 +25,7 @@ export function paceGarbage(storage: keyof typeof paces): void {
   const { garbageBytes, leastPercent, checkEveryMs } = paces[storage]
   const follow = (): void => {
     const percent = Math.floor((100 * garbageBytes) / getHeapStatistics().used_heap_size)
-    const growing = percent < leastPercent ? 0 : Math.min(percent, mostPercent)
+    const growing = Math.min(Math.max(percent, leastPercent), mostPercent)
     setFlagsFromString(`--heap-growing-percent=${growing}`)
   }
   setFlagsFromString('--semi-space-growth-factor=1')

@@ -1,6 +1,6 @@
 /** Carries clients between the core and their sockets. The same buffer goes to all clients that are up to date. */
 import { randomBytes } from 'node:crypto'
-import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
+import { asClientId, asSessionToken, type ClientId, type SessionToken } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/server/core'
 import { addressGroup, type AddressRanges } from '@jwp/transport'
 import { BufferWatch } from './buffer-watch.js'
@@ -11,6 +11,8 @@ import { nodePlatform } from './platform.js'
 import type { RefusedClient } from './refusal-log.js'
 import { WriteBuffer } from './write-buffer.js'
 
+const tokenBytes = 16
+
 export class ClientShell {
   readonly #connections = new Map<ClientId, ClientConnection>()
   readonly #readers = new Map<ClientId, PacedReader>()
@@ -18,6 +20,8 @@ export class ClientShell {
   readonly buffers: BufferWatch
   #maxRate: number | undefined
   #next = 1
+  /** Unused random bytes. One call for many tokens is much cheaper. */
+  #random = Buffer.alloc(0)
   /** For `/metrics`. */
   readonly counters = { linesIn: 0, bytesOut: 0, writes: 0 }
 
@@ -70,7 +74,7 @@ export class ClientShell {
         this.handle({ type: 'client-command', client, command })
         reader.took()
       }
-    else {
+    else if (connection.dialect !== 'mqtt') {
       connection.onClientLine = ({ value, activity }) => {
         this.counters.linesIn++
         this.buffers.completed(connection)
@@ -93,7 +97,6 @@ export class ClientShell {
     }
     connection.onBlocked = () => this.handle({ type: 'client-blocked', client })
     connection.onDrained = () => this.handle({ type: 'client-drained', client })
-    const freshToken = asSessionToken(randomBytes(16).toString('hex'))
     const { dialect, remoteHost, reachedAt } = connection
     this.handle({
       type: 'client-opened',
@@ -104,12 +107,19 @@ export class ClientShell {
       reachedAt,
       certificate: certificateForCore(connection.certificate, Date.now()),
       heldBytes: 'onCommand' in connection ? connection.heldBytes : undefined,
-      freshToken,
+      freshToken: this.#freshToken(),
       dialect,
       isVisitor,
       isPinned,
     })
     return client
+  }
+
+  #freshToken(): SessionToken {
+    if (this.#random.length === 0) this.#random = randomBytes(256 * tokenBytes)
+    const token = this.#random.toString('hex', 0, tokenBytes)
+    this.#random = this.#random.subarray(tokenBytes)
+    return asSessionToken(token)
   }
 
   connectionOf(client: ClientId): ClientConnection | undefined {

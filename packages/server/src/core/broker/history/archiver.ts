@@ -10,6 +10,7 @@ import { Expiry, type ExpiryNeeds } from './expiry.js'
 import type { Losses } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
 import { PendingFilters } from './pending-filters.js'
+import { PendingSessions } from './pending-sessions.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import { amountOf, intervalOf, Removals } from './removals.js'
 import { Rules, type Span } from './rules.js'
@@ -37,6 +38,7 @@ export class Archiver implements LogProjection {
   readonly #eviction: Eviction
   readonly #expiry: Expiry
   readonly #durable = new PendingFilters()
+  readonly #sessions: PendingSessions
   /** The holes that the operator has been told of. */
   #reported: readonly Range[] = []
   #nextHolesMs = 0
@@ -51,6 +53,7 @@ export class Archiver implements LogProjection {
   #enforcing = -1
 
   constructor(private readonly needs: ArchiverNeeds) {
+    this.#sessions = new PendingSessions(needs.persistent, this.#durable)
     this.#removals = new Removals(needs)
     this.#eviction = new Eviction(needs, this.#removals)
     this.#expiry = new Expiry(needs, this.#removals)
@@ -216,6 +219,7 @@ export class Archiver implements LogProjection {
     // Messages that are being archived would count twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
+    this.#sessions.update(end)
     const rules = new Rules(
       this.needs,
       archive.ages,
@@ -229,21 +233,27 @@ export class Archiver implements LogProjection {
     return rules
   }
 
+  /** Its slices may be mixed. */
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
-    let [start, index, bytes] = [from, from, 0]
+    let [start, index, bytes, runs] = [from, from, 0, 0]
     let slices: Slice[] = []
     let fromTimestamp: number | undefined
-    for (const run of this.needs.log.runsBetween(from + 1, to)) {
-      fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
-      const voided = this.needs.persistent.voids.has(index + 1) ? 1 : 0
-      if (run.kind === 'activity' && run.count > voided)
-        slices.push({ run: run.slice(voided), index: index + 1 + voided })
-      index += run.count
-      bytes += run.byteLength
-      if (index < to && bytes < maxBatchBytes && slices.length < maxBatchRuns) continue
-      yield [{ epoch, from: start, to: index, fromTimestamp, toTimestamp: run.lastTimestamp }, slices]
-      ;[start, bytes, slices, fromTimestamp] = [index, 0, [], undefined]
-    }
+    for (const whole of this.needs.log.mixedRunsBetween(from + 1, to))
+      for (let k = 0; k < whole.count;) {
+        const isMixed = whole.columns !== undefined
+        const run = isMixed ? whole.slice(k, Math.min(whole.count, k + maxBatchRuns - runs)) : whole
+        fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
+        if (run.kind === 'activity') {
+          slices.push({ run, index: index + 1 })
+          runs += isMixed ? run.count : 1
+        }
+        k += run.count
+        index += run.count
+        bytes += run.byteLength
+        if (index < to && bytes < maxBatchBytes && runs < maxBatchRuns) continue
+        yield [{ epoch, from: start, to: index, fromTimestamp, toTimestamp: run.lastTimestamp }, slices]
+        ;[start, bytes, runs, slices, fromTimestamp] = [index, 0, 0, [], undefined]
+      }
   }
 
   /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
@@ -254,7 +264,11 @@ export class Archiver implements LogProjection {
     for (const [topic, chunks] of inChunks(
       this.#removals.withoutFlood(slices, rules, this.#eviction.room()),
     )) {
-      const left = newer.get(topic) ?? newer.set(topic, { ...logTopics.totalsOf(topic) }).get(topic)!
+      let left = newer.get(topic)
+      if (left === undefined) {
+        const { count, bytes } = logTopics.totalsOf(topic)
+        newer.set(topic, (left = { count, bytes }))
+      }
       const purgedUpTo = policies.purgedUpTo(topic || undefined)
       for (const whole of chunks) {
         for (const { run } of whole) {

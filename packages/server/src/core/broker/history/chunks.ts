@@ -1,5 +1,6 @@
 /** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
 import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
+import { uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { Chunk } from './store.js'
 
 /** A run of messages, the first of them at `index`. */
@@ -17,6 +18,9 @@ export const sizeOf = ({ length }: Pick<Chunk, 'length'>): number => length + 25
 
 export const lastOf = ({ run, index }: Slice): LogIndex => index + run.count - 1
 
+export const countIn = (slices: readonly Slice[]): number =>
+  slices.reduce((sum, { run }) => sum + run.count, 0)
+
 /** The messages from position `from` up to before `to`. */
 export function cut({ run, index }: Slice, from: number, to = run.count): Slice {
   return { run: run.slice(from, to), index: index + from }
@@ -31,6 +35,29 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
       if (k < count && holds(slice, k)) continue
       if (from < k) parts.push(k - from === count ? slice : cut(slice, from, k))
       from = k + 1
+    }
+  }
+  return parts
+}
+
+/**
+ * Cuts mixed runs into uniform ones, without their void messages.
+ * @param takes decides on each part, from position `from` up to before `to`, before an object is made for it
+ */
+export function uniformSlices(
+  slices: readonly Slice[],
+  voids: ReadonlySet<LogIndex>,
+  takes: (slice: Slice, from: number, to: number) => boolean = () => true,
+): Slice[] {
+  const parts: Slice[] = []
+  for (const slice of slices) {
+    const { run, index } = slice
+    for (let from = 0; from < run.count;) {
+      const to = uniformEnd(run, from)
+      if (voids.size > 0 && voids.has(index + from)) from++
+      if (from < to && takes(slice, from, to))
+        parts.push({ run: uniformFrom(run, from, to), index: index + from })
+      from = to
     }
   }
   return parts
@@ -114,7 +141,7 @@ export function chunkOf(slices: readonly Slice[], content = encodeSlices(slices)
     last: lastOf(newest),
     firstTimestamp: oldest.run.firstTimestamp,
     lastTimestamp: newest.run.lastTimestamp,
-    count: countOf(slices.map(({ run }) => run)),
+    count: countIn(slices),
     length: content.length,
   }
   return [chunk, content]

@@ -8,7 +8,7 @@ import { bytesIn, overShare } from './fair-shares.js'
 import type { Removals } from './removals.js'
 import type { Rules } from './rules.js'
 import type { Chunk } from './store.js'
-import type { TopicRow } from './topic-rows.js'
+import { branchOf, type TopicRow } from './topic-rows.js'
 import type { ArchiveParts } from './archive-parts.js'
 
 /** Defaults of `--history-bytes`. */
@@ -114,7 +114,13 @@ export class Eviction {
     const { archive, options } = this.needs
     const { topics } = archive
     const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
-    return (topic) => topics.filledBeside(topic) < most
+    // A flood is mostly in one branch, which is then looked up once.
+    let [prefix, hasRoom] = ['#', false]
+    return (topic) => {
+      if (topic.startsWith(prefix)) return hasRoom
+      prefix = `${branchOf(topic)}/`
+      return (hasRoom = topics.filledBeside(topic) < most)
+    }
   }
 
   /** The topics of one branch that count for half of the limit. */

@@ -6,7 +6,7 @@
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../retention/policies.js'
 import { TopicTree } from '../common/topic-tree.js'
-import { clipped, intervalsOf, LostTopics, type Loss, type LostRange } from './lost-topics.js'
+import { clipped, intervalsOf, LostTopics, type Loss, type LostRange, type TopicLoss } from './lost-topics.js'
 import type { PendingFilters } from './pending-filters.js'
 import type { Selection } from './scan.js'
 import { between, type Interval } from './intervals.js'
@@ -134,7 +134,7 @@ export class Forgotten {
   }
 
   /** As `add`, for single topics in log order that no policy or tracked filter matches. */
-  addUnwanted(losses: readonly LostRange[]): void {
+  addUnwanted(losses: readonly TopicLoss[]): void {
     const { index, timestamp } = losses.at(-1)!
     this.#named.addAll(losses)
     this.#advance(undefined, { index, timestamp })

@@ -33,14 +33,21 @@ export function coarsened(
 ): Interval[] {
   const all = united(intervals)
   if (all.length <= (matters === undefined ? maxCount : 1)) return all
-  const gaps = all
-    .slice(1)
-    .map(([from], k): Interval => [all[k]![1], from])
+  const gaps: Interval[] = []
+  for (let k = 1; k < all.length; k++) gaps.push([all[k - 1]![1], all[k]![0]])
+  const open = gaps
     .sort((a, b) => b[1] - b[0] - (a[1] - a[0]))
     .filter((gap, k) => k === 0 || matters?.(gap) !== false)
     .slice(0, maxCount - 1)
     .sort((a, b) => a[0] - b[0])
-  return inPairs([all[0]![0], ...gaps.flat(), all.at(-1)![1]])
+  const covering: Interval[] = []
+  let from = all[0]![0]
+  for (const gap of open) {
+    covering.push([from, gap[0]])
+    from = gap[1]
+  }
+  covering.push([from, all.at(-1)![1]])
+  return covering
 }
 
 /** The inverse of `flat`. */

@@ -25,6 +25,14 @@ export interface LostRange extends Loss {
   readonly reliableIndex: LogIndex
 }
 
+/** One topic's messages between `after` and `index`. */
+export interface TopicLoss extends Pick<LostRange, 'index' | 'reliableIndex' | 'timestamp'> {
+  readonly topic: string
+  readonly after: LogIndex
+}
+
+type Names = Pick<LostRange, 'high' | 'low'>
+
 const maxRanges = 128
 const maxIntervals = 4
 const maxNameLength = 64
@@ -44,25 +52,22 @@ export class LostTopics {
     if (this.#ranges.size > maxRanges) this.#halve()
   }
 
-  /** As `add` for each loss of a single topic. Those within a range that is merged already only advance it. */
-  addAll(losses: readonly LostRange[]): void {
+  /** As `add` for each loss. Those within a range that is merged already only advance it. */
+  addAll(losses: readonly TopicLoss[]): void {
     const merged = this.ranges
       .filter(({ low, high }) => low < high)
       .sort(byName)
-      .map((range) => ({ ...range, index: 0, timestamp: 0, reliableIndex: 0, after: Infinity }))
+      .map(({ low, high }) => new Tally(low, high))
+    const others: Tally[] = []
+    let tally: Tally | undefined
     for (const loss of losses) {
-      const name = shortened(loss.low)
-      const range = merged[firstWhere(merged, ({ low }) => low > name) - 1]
-      if (range === undefined || range.high < name) this.add(loss)
-      else {
-        range.after = Math.min(range.after, loss.intervals?.[0]?.[0] ?? 0)
-        range.index = Math.max(range.index, loss.index)
-        range.timestamp = Math.max(range.timestamp, loss.timestamp)
-        range.reliableIndex = Math.max(range.reliableIndex, loss.reliableIndex)
-      }
+      const name = shortened(loss.topic)
+      if (tally?.covers(name) !== true) tally = merged[firstWhere(merged, ({ low }) => low > name) - 1]
+      if (tally?.covers(name) !== true) others.push((tally = new Tally(name, name)))
+      tally.add(loss)
     }
-    for (const { after, ...range } of merged)
-      if (range.timestamp > 0) this.add({ ...range, intervals: [[after, range.index]] })
+    for (const each of [...(others.length > maxRanges ? fewer(others) : others), ...merged])
+      if (each.timestamp > 0) this.add(each.range)
   }
 
   /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
@@ -74,23 +79,72 @@ export class LostTopics {
     for (const [low, range] of this.#ranges) this.#ranges.set(low, clipped(range, end, Infinity))
   }
 
-  /** Merges neighbours, but not across the boundaries at which names differ soonest. */
   #halve(): void {
     const sorted = this.ranges.toSorted(byName)
-    let reach = ''
-    const likeness = sorted.map(({ low, high }, k) => {
-      const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
-      if (high > reach) reach = high
-      return common
-    })
-    const limit = likeness.toSorted((a, b) => (a < b ? -1 : Number(a > b)))[maxRanges / 2]!
+    const isBoundary = boundariesIn(sorted)
     this.#ranges.clear()
     let current = sorted[0]!
     for (const [k, range] of sorted.entries()) {
-      current = likeness[k]! < limit ? range : joined(current, range)
+      current = isBoundary[k]! ? range : joined(current, range)
       this.#ranges.set(current.low, current)
     }
   }
+}
+
+/** The losses of one batch in a range of names. */
+class Tally {
+  after = Infinity
+  index = 0
+  timestamp = 0
+  reliableIndex = 0
+
+  constructor(
+    readonly low: string,
+    public high: string,
+  ) {}
+
+  get range(): LostRange {
+    const { low, high, after, index, timestamp, reliableIndex } = this
+    return { low, high, index, timestamp, reliableIndex, intervals: [[after, index]] }
+  }
+
+  covers(name: string): boolean {
+    return this.low <= name && name <= this.high
+  }
+
+  add({ after, index, timestamp, reliableIndex }: Omit<TopicLoss, 'topic'>): void {
+    this.after = Math.min(this.after, after)
+    this.index = Math.max(this.index, index)
+    this.timestamp = Math.max(this.timestamp, timestamp)
+    this.reliableIndex = Math.max(this.reliableIndex, reliableIndex)
+  }
+}
+
+/** @param singles of one name each; they are sorted and changed */
+function fewer(singles: Tally[]): Tally[] {
+  const isBoundary = boundariesIn(singles.sort(byName))
+  const tallies: Tally[] = []
+  singles.forEach((single, k) => {
+    if (isBoundary[k]!) return void tallies.push(single)
+    tallies.at(-1)!.high = single.high
+    tallies.at(-1)!.add(single)
+  })
+  return tallies
+}
+
+/**
+ * Which ranges stay apart from the previous one: at most `maxRanges / 2`, at which names differ soonest.
+ * @param sorted more than `maxRanges`
+ */
+function boundariesIn(sorted: readonly Names[]): boolean[] {
+  let reach = ''
+  const likeness = sorted.map(({ low, high }, k) => {
+    const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
+    if (high > reach) reach = high
+    return common
+  })
+  const limit = new Float64Array(likeness).sort()[maxRanges / 2]!
+  return likeness.map((common) => common < limit)
 }
 
 function mayMatchIn(filter: string): (range: LostRange) => boolean {
@@ -122,7 +176,7 @@ function coverOf({ low, high }: LostRange): string | undefined {
   return end === -1 ? undefined : `${low.slice(0, end)}/+/#`
 }
 
-const byName = (a: LostRange, b: LostRange): number => (a.low < b.low ? -1 : 1)
+const byName = (a: Names, b: Names): number => (a.low < b.low ? -1 : 1)
 
 /** @param a does not begin after `b` */
 const joined = (a: LostRange, b: LostRange): LostRange => ({

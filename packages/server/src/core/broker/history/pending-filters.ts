@@ -3,6 +3,7 @@
  * subscribers that have changed may cost time per filter.
  */
 import type { LogIndex } from '@jwp/protocol'
+import { DeadlineQueue } from '../../base/deadline-queue.js'
 import { TopicTree } from '../common/topic-tree.js'
 import type { PendingFilter } from '../persistent/rows.js'
 
@@ -13,20 +14,22 @@ export interface Subscriber {
   readonly filters: () => Iterable<PendingFilter>
 }
 
-interface Indexed extends Pick<Subscriber, 'version'> {
-  readonly filters: readonly PendingFilter[]
-  readonly cursor: LogIndex
-}
-
 export class PendingFilters {
   /** Changes with the set of filters. */
   revision = 0
-  /** Infinity: nothing waits. */
-  oldestCursor: LogIndex = Infinity
-  #subscribers = new Map<string, Indexed>()
+  /** Of the subscribers in the last `update`. */
+  #versions = new Map<string, Subscriber['version']>()
+  readonly #bySubscriber = new Map<string, readonly PendingFilter[]>()
+  /** The subscribers by their lowest cursors. */
+  readonly #cursors = new DeadlineQueue<string>()
   /** Most filters have one subscriber, and a set would double their memory. */
   readonly #byFilter = new Map<string, PendingFilter | Set<PendingFilter>>()
   readonly #tree = new TopicTree<string>()
+
+  /** Infinity: nothing waits. */
+  get oldestCursor(): LogIndex {
+    return this.#cursors.nextMs
+  }
 
   has(filter: string): boolean {
     return this.#byFilter.has(filter)
@@ -45,26 +48,29 @@ export class PendingFilters {
     return waiting instanceof Set ? waiting : waiting === undefined ? [] : [waiting]
   }
 
+  /** Replaces the subscribers of the previous call. */
   update(subscribers: Iterable<Subscriber>): void {
-    const outdated = this.#subscribers
-    this.#subscribers = new Map()
-    this.oldestCursor = Infinity
-    for (const subscriber of subscribers) {
-      const { id, version } = subscriber
-      let indexed = outdated.get(id)
-      if (indexed?.version.every((value, k) => value === version[k]) === true) outdated.delete(id)
-      else indexed = this.#index(subscriber)
-      this.#subscribers.set(id, indexed)
-      this.oldestCursor = Math.min(this.oldestCursor, indexed.cursor)
+    const outdated = this.#versions
+    this.#versions = new Map()
+    for (const { id, version, filters } of subscribers) {
+      if (outdated.get(id)?.every((value, k) => value === version[k]) !== true) this.set(id, filters())
+      outdated.delete(id)
+      this.#versions.set(id, version)
     }
-    for (const { filters } of outdated.values()) for (const pending of filters) this.#remove(pending)
+    for (const id of outdated.keys()) this.set(id, [])
   }
 
-  #index({ version, filters: list }: Subscriber): Indexed {
-    const filters = [...list()]
+  /** Replaces the filters of one subscriber. */
+  set(id: string, list: Iterable<PendingFilter>): void {
+    const filters = [...list]
     for (const pending of filters) this.#add(pending)
-    const cursor = filters.reduce((lowest, [, after]) => Math.min(lowest, after), Infinity)
-    return { version, filters, cursor }
+    for (const pending of this.#bySubscriber.get(id) ?? []) this.#remove(pending)
+    if (filters.length === 0) this.#bySubscriber.delete(id)
+    else this.#bySubscriber.set(id, filters)
+    this.#cursors.set(
+      id,
+      filters.reduce((lowest, [, after]) => Math.min(lowest, after), Infinity),
+    )
   }
 
   #add(pending: PendingFilter): void {

@@ -1,12 +1,13 @@
 /** Takes messages out of the archive, and records that for readers and for the operator. */
-import { countOf, type LogIndex } from '@jwp/protocol'
+import type { LogIndex } from '@jwp/protocol'
+import { timestampAt, topicAt } from '@jwp/protocol/internal'
 import type { LossCause } from '../common/loss-ledger.js'
 import { DamagedChunk } from './archive.js'
 import type { ArchiveParts } from './archive-parts.js'
-import { lastOf, type Slice } from './chunks.js'
+import { countIn, lastOf, uniformSlices, type Slice } from './chunks.js'
 import { later } from './forgotten.js'
 import type { Interval } from './intervals.js'
-import { intervalsOf, type Loss, type LostRange } from './lost-topics.js'
+import { intervalsOf, type Loss, type TopicLoss } from './lost-topics.js'
 import type { Rules, Span } from './rules.js'
 import type { Chunk } from './store.js'
 import type { TopicRow } from './topic-rows.js'
@@ -30,7 +31,7 @@ interface Gone {
 }
 
 export const amountOf = (slices: readonly Slice[]): Amount => ({
-  count: countOf(slices.map(({ run }) => run)),
+  count: countIn(slices),
   index: slices.length === 0 ? 0 : lastOf(slices.at(-1)!),
 })
 
@@ -109,37 +110,31 @@ export class Removals {
   /**
    * Gives up at once the messages of a flood: of topics that nothing names, and that get neither room nor a mark. One by
    * one, they would cost more than their delivery.
-   * @returns the other slices
+   * @param slices may be mixed
+   * @returns the other messages, in uniform slices
    */
-  withoutFlood(
-    slices: readonly Slice[],
-    rules: Rules,
-    hasRoom: (topic: string) => boolean,
-  ): readonly Slice[] {
-    const { archive } = this.needs
-    if (archive.topics.withRemovals.size < maxRemovalMarks) return slices
-    const [rest, losses]: [Slice[], LostRange[]] = [[], []]
-    for (const slice of slices) {
-      const { topic, lastTimestamp: timestamp } = slice.run
+  withoutFlood(slices: readonly Slice[], rules: Rules, hasRoom: (topic: string) => boolean): Slice[] {
+    const { archive, persistent } = this.needs
+    if (archive.topics.withRemovals.size < maxRemovalMarks) return uniformSlices(slices, persistent.voids)
+    const losses: TopicLoss[] = []
+    const rest = uniformSlices(slices, persistent.voids, (slice, from, to) => {
+      const topic = topicAt(slice.run, from)
       if (topic === undefined || archive.topics.all.has(topic) || hasRoom(topic) || rules.names(topic))
-        rest.push(slice)
-      else {
-        const reliableIndex = rules.lastReliableOf([slice])
-        losses.push({
-          low: topic,
-          high: topic,
-          index: lastOf(slice),
-          timestamp,
-          reliableIndex,
-          intervals: [intervalOf(slice)],
-        })
-      }
-    }
+        return true
+      losses.push({
+        topic,
+        after: slice.index + from - 1,
+        index: slice.index + to - 1,
+        timestamp: timestampAt(slice.run, to - 1),
+        reliableIndex: rules.lastReliableIn(slice, from, to),
+      })
+      return false
+    })
     const last = losses.at(-1)
-    if (last === undefined) return slices
+    if (last === undefined) return rest
     this.#trackDurable(rules)
     archive.forgotten.addUnwanted(losses)
-    if (!rules.isExpired(last.low, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
+    if (!rules.isExpired(last.topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
     return rest
   }
 

@@ -1,5 +1,6 @@
 /** Which messages are kept outside the log: the newest of each topic, as far as its policy or a backlog asks. */
 import { hasMeta, metaOf, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
+import { timestampAt } from '@jwp/protocol/internal'
 import type { OldEntries } from '../../replication/host.js'
 import type { PendingFilter } from '../persistent/rows.js'
 import { backlogRanges } from '../durable/backlog.js'
@@ -73,7 +74,7 @@ export class Rules {
   readonly #expired = new Map<number, Timestamp>()
 
   /**
-   * @param durable is brought up to date
+   * @param durable must list the MQTT sessions; groups and devices are brought up to date
    * @param endOf of a policy's byte limit
    * @param cutoffOf the newest timestamp of a topic that an earlier policy had expired
    * @param upTo only messages up to this index are asked about
@@ -87,18 +88,12 @@ export class Rules {
     private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
-    const { presence, persistent, groups, options } = needs
+    const { presence, groups, options } = needs
     const quotas = quotasOf(options.limits)
     this.shareBytes = quotas.shareBytes
     this.backlogBytes = quotas.backlogBytes
     // There are few groups, and their leases change with every job.
     const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
-    for (const [key, revision] of persistent.pending(upTo))
-      subscribers.push({
-        id: `session ${key}`,
-        version: [revision],
-        filters: () => persistent.pendingOf(key),
-      })
     const [absent, present]: [Interval[], Interval[]] = [[], []]
     for (const [recipient, stored] of presence.rows()) {
       const isAbsent = stored.connections.length === 0
@@ -188,10 +183,14 @@ export class Rules {
 
   /** The index of the last such message; 0: none. */
   lastReliableOf(slices: readonly Slice[]): LogIndex {
-    for (let at = slices.length - 1; at >= 0; at--) {
-      const { run, index } = slices[at]!
-      for (let k = run.count - 1; k >= 0; k--) if (this.#isReliable(run, k)) return index + k
-    }
+    let index = 0
+    for (let at = slices.length - 1; at >= 0 && index === 0; at--) index = this.lastReliableIn(slices[at]!)
+    return index
+  }
+
+  /** The same from position `from` up to before `to`. */
+  lastReliableIn({ run, index }: Slice, from = 0, to = run.count): LogIndex {
+    for (let k = to - 1; k >= from; k--) if (this.#isReliable(run, k)) return index + k
     return 0
   }
 
@@ -286,7 +285,7 @@ export class Rules {
     if (!hasMeta(run.bytes, run.bodyStart(k))) return true
     const { qos, ttl } = metaOf(run.bodyAt(k), this.needs.platform)
     if (qos === 0 || ttl === 0) return false
-    return ttl === undefined || run.firstTimestamp + k > this.expiredUpTo(lifetimeMsOf(ttl))
+    return ttl === undefined || timestampAt(run, k) > this.expiredUpTo(lifetimeMsOf(ttl))
   }
 }
 

@@ -46,7 +46,14 @@ const fields = [
   ...(['removedReliableIndex', 'reliableUpTo', 'unreliableUpTo'] as const),
 ]
 
-function branchOf(topic: string): string {
+function recordOf(row: TopicRow): TopicRecord {
+  const record = fields.map((field) => row[field])
+  record.push(row.removedIn.length)
+  for (const [from, to] of row.removedIn) record.push(from, to)
+  return record
+}
+
+export function branchOf(topic: string): string {
   const end = topic.indexOf('/')
   return end === -1 ? topic : topic.slice(0, end)
 }
@@ -183,11 +190,7 @@ export class TopicRows {
 
   takeChanges(): HistoryWrite['topics'] {
     const changes = [...this.#changed].map((row) => {
-      if (row.count > 0 || row.removedTimestamp > 0)
-        return [
-          row.topic,
-          [...fields.map((field) => row[field]), row.removedIn.length, ...row.removedIn.flat()],
-        ] as const
+      if (row.count > 0 || row.removedTimestamp > 0) return [row.topic, recordOf(row)] as const
       this.all.delete(row.topic)
       if (row.topic !== '') this.#tree.delete(row.topic)
       return [row.topic, undefined] as const

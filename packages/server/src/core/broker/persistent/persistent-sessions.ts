@@ -83,13 +83,6 @@ export class PersistentSessions extends SessionRows {
     return this.#endedMs.get(key)
   }
 
-  /** The sessions that may wait for messages up to this index, each with the revision of its `pendingOf`. */
-  *pending(upTo: LogIndex): Generator<readonly [key: string, revision: number]> {
-    const mayFollowersWait = this.all('', 'm').some(([, watermark]) => watermark < upTo)
-    for (const key of mayFollowersWait ? this.sessions.keys() : this.detached)
-      if (this.markOf(key) < upTo) yield [key, this.pendingRevisionOf(key)]
-  }
-
   *pendingOf(key: string): Generator<PendingFilter> {
     const progress = this.get(key, 'p')
     const [mark, sentUpTo] = [this.markOf(key), progress?.sentUpTo ?? 0]

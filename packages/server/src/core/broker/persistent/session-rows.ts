@@ -50,7 +50,6 @@ type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts' | 'former', 
 /** One session's rows by name. A will can outlast its session, and then keeps its owner. */
 class SessionParts extends Map<string, unknown> {
   owner = unknownOwner
-  pendingRevision = 0
   readonly taken: Size = { count: 0, stored: 0, live: 0, ids: 0, receipts: 0, former: 0 }
 }
 
@@ -102,8 +101,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #shares = new Map<string, number>()
   /** The rows of resends, and the sessions that may get some. */
   #resending = 0
-  /** The sessions with progress that follows no watermark. */
-  protected readonly detached = new Set<string>()
+  /** Called when a session's subscriptions or its progress change. */
+  onPending: (key: string) => void = () => undefined
   /** Called when a session connects or ends, or its will changes; with the empty key for a server's state. */
   onLifecycle: (key: string) => void = () => undefined
 
@@ -160,12 +159,6 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return (this.#parts.get(key)?.taken.former ?? 0) === 0 ? [] : this.all(key, 'f').map(([, row]) => row)
   }
 
-  /** Changes with its subscriptions and its progress. */
-  protected pendingRevisionOf(key: string): number {
-    const own = this.#parts.get(key)?.pendingRevision ?? 0
-    return this.detached.has(key) ? own : Math.max(own, this.#parts.get('')?.pendingRevision ?? 0)
-  }
-
   /** The number of its rows. */
   sizeOf(key: string): number {
     return this.#parts.get(key)?.size ?? 0
@@ -203,11 +196,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     if (row === undefined) parts.delete(name)
     else parts.set(name, row)
     if (parts.size === 0) this.#parts.delete(key)
-    if ('psfm'.includes(name[0]!)) parts.pendingRevision = this.revision
+    if ('hpsf'.includes(name[0]!)) this.onPending(key)
     if ('hwg'.includes(name[0]!)) this.onLifecycle(key)
-    if (name === 'p' && row !== undefined && (row as rows.ProgressRow).follows !== true)
-      this.detached.add(key)
-    else if (name === 'p') this.detached.delete(key)
     if (name !== 'h') return
     this.#count(this.#sessions.get(key), -1)
     this.#count(row as rows.SessionRow | undefined, 1)

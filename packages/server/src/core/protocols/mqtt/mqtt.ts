@@ -28,7 +28,8 @@ const isBatch = (event: StreamItem): event is MessageBatch => event.run !== unde
 export class Mqtt implements Adapter {
   readonly #needs: MqttNeeds
   readonly #connections = new Map<ClientId, Connection>()
-  readonly #byKey = new Map<string, Set<Connection>>()
+  /** Nearly always one. The arrays are replaced, not changed. */
+  readonly #byKey = new Map<string, readonly Connection[]>()
   /** Those with something to send or to wait for. */
   readonly #active = new Set<Connection>()
   /** Those that wait only for the commit of the entry with this number. A fleet has thousands, in every turn. */
@@ -128,7 +129,7 @@ export class Mqtt implements Adapter {
   }
 
   readonly #isSessionBusy = (key: string): boolean =>
-    [...(this.#byKey.get(key) ?? [])].some(
+    (this.#byKey.get(key) ?? []).some(
       ({ session, backlog }) => session !== undefined && backlog.delaysClose(),
     )
 
@@ -169,7 +170,8 @@ export class Mqtt implements Adapter {
     const key = connection.connecting?.key
     if (key === undefined || connection.isOver) return
     if (connection.hasUnknownName) this.#guests.add(connection)
-    this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<Connection>()).add(connection))
+    const same = this.#byKey.get(key) ?? []
+    if (!same.includes(connection)) this.#byKey.set(key, same.concat(connection))
     this.#wake(connection)
   }
 
@@ -204,8 +206,9 @@ export class Mqtt implements Adapter {
     this.#guests.delete(connection)
     this.#progress.left(connection)
     const key = connection.connecting?.key ?? ''
-    if (this.#byKey.get(key)?.delete(connection) === true && this.#byKey.get(key)!.size === 0)
-      this.#byKey.delete(key)
+    const others = this.#byKey.get(key)?.filter((other) => other !== connection) ?? []
+    if (others.length === 0) this.#byKey.delete(key)
+    else this.#byKey.set(key, others)
   }
 
   truncateTo(end: LogIndex): void {
@@ -323,7 +326,7 @@ export class Mqtt implements Adapter {
     this.#isAfterSnapshot = false
     this.#changedKeys.clear()
     for (const key of keys)
-      for (const connection of [...(this.#byKey.get(key) ?? [])]) {
+      for (const connection of this.#byKey.get(key) ?? []) {
         if (connection.checkHolder(isAfterSnapshot)) this.#changedKeys.add(key)
         else if (this.#needs.persistent.get(key, 'p')?.follows !== true) this.#progress.renew(connection)
       }

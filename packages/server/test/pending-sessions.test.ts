@@ -1,0 +1,83 @@
+/** The archiver's list of waiting MQTT sessions is kept up to date by changes alone. */
+import test from 'ava'
+import { asEpoch, asPublisherId } from '@jwp/protocol'
+import { PendingFilters } from '#dist/core/broker/history/pending-filters.js'
+import { PendingSessions } from '#dist/core/broker/history/pending-sessions.js'
+import { PersistentSessions } from '#dist/core/broker/persistent/persistent-sessions.js'
+import { platform } from './support/make-core.js'
+import { partial } from './support/partial.js'
+
+const epoch = asEpoch('1.a')
+
+function bench() {
+  const needs = { platform, time: { nowMs: 0 }, onConnected: () => undefined }
+  const table = new PersistentSessions(partial({ ...needs, log: { lastOf: (_epoch, within) => within } }))
+  const filters = new PendingFilters()
+  const sessions = new PendingSessions(table, filters)
+  let index = 0
+  const log = (server: number, operation: object) => {
+    const body = platform.encodeUtf8(
+      JSON.stringify([{ key: '', stamp: 0, at: [[epoch, index]], ...operation }]),
+    )
+    const publisher = asPublisherId(`s${server}`)
+    table.apply({ kind: 'session', publisher, n: ++index, epoch, timestamp: index, body }, index)
+  }
+  const connect = (server: number, key: string) => {
+    const own = { key, stamp: index + 1 }
+    log(server, { ...own, does: 'connect', isClean: false, username: 'u', clientId: key, expiryMs: 9_000 })
+    log(server, { ...own, does: 'subscribe', filter: `t/${key}`, qos: 1 })
+  }
+  return { table, filters, sessions, log, connect, last: () => index }
+}
+
+test('the listed filters are those that a visit of all sessions finds', (t) => {
+  let listed = 0
+  for (let seed = 1; seed <= 30; seed++) {
+    const { table, filters, sessions, log, connect, last } = bench()
+    let [random, upTo] = [seed, 0]
+    const below = (bound: number) => (random = (random * 48_271) % 2_147_483_647) % bound
+    for (let step = 0; step < 300; step++) {
+      const k = below(6)
+      const [key, server] = [`k${k}`, k % 2]
+      const own = { key, stamp: table.sessions.get(key)?.stamp ?? 0 }
+      const progress = { ...own, does: 'progress', mark: last(), acknowledged: [], assigned: [] }
+      const actions = [
+        () => connect(server, key),
+        () => log(server, progress),
+        () => log(server, { ...progress, follows: true }),
+        () => log(server, { ...progress, follows: true }),
+        () => log(server, { does: 'watermark', mark: last() }),
+        () => log(server, { ...own, does: 'end', expiryMs: 9_000, keepsWill: false }),
+        () => log(server, { ...own, does: 'expire' }),
+      ]
+      actions[below(actions.length)]!()
+      if (below(3) > 0) continue
+      upTo = Math.max(0, below(8) === 0 ? upTo - 5 : last() - below(20))
+      sessions.update(upTo)
+      const expected = [...table.sessions.keys()]
+        .filter((each) => table.markOf(each) < upTo)
+        .flatMap((each) => [...table.pendingOf(each)])
+      const actual = [...filters.keys()].flatMap((filter) => [...filters.of(filter)])
+      t.deepEqual(actual.map(String).sort(), expected.map(String).sort(), `seed ${seed}, step ${step}`)
+      t.is(filters.oldestCursor, Math.min(...expected.map(([, cursor]) => cursor)))
+      listed += actual.length
+    }
+  }
+  t.true(listed > 1_000)
+})
+
+test('offline sessions are visited once, and not in later steps', (t) => {
+  const { table, filters, sessions, log, connect, last } = bench()
+  for (let k = 0; k < 100; k++) {
+    connect(0, `k${k}`)
+    log(0, { key: `k${k}`, stamp: last() - 1, does: 'end', expiryMs: 9_000, keepsWill: false })
+  }
+  sessions.update(last())
+  t.is([...filters.keys()].length, 100)
+  const visited = new Set<string>()
+  const markOf = table.markOf.bind(table)
+  table.markOf = (key) => (visited.add(key), markOf(key))
+  connect(0, 'k7')
+  sessions.update(last())
+  t.deepEqual([...visited], ['k7'])
+})
