@@ -78,14 +78,15 @@ const keys = {
 export const hasMetaMember = (bytes: Uint8Array, start: number, name: keyof typeof keys): boolean =>
   valueAt(bytes, start, keys[name]) > 0
 
-/** `meta.stamp`, or else the stamp in `meta.origin`; 0: it has neither. */
+/** `meta.stamp`, or the stamp in `meta.origin`, which takes its place; 0: it has neither. */
 export function stampOf(line: Uint8Array): number {
+  if (!hasMeta(line)) return 0
+  let at = metaAt + 1
+  for (; at < line.length && line[at] !== closeCurly; at++)
+    if (line[at] === 0x22 && (standsAt(line, at, keys.origin) || standsAt(line, at, keys.stamp))) break
+  if (line[at] !== 0x22) return 0
   let stamp = 0
-  for (
-    let at = valueAt(line, 0, keys.stamp) || valueAt(line, 0, keys.origin);
-    at > 0 && isDigit(line[at]);
-    at++
-  )
+  for (at += (line[at + 1] === keys.stamp[1] ? keys.stamp : keys.origin).length; isDigit(line[at]); at++)
     stamp = 10 * stamp + (line[at]! - 0x30)
   return stamp
 }

@@ -139,6 +139,33 @@ test('a retained value does not keep the rest of its batch in memory', (t) => {
   t.is(retained.of('a')!.line.buffer.byteLength, 10)
 })
 
+test('retained values that fill a buffer share it only while the log has them', (t) => {
+  const retained = newTable()
+  const ends = Uint32Array.of(10, 20, 30)
+  const runOf = (topic: string) =>
+    new LogRun(
+      asPublisherId('lamp'),
+      'activity',
+      1,
+      new Uint8Array(30),
+      0,
+      ends,
+      asEpoch('1.root'),
+      1,
+      topic,
+      'keep',
+    )
+  const pinned = () => ['a', 'b'].map((topic) => retained.of(topic)!.line.buffer.byteLength)
+  retained.applyActivities(runOf('a'), 1)
+  retained.applyActivities(runOf('b'), 4)
+  retained.applyActivities(runOf('b'), 7)
+  t.deepEqual(pinned(), [30, 30])
+  retained.settle(6)
+  t.deepEqual(pinned(), [10, 30])
+  retained.truncateTo(6)
+  t.deepEqual(pinned(), [10, 10])
+})
+
 const entryOf = (kind: EntryKind, body: Uint8Array): LogEntry => ({
   kind,
   body,

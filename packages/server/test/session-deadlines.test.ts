@@ -6,8 +6,8 @@ import { SessionDeadlines } from '#dist/core/broker/persistent/session-deadlines
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
 
-/** @returns when the session was ended */
-function lossOf(silentUntilMs: number, expiredSessions = 0): number {
+/** A root, and the gone server of some sessions. @returns the keys that each step has given up, with its time */
+function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
   const persistent = new PersistentSessions(partial({ platform, time, onConnected: () => undefined }))
   const log = (kind: 'session' | 'gone', value: object, n: number): void => {
@@ -22,9 +22,12 @@ function lossOf(silentUntilMs: number, expiredSessions = 0): number {
     { ...connect, key: `e${k}` },
     { does: 'end', key: `e${k}`, stamp: 1, expiryMs: 1, keepsWill: false },
   ])
-  log('session', [...expired.flat(), { ...connect, key: 'k' }], 1)
+  const live = Array.from({ length: connected }, (_, k) => ({ ...connect, key: `k${k}` }))
+  log('session', [...expired.flat(), ...live], 1)
   log('gone', { server: 'b#1' }, 2)
-  let isLost = false
+  const steps: [number, string[]][] = []
+  const lost = new Set<string>()
+  let keys: string[] = []
   const deadlines = new SessionDeadlines(
     partial({
       ...{
@@ -43,15 +46,28 @@ function lossOf(silentUntilMs: number, expiredSessions = 0): number {
       isolation: { isSilent: () => time.nowMs < silentUntilMs },
       sessionOperations: {
         committed: 0,
-        flush: () => undefined,
-        add: (it) => ((isLost ||= 'does' in it && it.does === 'lose'), { n: 0 }),
+        flush: () => {
+          if (keys.length > 0) steps.push([time.nowMs, keys])
+          keys = []
+        },
+        add: (it) => {
+          if ('does' in it && it.does === 'lose') {
+            keys.push(it.key)
+            lost.add(it.key)
+          }
+          return { n: 0 }
+        },
       },
     }),
   )
-  for (deadlines.tick(); !isLost && time.nowMs < 60_000; deadlines.tick())
+  for (deadlines.tick(); lost.size < connected && time.nowMs < 60_000; deadlines.tick())
     time.nowMs = deadlines.nextDeadlineMs()!
-  return time.nowMs
+  return steps
 }
+
+/** @returns when the session was ended */
+const lossOf = (silentUntilMs: number, expiredSessions = 0): number =>
+  lossesOf(silentUntilMs, expiredSessions)[0]![0]
 
 test('a dead server gets one grace, and a silent one three', (t) => {
   t.deepEqual([lossOf(1_000), lossOf(Infinity)], [10_000, 30_000])
@@ -59,6 +75,12 @@ test('a dead server gets one grace, and a silent one three', (t) => {
 
 test('a server that returns from silence has time to say that it lives', (t) => {
   for (const returnMs of [9_900, 15_000]) t.true(lossOf(returnMs) >= returnMs + 4_000)
+})
+
+test('the sessions of a large server are given up in small steps, without a pause between them', (t) => {
+  const steps = lossesOf(1_000, 0, 5_000)
+  t.is(steps.flatMap(([, keys]) => keys).length, 5_000)
+  t.true(steps.every(([atMs, keys]) => atMs === 10_000 && keys.length <= 512))
 })
 
 test('a mass expiry does not delay the loss of other sessions', (t) => {

@@ -8,6 +8,8 @@ import type { Parts } from './parts.js'
 
 /** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy server for a dead one. */
 const maxAppliedPerTurn = 8_192
+/** An entry of MQTT sessions may hold thousands of operations. This is about a thousand. */
+const maxSessionBytesPerTurn = 131_072
 
 /** A component with timers. */
 export interface Timed {
@@ -176,7 +178,7 @@ export class Turn {
   #applyCommitted(): boolean {
     const { commit, log, projections, membership } = this.needs
     const from = commit.applied + 1
-    const to = commit.advanceApplied(maxAppliedPerTurn)
+    const to = commit.advanceApplied(this.#countToApply())
     if (to < from) return false
     log.compact(from - 1)
     let isNews = false
@@ -189,6 +191,20 @@ export class Turn {
     projections.endApply()
     membership.applied()
     return isNews
+  }
+
+  #countToApply(): number {
+    const { commit, log } = this.needs
+    const { applied } = commit
+    const to = Math.min(commit.index, applied + maxAppliedPerTurn)
+    if (to - applied < 2 || to - applied - log.activitiesBetween(applied, to) < 2) return maxAppliedPerTurn
+    let [count, room] = [0, maxSessionBytesPerTurn]
+    for (const run of log.mixedRunsBetween(applied + 1, to)) {
+      if (run.kind === 'session' && run.byteLength >= room) return count + run.endWithin(0, room)
+      if (run.kind === 'session') room -= run.byteLength
+      count += run.count
+    }
+    return count
   }
 }
 

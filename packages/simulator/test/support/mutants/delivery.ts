@@ -75,7 +75,7 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'what was retained cannot be cleared',
     file: 'server/dist/core/broker/retention/retained.js',
-    from: "if (run.retain === 'clear')\n        return undefined;",
+    from: "if (retainAt(run, k) === 'clear')\n        return undefined;",
     to: '',
     in: 'processes',
   },

@@ -31,8 +31,13 @@ const silentGraces = 3
 const returnsWithinMs = 5_000
 /** A CONNECT that its client has abandoned can be logged after a live one, which then withdraws its will and tries again. */
 const overtakenMs = 1_000
-/** Sessions that expire per check with their waiting messages counted. */
+/** Sessions that expire per step with their waiting messages counted. */
 const maxCounted = 256
+/**
+ * A check proceeds in steps of so many sessions or operations, each after the commit of the one before. Ending all
+ * sessions of a large server at once would stall every other server, until they time each other out.
+ */
+const [maxVisited, maxLogged] = [2_048, 512]
 
 export class SessionDeadlines {
   /** When this root first saw each declaration that a server is gone, by its log index. */
@@ -46,6 +51,11 @@ export class SessionDeadlines {
   /** Also those that the last check has logged something for, since that may have had no effect. */
   #changed = new Set<string>()
   readonly #dueSessions = new DeadlineQueue<string>()
+  /** The sessions that the current check has yet to visit. */
+  #left: Iterator<string> | undefined
+  /** In this step. */
+  #logged = 0
+  #lost: ReadonlySet<string> = new Set()
   #checkedMs = -Infinity
   /** For the servers that are gone. */
   #dueMs = Infinity
@@ -79,6 +89,7 @@ export class SessionDeadlines {
       this.#goneSinceMs.clear()
       this.#wasOutnumbered = false
       this.#checksAll = true
+      this.#left = undefined
     }
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     if (this.#isDeclaredGone) this.#pending = sessionOperations.add({ does: 'alive', key: '', stamp: 0 })
@@ -90,6 +101,7 @@ export class SessionDeadlines {
   nextDeadlineMs(): number | undefined {
     const { role, persistent, sessionOperations } = this.needs
     if (persistent.rows.size === 0 || this.#pending.n > sessionOperations.committed) return undefined
+    if (role.isRoot && this.#left !== undefined) return this.needs.time.nowMs
     const isChanged = this.#isDeclaredGone || (role.isRoot && (this.#checksAll || this.#hasChanges))
     const dueMs = isChanged ? 0 : role.isRoot ? Math.min(this.#dueMs, this.#dueSessions.nextMs) : Infinity
     return dueMs === Infinity
@@ -107,7 +119,9 @@ export class SessionDeadlines {
     this.#dueMs = Infinity
     const lost = this.#lostServers(self)
     let counted = 0
-    for (const key of this.#takeKeys(lost.size > 0)) {
+    this.#checksAll ||= [...lost].some((server) => !this.#lost.has(server))
+    this.#lost = lost
+    for (const key of this.#nextStep()) {
       const row = persistent.sessions.get(key)
       if (row !== undefined && this.#owners.isAbandoned(key, row)) {
         this.#remove(key, row.stamp)
@@ -141,6 +155,7 @@ export class SessionDeadlines {
           this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs, key)
         ) {
           this.#changed.add(key)
+          this.#logged++
           const published = this.needs.publishing.publishWill(will)
           if (this.#pending.n !== Infinity) this.#pending = published
         }
@@ -148,11 +163,21 @@ export class SessionDeadlines {
     }
   }
 
-  #takeKeys(isAnyServerLost: boolean): Iterable<string> {
+  *#nextStep(): Generator<string> {
+    const left = (this.#left ??= this.#takeKeys()[Symbol.iterator]())
+    this.#logged = 0
+    for (let visited = 0; visited < maxVisited && this.#logged < maxLogged; visited++) {
+      const next = left.next()
+      if (next.done === true) return void (this.#left = undefined)
+      yield next.value
+    }
+  }
+
+  #takeKeys(): Iterable<string> {
     const { persistent, time } = this.needs
     const keys = this.#changed
     for (const key of this.#dueSessions.takeDue(time.nowMs)) keys.add(key)
-    const takesAll = this.#checksAll || isAnyServerLost
+    const takesAll = this.#checksAll
     this.#changed = new Set()
     this.#checksAll = this.#hasChanges = false
     return takesAll ? persistent.keys() : keys
@@ -172,6 +197,7 @@ export class SessionDeadlines {
 
   #log(operation: Operation): void {
     this.#changed.add(operation.key)
+    this.#logged++
     this.#pending = this.needs.sessionOperations.add(operation)
   }
 

@@ -18,8 +18,12 @@ import {
   hasMetaMember,
   isMemberTopic,
   mayRetain,
+  numberAt,
+  publisherAt,
   retainAt,
   stampOf,
+  timestampAt,
+  topicAt,
   uniformEnd,
   uniformFrom,
   withMeta,
@@ -193,19 +197,27 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (!mayRetain(run)) return
-    for (let k = 0; k < run.count; k = uniformEnd(run, k))
-      if (retainAt(run, k) !== undefined) this.#applyUniform(uniformFrom(run, k), first + k)
+    // The undo steps need all its lines anyway, so copies can wait until they leave the log.
+    const sharesBuffer = run.retain === 'keep' && 2 * run.byteLength >= run.bytes.buffer.byteLength
+    for (let k = 0; k < run.count;) {
+      const end = uniformEnd(run, k)
+      if (retainAt(run, k) !== undefined) {
+        const topic = topicAt(run, k)!
+        if (isMemberTopic(topic)) this.#changeMember(uniformFrom(run, k), first + k)
+        else
+          for (k += Number(this.needs.persistent.voids.has(first + k)); k < end; k++)
+            this.#applyOne(run, k, first + k, sharesBuffer)
+      }
+      k = end
+    }
   }
 
-  #applyUniform(run: LogRun, first: LogIndex): void {
-    if (isMemberTopic(run.topic!)) return this.#changeMember(run, first)
-    for (let k = this.needs.persistent.voids.has(first) ? 1 : 0; k < run.count; k++) {
-      const row = rowOf(run, k, first + k)
-      const body = row?.line ?? run.bodyAt(k)
-      if (this.#isOvertaken(run.topic!, body)) continue
-      const source = row === undefined ? this.#sourceOf(body) : undefined
-      this.#change(first + k, run.topic!, row, run.firstTimestamp + k, source)
-    }
+  #applyOne(run: LogRun, k: number, index: LogIndex, sharesBuffer: boolean): void {
+    const [topic, row] = [topicAt(run, k)!, rowOf(run, k, index)]
+    const body = row?.line ?? run.bodyAt(k)
+    if (this.#isOvertaken(topic, body)) return
+    if (!sharesBuffer) detachLine(row)
+    this.#change(index, topic, row, timestampAt(run, k), row === undefined ? this.#sourceOf(body) : undefined)
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
@@ -224,7 +236,8 @@ export class Retained implements TableProjection {
     this.#settled = settled
     if ((this.#steps[0]?.index ?? Infinity) > settled) return
     const after = this.#steps.findIndex(({ index }) => index > settled)
-    this.#steps.splice(0, after === -1 ? this.#steps.length : after)
+    for (const { topic, row } of this.#steps.splice(0, after === -1 ? this.#steps.length : after))
+      if (this.#rows.get(topic) === row) detachLine(row)
   }
 
   snapshotAt(index: LogIndex): Partial<Tables> {
@@ -250,7 +263,6 @@ export class Retained implements TableProjection {
           this.#unmerged.set(change.topic, change)
     this.#undone.clear()
     this.#settled = index
-    for (const row of retained) detachLine(row)
     this.#replace(new Map(retained.map((row) => [row.topic, row])))
     this.#steps = []
   }
@@ -286,7 +298,7 @@ export class Retained implements TableProjection {
     this.#change(
       index,
       topic,
-      message && { topic, ...message, epoch, index, timestamp, isMerged: true },
+      detachLine(message && { topic, ...message, epoch, index, timestamp, isMerged: true }),
       timestamp,
     )
   }
@@ -311,7 +323,7 @@ export class Retained implements TableProjection {
       const row = rowOf(run, k, first + k)
       if (row === undefined) recentLeaves.left(first + k, run.topic!)
       // Without the condition, a member that moves takes no more of its quota.
-      this.#put(first + k, run.topic!, row && { ...row, line: withMeta(row.line, {}, platform)! })
+      this.#put(first + k, run.topic!, detachLine(row && { ...row, line: withMeta(row.line, {}, platform)! }))
     }
   }
 
@@ -366,7 +378,6 @@ export class Retained implements TableProjection {
     const before = this.#rows.get(topic)
     this.#undone.delete(topic)
     if (row === before) return
-    if (row !== undefined) detachLine(row)
     this.#changes++
     this.#steps.push({ index, topic, row, before })
     const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
@@ -394,7 +405,7 @@ export class Retained implements TableProjection {
 
   #replace(rows: Map<string, RetainedRow>): void {
     for (const [topic, row] of this.#rows) if (rows.get(topic) !== row) this.#count(row, -1)
-    for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(row, 1)
+    for (const [topic, row] of rows) if (this.#rows.get(topic) !== row) this.#count(detachLine(row), 1)
     this.#rows = rows
     this.#orders++
     this.#tree = new TopicTree()
@@ -426,23 +437,23 @@ const leadOf = (one: Numbered, other: Numbered): number | undefined =>
   one !== undefined && one.publisher === other?.publisher ? one.n - other.n : undefined
 
 function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined {
-  if (run.retain === 'clear') return undefined
-  const { publisher, epoch, firstN, firstTimestamp, topic } = run
+  if (retainAt(run, k) === 'clear') return undefined
   return {
-    topic: topic!,
+    topic: topicAt(run, k)!,
     line: run.bodyAt(k),
-    publisher,
-    epoch,
+    publisher: publisherAt(run, k),
+    epoch: run.epoch,
     index,
-    n: firstN + k,
-    timestamp: firstTimestamp + k,
+    n: numberAt(run, k),
+    timestamp: timestampAt(run, k),
   }
 }
 
-/** Copies the line, so that it does not pin the buffer of its run. */
-function detachLine(row: RetainedRow): void {
-  const { line } = row
-  if (line.length < line.buffer.byteLength) (row as { line: Uint8Array }).line = new Uint8Array(line)
+/** Copies the line, so that it does not pin the buffer of its run. @returns the same row */
+function detachLine(row: RetainedRow | undefined): RetainedRow | undefined {
+  if (row !== undefined && row.line.length < row.line.buffer.byteLength)
+    (row as { line: Uint8Array }).line = new Uint8Array(row.line)
+  return row
 }
 
 /** As counted against `--retained-bytes`. */

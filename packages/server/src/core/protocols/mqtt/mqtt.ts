@@ -23,6 +23,9 @@ import type { ClientInputOf } from '../inputs.js'
 /** A sweep that is later than this follows a stall. */
 const stallMs = 500
 
+/** Each then reads its backlog. After a failover thousands are ready at once, and one turn for all would miss heartbeats. */
+const maxAcceptedPerTurn = 128
+
 const isBatch = (event: StreamItem): event is MessageBatch => event.run !== undefined
 
 export class Mqtt implements Adapter {
@@ -230,8 +233,10 @@ export class Mqtt implements Adapter {
     const isIsolated = this.#needs.isolation.holdsAcknowledgements
     this.#isIsolated = isIsolated
     this.#wakeParked()
+    let accepted = 0
     for (const connection of this.#active) {
       const wasConnecting = connection.session === undefined
+      if (wasConnecting && accepted >= maxAcceptedPerTurn) continue
       const wasDue = connection.isSessionDue
       const awaited = connection.advance(isIsolated)
       const session = connection.isOver ? undefined : connection.session
@@ -242,6 +247,7 @@ export class Mqtt implements Adapter {
       else if (!awaited) this.#active.delete(connection)
       this.hasMore ||= canContinue
       if (!wasConnecting) continue
+      if (session !== undefined) accepted++
       connection.checkName()
       this.#schedule(connection)
     }
