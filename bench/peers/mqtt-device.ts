@@ -17,6 +17,8 @@ export interface DeviceOptions {
   readonly isPersistent: boolean
   /** It tries the first one first. */
   readonly ports: readonly number[]
+  /** Its own, on loopback. */
+  readonly address?: string | undefined
 }
 
 export class Device {
@@ -25,6 +27,8 @@ export class Device {
   connectedMs = 0
   /** Reconnections at which its session was gone. */
   lostSessions = 0
+  /** The connections that have ended. */
+  disconnections = 0
   #connection: RawConnection | undefined
   #isClosed = false
   #attempts = 0
@@ -41,12 +45,17 @@ export class Device {
 
   /** Tries until it is let in. */
   async connect(): Promise<void> {
-    const { ports } = this.options
+    const { ports, address } = this.options
     while (!this.#isClosed) {
       try {
-        const connection = await RawConnection.open(ports[this.#attempts++ % ports.length]!, this.#wire)
+        const connection = await RawConnection.open(
+          ports[this.#attempts++ % ports.length]!,
+          this.#wire,
+          address,
+        )
         connection.onClosed = () => {
           this.#connection = undefined
+          this.disconnections++
           void this.connect()
         }
         this.#connection = connection

@@ -34,13 +34,14 @@ export class RawConnection implements Connection {
   #becameReady: () => void = () => {}
   #failed: (error: Error) => void = () => {}
 
-  private constructor(port: number, wire: Wire) {
+  private constructor(port: number, wire: Wire, localAddress?: string) {
     this.#wire = wire
     this.#whenReady = new Promise((resolve, reject) => {
       this.#becameReady = resolve
       this.#failed = reject
     })
     this.#socket = connect({
+      ...(localAddress === undefined ? {} : { localAddress }),
       port,
       host,
       noDelay: true,
@@ -62,8 +63,8 @@ export class RawConnection implements Connection {
   }
 
   /** @throws Error when the system does not let us in */
-  static async open(port: number, wire: Wire): Promise<RawConnection> {
-    const connection = new RawConnection(port, wire)
+  static async open(port: number, wire: Wire, localAddress?: string): Promise<RawConnection> {
+    const connection = new RawConnection(port, wire, localAddress)
     const impatience = setTimeout(() => {
       connection.#failed(new Error(`no handshake at port ${port} in ${handshakeMs} ms`))
     }, handshakeMs)

@@ -10,6 +10,7 @@ import { idle } from './workloads/idle.js'
 import { idleClients } from './workloads/idle-clients.js'
 import { ingest } from './workloads/ingest.js'
 import { kill } from './workloads/kill.js'
+import { largeFleet } from './workloads/large-fleet.js'
 import { presence } from './workloads/presence.js'
 import { countedTraffic, fullLoad, quietFleet } from './workloads/random-traffic.js'
 import { starters, startUp } from './workloads/start-up.js'
@@ -195,6 +196,27 @@ const trafficRows: readonly Row[] = [
       ...order,
       column('doubled', 'doubled'),
     ],
+  },
+  {
+    id: 'large-fleet',
+    title: 'chain of 4, 50,000 persistent MQTT sessions, 1,000 messages/s, and kill -9 of the root',
+    workload: largeFleet,
+    limitSeconds: 600,
+    options: { clients: 50_000, servers: 4, rate: 1_000, seconds: 600 },
+    systems: pick(openBrokers, 'jwp-mqtt-data'),
+    columns: [
+      column('connectMs', 'ms until all have subscribed'),
+      column('p99Ms', 'p99 ms'),
+      column('worstMs', 'worst delay ms'),
+      column('serverCpuPct', 'server CPU %'),
+      column('backMs', 'ms until all are back'),
+      ...order,
+      column('doubled', 'doubled'),
+      column('otherLinksLost', 'other links lost'),
+      column('otherDisconnections', 'other disconnections'),
+      column('residentMbAtEnd', 'RSS MB at the end'),
+    ],
+    ratios: [],
   },
   ...(['commands', 'shared', 'retained', 'rooms'] as const).map((pattern): Row => ({
     id: `count-${pattern}`,

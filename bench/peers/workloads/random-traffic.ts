@@ -11,7 +11,6 @@ import { Traffic } from './traffic.js'
 import type { CellOptions, Outcome, Workload } from './workload.js'
 
 const inFlight = 2_000
-const paceMs = 2
 const lockstep = { batch: 1_000, warmUpBatches: 60, batches: 60 }
 
 interface Cell {
@@ -27,7 +26,7 @@ function withTraffic(measure: (cell: Cell) => Promise<Outcome>): Workload {
       options.servers ?? 3,
       options.cpuProfiles,
     )
-    const traffic = new Traffic(processes, options)
+    const traffic = new Traffic(processes.ports, options)
     try {
       const startMs = performance.now()
       await traffic.connect()
@@ -67,12 +66,9 @@ export const quietFleet = withTraffic(async ({ options, processes, traffic, conn
   traffic.onDelivery = (delayUs) => {
     if (performance.now() - delayUs / 1_000 >= measuredFromMs) delaysUs.push(delayUs)
   }
-  const pace = setInterval(
-    () => traffic.publish(Math.floor((rate * (performance.now() - startMs)) / 1_000) - traffic.sent),
-    paceMs,
-  )
+  const stop = traffic.pace(rate)
   const { use } = await measureSteadyState(processes, options, () => traffic.delivered)
-  clearInterval(pace)
+  stop()
   delaysUs.sort((a, b) => a - b)
   const [worstMs, p99Ms] = [delaysUs.at(-1)! / 1_000, quantile(delaysUs, 0.99) / 1_000]
   return { figures: { worstMs, p99Ms, connectMs, ...figuresOf(use) } }

@@ -26,8 +26,8 @@ const telemetry = (devices: number, backEnds: string[]): Pattern => ({
 })
 
 export const patterns = {
-  commands(devices: number): Pattern {
-    const topics = list(devices, (k) => `dev/${k}/cmd`)
+  commands(devices: number, first: number): Pattern {
+    const topics = list(devices, (k) => `dev/${first + k}/cmd`)
     return { qos: 1, filters: topics.map((topic) => [topic]), publishers: devices, topics }
   },
   shared: (devices: number): Pattern =>

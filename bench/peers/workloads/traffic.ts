@@ -2,7 +2,6 @@
 import { Device } from '../mqtt-device.js'
 import { field } from '../mqtt-wire.js'
 import { nowUs, numberAt, putNumber } from '../payload.js'
-import type { PeerProcesses } from '../peer-processes.js'
 import { drain } from './drain.js'
 import { patterns, type Pattern } from './traffic-patterns.js'
 import type { CellOptions, Figures } from './workload.js'
@@ -11,6 +10,7 @@ const text = '{"seq":"000000000","from":"00000","us":"0000000000","text":""}'
 const template = Buffer.from(text.replace('""', `"${'x'.repeat(100 - text.length)}"`))
 const [seqAt, fromAt, sentAt] = [text.indexOf('seq') + 6, text.indexOf('from') + 7, text.indexOf('us') + 5]
 const [seqDigits, fromDigits, sentDigits] = [9, 5, 10]
+const paceMs = 2
 /** So many clients connect at a time. */
 const connectingAtOnce = 500
 /** A duplicate is recognised among this many latest messages. */
@@ -32,21 +32,41 @@ export class Traffic {
   #misplaced = 0
   #random = 1
 
+  /**
+   * @param servers their ports
+   * @param first where several processes share a fleet: the number of its first client. Each then has its own address.
+   */
   constructor(
-    processes: PeerProcesses,
+    servers: readonly number[],
     { pattern = 'commands', clients = 1, isAtLeaf = false }: CellOptions,
+    first?: number,
   ) {
-    const { qos, filters, topics, publishers } = (this.#pattern = patterns[pattern](clients))
+    const { qos, filters, topics, publishers } = (this.#pattern = patterns[pattern](clients, first ?? 0))
     this.#topics = topics.map(field)
     this.#lastSeq = new Int32Array(publishers)
     this.#lastReceiver = new Int32Array(publishers)
     this.#devices = filters.map((own, k) => {
-      const ports = [processes.portOf(isAtLeaf ? processes.servers - 1 : k)]
-      const options = { name: `device-${k}`, password: undefined, filters: own, isPersistent: qos > 0 }
-      const device = new Device({ ...options, qos, ports })
+      // The second choice varies, so that the survivors of a crash share its clients.
+      const others = servers.filter((_, n) => n !== k % servers.length)
+      const turn = Math.floor(k / servers.length)
+      const fallbacks = others.map((_, n) => others[(turn + n) % others.length]!)
+      const ports = isAtLeaf ? servers.slice(-1) : [servers[k % servers.length]!, ...fallbacks]
+      const number = (first ?? 0) + k
+      const address = first === undefined ? undefined : `127.1.${number >> 8}.${number & 255}`
+      const options = {
+        name: `device-${number}`,
+        password: undefined,
+        filters: own,
+        isPersistent: qos > 0,
+      }
+      const device = new Device({ ...options, qos, ports, address })
       device.take = (bytes, offset) => this.#received(k, bytes, offset)
       return device
     })
+  }
+
+  get devices(): readonly Device[] {
+    return this.#devices
   }
 
   /** Resolves when all clients have subscribed. */
@@ -56,6 +76,14 @@ export class Traffic {
       for (const device of waiting) await device.connect().then(() => device.subscribe())
     }
     await Promise.all(Array.from({ length: connectingAtOnce }, connectInTurn))
+  }
+
+  /** Publishes so many messages per second, until the result is called. */
+  pace(rate: number): () => void {
+    const [startMs, before] = [performance.now(), this.sent]
+    const due = (): number => before + Math.floor((rate * (performance.now() - startMs)) / 1_000)
+    const timer = setInterval(() => this.publish(due() - this.sent), paceMs)
+    return () => clearInterval(timer)
   }
 
   publish(count = 1): void {
