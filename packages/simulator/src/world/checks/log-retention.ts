@@ -69,7 +69,7 @@ export class LogRetention implements Observer {
     return elapsedMs - loggedMs + clockJumpsMs(plan.faults, loggedMs, elapsedMs) + roundingMs
   }
 
-  #judgeDropped(server: ServerProcess, { entries, dropped }: ShadowLog): void {
+  #judgeDropped(server: ServerProcess, { entries, dropped, justCut }: ShadowLog): void {
     const {
       id,
       options: { limits },
@@ -77,6 +77,8 @@ export class LogRetention implements Observer {
     // A term's marker goes only with the entries after it, and counts until they have gone.
     const markers = entries.slice(this.#dropped.get(server), dropped).filter(({ kind }) => kind === 'marker')
     let bytes = markers.length * entryOverheadBytes
+    // The turn may have dropped before it truncated.
+    for (const { body } of justCut) bytes += body.length + entryOverheadBytes
     for (let index = entries.length; index > 0; index--) {
       const { key, body } = entries[index - 1]!
       bytes += body.length + entryOverheadBytes

@@ -43,6 +43,8 @@ export interface ShadowLog {
   dropped: number
   /** `dropped` has risen in the server's last turn. */
   hasJustDropped: boolean
+  /** What that turn has truncated. */
+  justCut: readonly ShadowEntry[]
 }
 
 export const entryKey = (publisher: string, n: number): string => `${publisher}:${n}`
@@ -82,6 +84,7 @@ export class LogShadow implements Observer {
           applied: 0,
           dropped: 0,
           hasJustDropped: false,
+          justCut: [],
         }),
       )
     }
@@ -105,6 +108,7 @@ export class LogShadow implements Observer {
     const log = this.of(server)
     const { entries } = log
     const last = inspection.lastIndex
+    if (log.justCut.length > 0) log.justCut = []
     if (
       last === entries.length &&
       (last === 0 || inspection.lineage.at(-1)![0] === entries[last - 1]!.epoch)
@@ -118,6 +122,7 @@ export class LogShadow implements Observer {
     if (same < log.applied) this.cutApplied += log.applied - same
     log.applied = Math.min(log.applied, same)
     this.#noteGone(log, same)
+    log.justCut = entries.slice(same)
     this.#cut(log, same)
     for (let index = same + 1; index <= last; index++) {
       const entry =
