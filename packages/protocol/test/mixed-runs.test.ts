@@ -18,8 +18,8 @@ import test from 'ava'
 import fc from 'fast-check'
 
 const epoch = asEpoch('1.a')
-/** `JWP_FUZZ_RUNS=1000000` makes the last property a fuzzing run. */
-const fuzzRuns = Number(process.env['JWP_FUZZ_RUNS'] ?? 500)
+/** `FUZZ_RUNS=1000000` makes the last property a fuzzing run. */
+const fuzzRuns = Number(process.env['FUZZ_RUNS'] ?? 500)
 
 /** Stretches of messages, so that neighbours are often alike. */
 const messages = fc
