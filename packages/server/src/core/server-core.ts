@@ -137,9 +137,9 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return index > 0 && log.lastOf(epoch, index) !== index
   }
 
-  /** The log lacks this position and has no parent to bring it: resuming here would move a subscriber back. */
+  /** The log lacks this position, and the tree may have it: resuming here would move a subscriber back. */
   isStranded(position: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
-    return this.#components.role.isOrphan && this.isBehind(position)
+    return !this.#components.loads.isCurrent() && this.isBehind(position)
   }
 
   /** False until it has fetched the log after its start. Logins wait meanwhile. */

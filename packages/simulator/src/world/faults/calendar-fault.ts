@@ -40,16 +40,7 @@ export function strikeCalendar(scene: FaultScene, { target, byMs, sleepsMs }: Ca
   if (server === undefined) return
   if (sleepsMs === 0) return server.setCalendar(byMs)
   if (server.state !== 'running') return
-  server.pause()
-  const sinceMs = scene.queue.nowMs
-  let sleeps = true
-  const wakeUp = (): void => {
-    if (!sleeps) return
-    sleeps = false
-    // The end of the harm may wake it early: its watch has stood for no longer, and must not go back.
-    server.sleptFor(Math.floor(scene.queue.nowMs - sinceMs), byMs)
-    server.resume()
-  }
+  const wakeUp = server.sleep(byMs)
   scene.queue.after(sleepsMs, wakeUp)
   scene.atHeal(wakeUp)
 }

@@ -125,6 +125,7 @@ export class ServerProcess implements Listener {
   #skewMs: number
   /** How far its calendar is ahead of the time that the core is told. */
   #calendarMs = 0
+  #sleep: { readonly sinceMs: number; readonly calendarByMs: number } | undefined
 
   constructor(parts: SeenBy<ServerWatch>, options: ServerProcessOptions) {
     this.#parts = parts
@@ -237,6 +238,7 @@ export class ServerProcess implements Listener {
   /** SIGCONT: timers first, as an event loop does, then what the sockets hold. */
   resume(): void {
     if (this.state !== 'paused') return
+    this.#endSleep()
     this.state = 'running'
     const inbox = this.#inbox
     this.#inbox = []
@@ -266,10 +268,24 @@ export class ServerProcess implements Listener {
     this.#tellCalendar()
   }
 
-  /** To be called before it goes on: the machine slept, its watch stood still, and its calendar has gone on by so much. */
-  sleptFor(ms: number, byMs: number): void {
-    this.#skewMs -= ms
-    this.#calendarMs += ms + byMs
+  /**
+   * Suspends the machine. Its monotonic clock stands still until anything resumes it, and its calendar jumps then.
+   * @returns wakes it, unless it has resumed already
+   */
+  sleep(calendarByMs: number): () => void {
+    this.pause()
+    const sleep = (this.#sleep = { sinceMs: this.#parts.queue.nowMs, calendarByMs })
+    return () => {
+      if (this.#sleep === sleep) this.resume()
+    }
+  }
+
+  #endSleep(): void {
+    if (this.#sleep === undefined) return
+    const sleptMs = Math.floor(this.#parts.queue.nowMs - this.#sleep.sinceMs)
+    this.#skewMs -= sleptMs
+    this.#calendarMs += sleptMs + this.#sleep.calendarByMs
+    this.#sleep = undefined
     this.#tellCalendar()
   }
 

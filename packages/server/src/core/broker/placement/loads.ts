@@ -223,8 +223,12 @@ export class Loads implements TreeListener {
 
   /** Whether this server has ever caught up with the tree. */
   hasCaughtUp(): boolean {
+    return this.isReady || this.isCurrent()
+  }
+
+  /** Whether this server is the root, or has applied what the root had when this server attached. */
+  isCurrent(): boolean {
     const { role, commit, isSnapshotDue } = this.needs
-    if (this.isReady) return true
     if (role.isRoot) return true
     return !role.isOrphan && !isSnapshotDue() && commit.applied >= this.#isCaughtUpAt
   }

@@ -54,7 +54,7 @@ export async function streamEvents(
   if (cursor !== undefined && needs.core().isStranded(cursor))
     return rejectStream(response, {
       code: 503,
-      text: 'this server has no parent, and is behind the stream\n',
+      text: 'this server has not caught up with the cluster, and is behind the stream\n',
     })
   const session = asSessionToken(randomBytes(16).toString('hex'))
   const resume = cursor && { cursor, lineage: needs.core().lineageTo(cursor), session }
