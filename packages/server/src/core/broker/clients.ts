@@ -54,7 +54,7 @@ export class Clients {
       session: undefined,
       hasEnded: false,
     })
-    this.needs.silence.opened()
+    this.needs.silence.opened(id)
   }
 
   /** The input waits while a login, a registration or a password change of this client is pending. */

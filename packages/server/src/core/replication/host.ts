@@ -134,6 +134,8 @@ export interface ReplicationHost {
     /** False: not done yet. */
     advance(): boolean
     nextDeadlineMs(): number | undefined
+    /** How long it has been closing clients. The wait for replication begins afterwards. */
+    readonly closingMs: number
     /** It will still publish something. */
     readonly isPublishing: boolean
   }

@@ -40,7 +40,7 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'who gets nothing is not told where the log is',
     file: 'server/dist/core/broker/delivery/control-events.js',
-    from: "this.needs.writer.writeNotice(stream, { type: 'position-reached', epoch, index })",
+    from: "this.needs.writer.writeNotice({ clients }, { type: 'position-reached', epoch, index })",
     to: 'undefined',
     in: 'processes',
   },

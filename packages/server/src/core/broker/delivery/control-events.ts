@@ -1,5 +1,5 @@
 /** The notices that streams carry between messages: presence, epochs and positions. */
-import type { LogEntry } from '@jwp/protocol'
+import type { ClientId, LogEntry } from '@jwp/protocol'
 import type { StreamNotice } from '../common/client-events.js'
 import { onlineList } from '../presence/online-list.js'
 import type { EventBuffer } from './event-buffer.js'
@@ -11,8 +11,14 @@ export interface ControlEventsNeeds extends Pick<TableParts, 'log' | 'outbox' | 
   readonly writer: Pick<StreamWriter, 'writeNotice'>
 }
 
-/** The longest delay of a position notice for a client whose filters match nothing. */
-const positionIntervalMs = 1_000
+/**
+ * The longest delay of a position notice for a client whose filters match nothing. It is below the library's default
+ * idle time before a ping, so that the notice replaces that exchange.
+ */
+const positionIntervalMs = 900
+/** A stream with more clients spreads the notices over the interval, to keep turns short. */
+const clientsPerSlice = 512
+const maxSlices = 32
 /** The approximate size of a notice, without a username. */
 const noticeBytes = 128
 
@@ -51,15 +57,33 @@ export class ControlEvents {
 
   /** Schedules a position notice: an entry was filtered out for some client. */
   schedulePosition(stream: Stream): void {
-    if (stream.format === 'positioned' && stream.taken !== 'broadcasts')
-      stream.positionDueMs ??= this.needs.time.nowMs + positionIntervalMs
+    if (stream.format !== 'positioned' || stream.taken === 'broadcasts') return
+    stream.positionDueMs ??= this.#nextSliceMs(stream)
+    stream.positionOwedFrom = stream.positionSlice
   }
 
   /** Keeps the clients' resume position within the retained log. */
   sendPosition(stream: Stream): void {
     const { cursor: index } = stream
+    const slices = slicesOf(stream)
+    const slice = stream.positionSlice++ % slices
+    const isOwed = stream.positionSlice < stream.positionOwedFrom + slices
+    stream.positionDueMs = isOwed ? this.#nextSliceMs(stream) : undefined
     const epoch = this.needs.log.epochAt(index)
-    stream.positionDueMs = undefined
-    if (epoch !== undefined) this.needs.writer.writeNotice(stream, { type: 'position-reached', epoch, index })
+    const clients: ClientId[] = []
+    for (const client of stream.clients) if (client % slices === slice) clients.push(client)
+    if (epoch !== undefined && clients.length > 0)
+      this.needs.writer.writeNotice({ clients }, { type: 'position-reached', epoch, index })
   }
+
+  #nextSliceMs(stream: Stream): number {
+    return this.needs.time.nowMs + Math.floor(positionIntervalMs / slicesOf(stream))
+  }
+}
+
+/** A power of two, so that a change of it delays no client for longer than an interval. */
+function slicesOf({ clients }: Stream): number {
+  let slices = 1
+  while (clients.size > slices * clientsPerSlice && slices < maxSlices) slices *= 2
+  return slices
 }

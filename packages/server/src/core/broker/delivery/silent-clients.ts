@@ -3,6 +3,7 @@
  * after half the timeout, and any input counts as a reply. Paused clients are exempt, as are all clients right after
  * this process has stalled.
  */
+import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { DeliveryParts } from './parts.js'
 
@@ -11,12 +12,15 @@ const looksPerLimit = 4
 
 export class SilentClients {
   #nextLookMs: number | undefined
+  /** The connections that have heartbeats, or whose login may still ask for them. */
+  readonly #watched = new Set<ClientId>()
 
   constructor(private readonly needs: DeliveryParts) {}
 
-  opened(): void {
+  opened(client: ClientId): void {
     const { sessions, time } = this.needs
-    if (sessions.count === 1) this.#nextLookMs = time.nowMs + this.#everyMs
+    if (sessions.count === 1) this.#watched.clear()
+    if (this.#watched.add(client).size === 1) this.#nextLookMs = time.nowMs + this.#everyMs
   }
 
   heard(client: ClientState): void {
@@ -31,15 +35,18 @@ export class SilentClients {
     this.#nextLookMs = time.nowMs + this.#everyMs
     // Their input may be unread in the sockets.
     const wasLate = time.nowMs - dueMs > this.#everyMs / 2
-    for (const client of [...this.needs.sessions.all()]) {
-      if (!client.features.isNegotiated) continue
+    for (const id of this.#watched) {
+      const client = this.needs.sessions.get(id)
+      if (client === undefined || (client.member !== undefined && !client.features.isNegotiated))
+        this.#watched.delete(id)
+      if (client?.features.isNegotiated !== true) continue
       if (wasLate || this.needs.readFlow.isPaused(client)) this.heard(client)
       else this.#look(client)
     }
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.needs.sessions.count === 0 ? undefined : this.#nextLookMs
+    return this.needs.sessions.count === 0 || this.#watched.size === 0 ? undefined : this.#nextLookMs
   }
 
   #look(client: ClientState): void {

@@ -26,7 +26,7 @@ export class StreamWriter {
     }
   }
 
-  writeNotice({ clients }: { readonly clients: ReadonlySet<ClientId> }, notice: StreamNotice): void {
+  writeNotice({ clients }: { readonly clients: Iterable<ClientId> }, notice: StreamNotice): void {
     this.needs.outbox.deliver([...clients], [this.needs.outbox.encode(notice)])
   }
 }

@@ -28,6 +28,10 @@ export interface Stream {
   readonly isWindowed: boolean
   /** When to send the position because entries were filtered out; undefined: not due. */
   positionDueMs: number | undefined
+  /** A large stream's clients get the position in slices. This counts the slices that were sent. */
+  positionSlice: number
+  /** The first slice after the last filtered entry. */
+  positionOwedFrom: number
   /**
    * Presence is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
    */
@@ -66,6 +70,8 @@ export function streamOf(
   return {
     ...{ format, taken, isWindowed, presenceAfter, skippedRanges, durableBacklog },
     positionDueMs: undefined,
+    positionSlice: 0,
+    positionOwedFrom: 0,
     isListDue: false,
     cursor: after,
     before: after,

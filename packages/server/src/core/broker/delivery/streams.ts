@@ -238,6 +238,7 @@ export class Streams implements SessionListener {
 
   #moveAll(from: Stream, to: Stream): void {
     to.positionDueMs = earliest(to.positionDueMs, from.positionDueMs)
+    if (from.positionDueMs !== undefined) to.positionOwedFrom = to.positionSlice
     for (const client of from.clients) {
       if (from.format === 'plain') this.#timesBefore.keep(client, from)
       to.clients.add(client)

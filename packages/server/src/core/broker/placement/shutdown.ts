@@ -1,4 +1,5 @@
 /** Redirects all clients during a graceful shutdown, as soon as their targets are known. */
+import type { Address } from '@jwp/protocol'
 import type { Capacity } from './capacity.js'
 import { redirect } from './redirecting.js'
 import type { DrainTargets } from './drain-targets.js'
@@ -11,7 +12,18 @@ export interface ShutdownNeeds extends TableParts {
   readonly groupOperations: { readonly hasPending: boolean }
 }
 
+interface Closing {
+  readonly sinceMs: number
+  /** The server for the next client, if there is one. */
+  readonly take: () => Address | undefined
+}
+
+/** Closing thousands of connections in one turn would stall the server past its heartbeat timeout. */
+const maxClosedPerTurn = 512
+
 export class Shutdown {
+  closingMs = 0
+  #closing: Closing | undefined
   #hasClients = false
   /** It asks again only once, so that the shutdown ends. */
   #hasAskedAgain = false
@@ -34,23 +46,36 @@ export class Shutdown {
 
   /** @returns whether all clients are gone */
   advance(): boolean {
-    const { sessions, drainTargets } = this.needs
-    if (this.#hasClients && drainTargets.isStale && !this.#hasAskedAgain) {
-      this.#hasAskedAgain = true
-      drainTargets.ask(sessions.count)
-    }
-    if (!this.#hasClients || !drainTargets.isKnown) return !this.#hasClients
-    this.#hasClients = false
-    const take = drainTargets.take()
-    for (const client of [...sessions.all()]) {
-      const target = client.member === undefined || drainTargets.isStale ? undefined : take()
+    const { sessions, time } = this.needs
+    if (!this.#hasClients) return true
+    this.#closing ??= this.#beginClosing()
+    if (this.#closing === undefined) return false
+    this.closingMs = time.nowMs - this.#closing.sinceMs
+    let closed = 0
+    for (const client of sessions.all()) {
+      if (closed++ === maxClosedPerTurn) return false
+      const target = client.member === undefined ? undefined : this.#closing.take()
       if (target !== undefined) redirect(this.needs, client, target)
       else sessions.close(client)
     }
+    this.#hasClients = false
     return true
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.#hasClients ? this.needs.drainTargets.nextDeadlineMs() : undefined
+    if (!this.#hasClients) return undefined
+    return this.#closing === undefined ? this.needs.drainTargets.nextDeadlineMs() : this.needs.time.nowMs
+  }
+
+  /** Undefined while it waits for other servers to answer. */
+  #beginClosing(): Closing | undefined {
+    const { sessions, drainTargets, time } = this.needs
+    if (drainTargets.isStale && !this.#hasAskedAgain) {
+      this.#hasAskedAgain = true
+      drainTargets.ask(sessions.count)
+    }
+    if (!drainTargets.isKnown) return undefined
+    const take = drainTargets.take()
+    return { sinceMs: time.nowMs, take: drainTargets.isStale ? () => undefined : take }
   }
 }

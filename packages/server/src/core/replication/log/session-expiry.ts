@@ -115,12 +115,15 @@ export class SessionExpiry implements LogFollower, TreeListener {
   /** Renews local publishers, including this server, that have been idle for a third of the lifetime. */
   #keep(): void {
     const { self, time, log, host, ownEntries, options } = this.needs
-    this.#nextKeepMs = time.nowMs + this.#scanEveryMs()
     const { isCrowded } = host.publisherQuota
     this.#crowdedSinceMs = isCrowded ? Math.min(this.#crowdedSinceMs, time.nowMs) : Infinity
     const lifetimeMs = isCrowded ? this.#shortLifetimeMs : options.limits.sessionLifetimeMs
+    const publishers = [self.publisher, ...host.publishers.all()]
+    // The more there are, the rarer the scans, so that idle publishers add no work.
+    const scans = Math.min(publishers.length / maxPerEntry, this.#shortLifetimeMs / 20 / this.#scanEveryMs())
+    this.#nextKeepMs = time.nowMs + Math.max(1, Math.floor(scans)) * this.#scanEveryMs()
     const silent: PublisherId[] = []
-    for (const publisher of [self.publisher, ...host.publishers.all()]) {
+    for (const publisher of publishers) {
       if (log.lastNumber(publisher) === 0) continue
       const seen = this.#lastSeen(publisher)
       if (time.nowMs - seen.atMs < lifetimeMs / 3) continue

@@ -44,13 +44,16 @@ export class Leaving {
 
   /** End of a turn: stops as soon as all entries are safe. */
   advance(): void {
-    if (this.#deadlineMs === undefined || !this.needs.host.shutdown.advance()) return
-    if (this.#isSafe() || this.needs.time.nowMs >= this.#deadlineMs) this.#stop()
+    const { host, time } = this.needs
+    if (this.#deadlineMs === undefined || !host.shutdown.advance()) return
+    if (this.#isSafe() || time.nowMs >= this.#deadlineMs + host.shutdown.closingMs) this.#stop()
   }
 
   nextDeadlineMs(): number | undefined {
+    const { shutdown } = this.needs.host
+    if (this.#deadlineMs === undefined) return undefined
     // It does not stop before its clients are gone, which after a stall is later than its own deadline.
-    return this.needs.host.shutdown.nextDeadlineMs() ?? this.#deadlineMs
+    return shutdown.nextDeadlineMs() ?? this.#deadlineMs + shutdown.closingMs
   }
 
   /** A child's queue is safe once the parent holds it; a root's once all heirs have acknowledged it. */
