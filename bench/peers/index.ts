@@ -157,7 +157,7 @@ function planOf(argv: readonly string[]): Plan | 'list' | 'help' {
   if (!isMeasurable()) throw new Error('peers are measured on Linux: /proc tells who uses the machine')
   const runs = numberFrom('--runs', values.runs)
   if (!Number.isSafeInteger(runs) || runs < 1) throw new Error('--runs is a whole number from 1 on')
-  if (values.page) checkPage(values.systems)
+  if (values.page) checkPage(values.systems, chosenPageRows(values.rows))
   return {
     rows: values.page ? chosenPageRows(values.rows) : chosenRows(values.rows, values.systems),
     isPage: values.page,
@@ -179,11 +179,11 @@ function chosenPageRows(ids: string | undefined): readonly Row[] {
 }
 
 /** Before anything is measured. */
-function checkPage(choice: string | undefined): void {
+function checkPage(choice: string | undefined, chosen: readonly Row[]): void {
   if (choice !== undefined) throw new Error('--page has its own systems')
   if (Number.parseInt(process.versions.node, 10) < nodeMajor)
     throw new Error(`--page needs Node ${nodeMajor} or later`)
-  for (const row of pageRows)
+  for (const row of chosen)
     for (const system of row.systems) {
       const why = whyMissing(row, system)
       if (why !== undefined) throw new Error(`--page needs ${system.name}: ${why}`)

@@ -37,6 +37,7 @@ function createNetwork() {
       time,
       policies,
       persistent: { voids: new Set(), pending: () => [] },
+      presence: { rows: () => [] },
       options: {
         limits: defaultLimits,
         contacts: [],

@@ -1,7 +1,7 @@
 /** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
-import { oldestBacklog } from '#dist/core/broker/durable/backlog.js'
+import { PendingUsers } from '#dist/core/broker/history/pending-users.js'
 import { Retention } from '#dist/core/replication/log/retention.js'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 import { Ground } from './support/pieces.js'
@@ -88,7 +88,10 @@ test('the oldest entry is kept for whom it is owed, for a server that lags, or a
         publishers: { backpressured: () => 0 },
         logMemory: { excessUpTo: 0 },
         archiver: { isBusy: false, archive: (upTo) => upTo },
-        tables: { oldestNeeded: () => oldestBacklog(rows, ground.options.limits.offline) },
+        tables: {
+          oldestNeeded: () =>
+            new PendingUsers(partial({ rows: () => rows, row: (key) => rows.get(key) }), 'all').oldest,
+        },
       },
       projections: { settle: () => undefined },
       persistence: { dropped: () => undefined },

@@ -4,9 +4,20 @@
  */
 import test from 'ava'
 import fc from 'fast-check'
-import { asEpoch, asPublisherId, type EntryKind, type LogEntry, type PresenceTable } from '@jwp/protocol'
+import {
+  asEpoch,
+  asPublisherId,
+  type EntryKind,
+  type LogEntry,
+  type PresenceRow,
+  type PresenceTable,
+} from '@jwp/protocol'
 import type { Restart } from '#dist/core/replication/log/log-projection.js'
+import { backlogStart } from '#dist/core/broker/durable/backlog.js'
+import { durableStart, heldStart } from '#dist/core/broker/durable/rows.js'
+import { PendingUsers } from '#dist/core/broker/history/pending-users.js'
 import { Presence } from '#dist/core/broker/presence/presence.js'
+import { offlinePolicies } from '#dist/core/flags/policies.js'
 import { platform } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
@@ -309,4 +320,48 @@ test('a subscription from before the first login counts from there, also if its 
   t.is(cursorAfter(durable('a', 1)), 1)
   t.is(cursorAfter(gone, durable('a', 1)), 1)
   t.is(cursorAfter(durable('b', 3), gone, durable('a', 1)), 3, 'other filters may have had their messages')
+})
+
+test('the index of backlogs lists what a visit of all rows finds', (t) => {
+  const step = fc.record({ log: entries, keep: fc.nat(90), upTo: fc.nat(60) })
+  const policies = fc.constantFrom(...offlinePolicies)
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 6 }), policies, (steps, policy) => {
+      const presence = fresh()
+      const users = new PendingUsers(presence, policy)
+      const startOf = (row: PresenceRow) => Math.min(backlogStart(row, policy), durableStart(row))
+      const check = (upTo: number) => {
+        const rows = [...presence.rows()]
+        const waiting = rows.filter(
+          ([key, row]) => startOf({ ...row, cursor: presence.deliveredTo(key) }) < upTo,
+        )
+        t.deepEqual([...users.before(upTo)].map(([key]) => key).sort(), waiting.map(([key]) => key).sort())
+        const starts = rows.map(([, row]) => (row.connections.length > 0 ? heldStart(row) : startOf(row)))
+        t.is(users.oldest.from, Math.min(...starts))
+      }
+      for (const { log, keep, upTo } of steps) {
+        for (const each of log) {
+          presence.apply(each, presence.at + 1)
+          check(upTo)
+        }
+        presence.truncateTo(keep)
+        check(upTo)
+      }
+    }),
+  )
+})
+
+test('a connected user is visited once, until old entries reach its offset', (t) => {
+  const presence = applyAll(fresh(), [
+    entryOf(0, 'login', { connections: [[1, 'ann']] }),
+    entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),
+  ])
+  presence.apply(entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }), 101)
+  const users = new PendingUsers(presence, 'all')
+  let visits = 0
+  const deliveredTo = presence.deliveredTo.bind(presence)
+  presence.deliveredTo = (recipient) => (visits++, deliveredTo(recipient))
+  for (let upTo = 1; upTo <= 100; upTo++) t.deepEqual([...users.before(upTo)], [])
+  t.is(visits, 1)
+  t.is([...users.before(101)].length, 1)
 })

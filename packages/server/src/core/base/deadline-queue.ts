@@ -9,6 +9,11 @@ export class DeadlineQueue<Item> {
     return this.#dueMs[0] ?? Infinity
   }
 
+  /** The item with that deadline. */
+  get next(): Item | undefined {
+    return this.#items[0]
+  }
+
   /** Replaces the item's deadline. Infinity removes it. */
   set(item: Item, dueMs: number): void {
     if (dueMs === Infinity) this.delete(item)

@@ -1,6 +1,6 @@
 /** The part of the log that is delivered to a user at login. */
 import { openEnd, type DurableFilter, type LogIndex, type PresenceRow } from '@jwp/protocol'
-import { durableCursors, durableStart, heldStart } from './rows.js'
+import { durableCursors, durableStart } from './rows.js'
 import type { OfflinePolicy } from '../../flags/policies.js'
 
 /** Entries after `after`, except the skipped ranges (`from`, `to`]. */
@@ -109,17 +109,4 @@ export interface OldestBacklog {
   /** Infinity: there is none. */
   readonly from: LogIndex
   readonly recipient: string | undefined
-}
-
-export function oldestBacklog(
-  rows: Iterable<readonly [string, PresenceRow]>,
-  offline: OfflinePolicy,
-): OldestBacklog {
-  let oldest: OldestBacklog = { from: Infinity, recipient: undefined }
-  for (const [recipient, row] of rows) {
-    const from =
-      row.connections.length > 0 ? heldStart(row) : Math.min(backlogStart(row, offline), durableStart(row))
-    if (from < oldest.from) oldest = { from, recipient }
-  }
-  return oldest
 }

@@ -1,8 +1,10 @@
 /** Moves messages from the log to the archive, schedules eviction, and hands each write to the store. */
 import { maxBatchBytes, type LogEntry, type LogIndex, type Timestamp } from '@jwp/protocol'
+import { topicAt } from '@jwp/protocol/internal'
 import type { OldEntries } from '../../replication/host.js'
 import { type LogProjection, type Restart, entryOverheadBytes } from '../../replication/services.js'
 import type { LossCause } from '../common/loss-ledger.js'
+import type { OldestBacklog } from '../durable/backlog.js'
 import type { RetentionPolicy } from '../retention/policies.js'
 import { chunkOf, inChunks, lastOf, slicesAfter, type LooseChunk, type Slice } from './chunks.js'
 import { Eviction } from './eviction.js'
@@ -11,12 +13,14 @@ import type { Losses } from './losses.js'
 import { MemoryHistoryStore } from './memory-store.js'
 import { PendingFilters } from './pending-filters.js'
 import { PendingSessions } from './pending-sessions.js'
+import { PendingUsers } from './pending-users.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import { amountOf, intervalOf, Removals } from './removals.js'
 import { Rules, type Span } from './rules.js'
 
-/** A reader of many topics sorts one batch at a time. */
-const maxBatchRuns = 1_024
+/** A reader of many topics sorts one batch at a time. Larger batches put more messages of a topic into one chunk. */
+const maxBatchTopics = 1_024
+const maxBatchRuns = 8_192
 /** A write takes no further batch once it needs this share of the free disk space. */
 const maxWriteShare = 1 / 8
 const expireEveryMs = 1_000
@@ -39,6 +43,7 @@ export class Archiver implements LogProjection {
   readonly #expiry: Expiry
   readonly #durable = new PendingFilters()
   readonly #sessions: PendingSessions
+  readonly #users: PendingUsers
   /** The holes that the operator has been told of. */
   #reported: readonly Range[] = []
   #nextHolesMs = 0
@@ -54,6 +59,7 @@ export class Archiver implements LogProjection {
 
   constructor(private readonly needs: ArchiverNeeds) {
     this.#sessions = new PendingSessions(needs.persistent, this.#durable)
+    this.#users = new PendingUsers(needs.presence, needs.options.limits.offline)
     this.#removals = new Removals(needs)
     this.#eviction = new Eviction(needs, this.#removals)
     this.#expiry = new Expiry(needs, this.#removals)
@@ -66,6 +72,10 @@ export class Archiver implements LogProjection {
 
   get capacity(): number {
     return this.#eviction.capacity
+  }
+
+  get oldestBacklog(): OldestBacklog {
+    return this.#users.oldest
   }
 
   /** Undefined without a disk, or if its size is unknown. */
@@ -224,6 +234,7 @@ export class Archiver implements LogProjection {
       this.needs,
       archive.ages,
       this.#durable,
+      this.#users,
       endOf,
       (topic) => cutoffFloors.of(topic),
       end,
@@ -236,12 +247,16 @@ export class Archiver implements LogProjection {
   /** Its slices may be mixed. */
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
     let [start, index, bytes, runs] = [from, from, 0, 0]
+    const topics = new Set<string | undefined>()
     let slices: Slice[] = []
     let fromTimestamp: number | undefined
     for (const whole of this.needs.log.mixedRunsBetween(from + 1, to))
       for (let k = 0; k < whole.count;) {
         const isMixed = whole.columns !== undefined
-        const run = isMixed ? whole.slice(k, Math.min(whole.count, k + maxBatchRuns - runs)) : whole
+        const last = isMixed ? Math.min(whole.count, k + maxBatchRuns - runs) : 1
+        let end = k
+        while (end < last && topics.size < maxBatchTopics) topics.add(topicAt(whole, end++))
+        const run = isMixed ? whole.slice(k, end) : whole
         fromTimestamp ??= Math.max(0, run.firstTimestamp - 1)
         if (run.kind === 'activity') {
           slices.push({ run, index: index + 1 })
@@ -250,7 +265,9 @@ export class Archiver implements LogProjection {
         k += run.count
         index += run.count
         bytes += run.byteLength
-        if (index < to && bytes < maxBatchBytes && runs < maxBatchRuns) continue
+        const hasRoom = bytes < maxBatchBytes && runs < maxBatchRuns && topics.size < maxBatchTopics
+        if (index < to && hasRoom) continue
+        topics.clear()
         yield [{ epoch, from: start, to: index, fromTimestamp, toTimestamp: run.lastTimestamp }, slices]
         ;[start, bytes, runs, slices, fromTimestamp] = [index, 0, 0, [], undefined]
       }

@@ -13,6 +13,10 @@ export interface Slice {
 const maxChunkBytes = 32_768
 const headBytes = 12
 
+const poolBytes = 65_536
+let pool = new ArrayBuffer(0)
+let poolUsed = 0
+
 /** A chunk's size as counted against limits, including its index rows. */
 export const sizeOf = ({ length }: Pick<Chunk, 'length'>): number => length + 256
 
@@ -69,18 +73,26 @@ export const slicesAfter = (slices: readonly Slice[], timestamp: Timestamp): Sli
     .filter(({ run }) => run.lastTimestamp > timestamp)
     .map((slice) => cut(slice, Math.max(0, timestamp + 1 - slice.run.firstTimestamp)))
 
+/** Small contents share a buffer, since each buffer of their own would cost the garbage collector more than they do. */
+function allocate(length: number): Uint8Array {
+  if (length > poolBytes / 16) return new Uint8Array(length)
+  if (poolUsed + length > pool.byteLength) [pool, poolUsed] = [new ArrayBuffer(poolBytes), 0]
+  poolUsed += length
+  return new Uint8Array(pool, poolUsed - length, length)
+}
+
 /** @param slices in log order, at least one */
 export function encodeSlices(slices: readonly Slice[]): Uint8Array {
   const runs = slices.map(({ run }) => run)
   const [count, first] = [countOf(runs), slices[0]!.index]
   const parts = packLog(runs)
   let at = headBytes + 4 * count
-  const bytes = new Uint8Array(parts.reduce((sum, { length }) => sum + length, at))
+  const bytes = allocate(parts.reduce((sum, { length }) => sum + length, at))
   for (const part of parts) {
     bytes.set(part, at)
     at += part.length
   }
-  const view = new DataView(bytes.buffer)
+  const view = new DataView(bytes.buffer, bytes.byteOffset)
   view.setUint32(0, count, true)
   view.setFloat64(4, first, true)
   at = headBytes

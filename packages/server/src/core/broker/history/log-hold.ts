@@ -1,6 +1,6 @@
 /** How long offline subscribers keep entries in the log, where a purge cannot erase them. */
 import type { LogIndex } from '@jwp/protocol'
-import { backlogRanges, oldestBacklog, type OldestBacklog } from '../durable/backlog.js'
+import { backlogRanges, type OldestBacklog } from '../durable/backlog.js'
 import type { TableParts } from '../persistent/parts.js'
 import type { Purges } from '../retention/purges.js'
 import type { Archiver } from './archiver.js'
@@ -8,7 +8,7 @@ import { quotasOf } from './rules.js'
 
 export interface LogHoldNeeds extends Pick<TableParts, 'log' | 'options' | 'presence'> {
   readonly purges: Pick<Purges, 'rows'>
-  readonly archiver: Pick<Archiver, 'capacity'>
+  readonly archiver: Pick<Archiver, 'capacity' | 'oldestBacklog'>
 }
 
 /** The part of the history's capacity that a purge may fill with backlogs. */
@@ -16,8 +16,8 @@ const releasedShare = 1 / 4
 
 /** The hold begins after the last purge, unless moving the backlogs to the history could shorten one. */
 export function logHold(needs: LogHoldNeeds): OldestBacklog {
-  const { log, options, presence, purges } = needs
-  const oldest = oldestBacklog(presence.rows(), options.limits.offline)
+  const { archiver, log, purges } = needs
+  const oldest = archiver.oldestBacklog
   let purge = 0
   for (const { index } of purges.rows.values()) purge = Math.max(purge, index)
   const isHeld = purge > Math.max(log.base, oldest.from)

@@ -12,6 +12,7 @@ import { partsOf, type Slice } from './chunks.js'
 import type { Position } from './forgotten.js'
 import type { MessageAges } from './message-ages.js'
 import type { PendingFilters, Subscriber } from './pending-filters.js'
+import type { PendingUsers } from './pending-users.js'
 import type { TableParts } from '../persistent/parts.js'
 import { united, type Interval } from './intervals.js'
 
@@ -83,21 +84,21 @@ export class Rules {
     private readonly needs: RulesNeeds,
     private readonly ages: Pick<MessageAges, 'olderThan'>,
     readonly durable: PendingFilters,
+    users: Pick<PendingUsers, 'before'>,
     private readonly endOf: (policy: RetentionPolicy) => Timestamp,
     readonly cutoffOf: (topic: string) => Timestamp,
     private readonly upTo: LogIndex,
     private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
   ) {
-    const { presence, groups, options } = needs
+    const { groups, options } = needs
     const quotas = quotasOf(options.limits)
     this.shareBytes = quotas.shareBytes
     this.backlogBytes = quotas.backlogBytes
     // There are few groups, and their leases change with every job.
     const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
     const [absent, present]: [Interval[], Interval[]] = [[], []]
-    for (const [recipient, stored] of presence.rows()) {
+    for (const [recipient, stored, row] of users.before(upTo)) {
       const isAbsent = stored.connections.length === 0
-      const row = isAbsent ? stored : { ...stored, cursor: presence.deliveredTo(recipient) }
       for (const range of backlogRanges(row, options.limits.offline))
         if (range[0] < upTo) (isAbsent ? absent : present).push(range)
       if (durableStart(row) >= upTo) continue

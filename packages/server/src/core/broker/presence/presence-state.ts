@@ -54,13 +54,17 @@ export class PresenceState {
   readonly usage = new Usage()
   /** A running total of the lists in the rows that undo steps hold. */
   copiedBytes = 0
+  /** Called when this recipient's backlog may start earlier or its row has changed; undefined: any backlog may. */
+  onPending: ((recipient: string | undefined) => void) | undefined
   /** By user or device. */
   readonly #users = new UndoMap<string, PresenceRow>((recipient, row, old) =>
     this.#written(recipient, row, old),
   )
   /** Named devices, by user. */
   readonly #devices = new Map<string, Set<string>>()
-  readonly #servers = new UndoMap<PublisherId, HomeRow>()
+  readonly #servers = new UndoMap<PublisherId, HomeRow>((server, row, old) =>
+    this.#offsetsWritten(server, row, old),
+  )
   /** Connections by server, derived from the rows. */
   readonly #usersAt = new Map<PublisherId, Map<number, string>>()
   /** How many recipients of each online user are online. */
@@ -209,12 +213,23 @@ export class PresenceState {
       this.#usersAt.set(server, there.set(number, recipient))
     }
     this.listener.onMoving(recipient, row?.moving)
+    this.onPending?.(recipient)
     if (isDevice(recipient)) this.#putDevice(username, recipient, row)
     if (old === undefined || row === undefined || old.durable !== row.durable)
       this.usage.add(username, deviceBytes(recipient, row) - deviceBytes(recipient, old))
     const online = (this.#online.get(username) ?? 0) + onlineCountOf(row) - onlineCountOf(old)
     if (online === 0) this.#online.delete(username)
     else this.#online.set(username, online)
+  }
+
+  #offsetsWritten(server: PublisherId, row: HomeRow | undefined, old: HomeRow | undefined): void {
+    if (old === undefined) return
+    if (row === undefined || row.covers < old.covers || row.delivered < old.delivered)
+      return this.onPending?.(undefined)
+    for (const [number] of [...old.behind, ...row.behind]) {
+      const recipient = this.recipientAt(server, number)
+      if (recipient !== undefined) this.onPending?.(recipient)
+    }
   }
 
   #putDevice(username: string, device: string, row: PresenceRow | undefined): void {

@@ -1,5 +1,6 @@
 /** Changes segments and index together: append, fsync, one transaction, then delete the segments left empty. */
 import { setImmediate } from 'node:timers/promises'
+import type { Epoch, LogIndex } from '@jwp/protocol'
 import type { Chunk } from '@jwp/server/core'
 import { crc32 } from '../checksum.js'
 import { DamagedData } from '../record.js'
@@ -92,7 +93,7 @@ export class ChunkWriter {
   ): Promise<void> {
     const draft: Draft = { rows: [...rows], sizes: new Map(), removed: [] }
     const additions = new Map(add.map((addition) => [identityOf(addition[0]), addition]))
-    await this.#remove(draft, [...remove, ...add.map(([chunk]) => chunk)])
+    await this.#remove(draft, [...remove, ...this.#mayReplace(add)])
     const end = additions.size === 0 ? undefined : await this.#end()
     if (end !== undefined) await this.#append(draft, end, [...additions.values()])
     if (newEnd !== undefined) this.#truncate(draft, newEnd)
@@ -128,6 +129,21 @@ export class ChunkWriter {
     this.sizes.set(segment, size)
     this.#dead.forget(segment)
     return true
+  }
+
+  /** The additions that do not lie beyond all stored batches of their epoch. */
+  #mayReplace(add: readonly Addition[]): Chunk[] {
+    const ends = new Map<Epoch, LogIndex>()
+    const chunks: Chunk[] = []
+    for (const [chunk] of add) {
+      const { epoch, from } = chunk.batch
+      if (!ends.has(epoch)) {
+        const [last] = this.#index.ofEpoch(epoch, Number.MAX_SAFE_INTEGER, true)
+        ends.set(epoch, last?.batch.to ?? 0)
+      }
+      if (from < ends.get(epoch)!) chunks.push(chunk)
+    }
+    return chunks
   }
 
   async #remove(draft: Draft, chunks: readonly Chunk[]): Promise<void> {
