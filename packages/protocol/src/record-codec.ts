@@ -30,6 +30,18 @@ export function writeRecord(
   const isPlain = isPrintableAscii(payload)
   if (isPlain && payload[0] === openCurly && endOfMembers(payload, 1) === payload.length - 1)
     return objectLine(headOf(meta, undefined, text), payload, ending, allocate)
+  return writeOtherRecord(payload, isPlain, meta, ending, text, allocate)
+}
+
+/** A separate function, since its closures would cost the common case an allocation. */
+function writeOtherRecord(
+  payload: Uint8Array,
+  isPlain: boolean,
+  meta: MessageMeta,
+  ending: Uint8Array,
+  text: Text,
+  allocate: Allocate,
+): Uint8Array | undefined {
   const build = (more: MessageMeta | undefined, members: Uint8Array): Uint8Array | undefined =>
     objectLine(
       headOf(meta, more, text),

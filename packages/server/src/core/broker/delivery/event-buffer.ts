@@ -45,15 +45,15 @@ export class EventBuffer {
     if (this.#chosen.size === 0) return events.length === 0 ? [] : [{ clients: [...clients], events }]
     const takers = this.#takersAmong(clients)
     const members = new Map<Group, ClientId[]>()
-    for (const [client, group] of takers) {
+    takers.forEach((group, client) => {
       const others = members.get(group)
       if (others === undefined) members.set(group, [client])
       else others.push(client)
-    }
-    const deliveries = [...members].map(([group, some]): Delivery => ({
-      clients: some,
-      events: this.#eventsOf(chosenFor(group)),
-    }))
+    })
+    const deliveries: Delivery[] = []
+    members.forEach((some, group) =>
+      deliveries.push({ clients: some, events: this.#eventsOf(chosenFor(group)) }),
+    )
     if (events.length > 0 && takers.size < clients.size)
       deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), events })
     return deliveries
@@ -73,6 +73,7 @@ export class EventBuffer {
   }
 
   #eventsOf(chosen: readonly Chosen[]): StreamItem[] {
+    if (this.#common.length === 0) return chosen.map(eventIn)
     const events: StreamItem[] = []
     let at = 0
     for (const { after, event } of chosen) {
@@ -98,6 +99,8 @@ class Group {
     return this.#latest?.chosen === chosen ? this.#latest : (this.#latest = new Group(this, chosen))
   }
 }
+
+const eventIn = ({ event }: Chosen): StreamItem => event
 
 /** In log order, each once. */
 function chosenFor(group: Group): readonly Chosen[] {

@@ -86,7 +86,7 @@ export class Credit {
 
   #next(fits: (taker: Taker) => boolean): Taker | undefined {
     const at = this.#takers.findIndex(fits)
-    return at === -1 ? undefined : this.#takers.splice(at, 1)[0]
+    return at === -1 ? undefined : at === 0 ? this.#takers.shift() : this.#takers.splice(at, 1)[0]
   }
 
   #canTake({ row, suspects, maxSuspects, hasLast }: Taker, job: Job): boolean {

@@ -1,6 +1,6 @@
 /** Messages with their log indexes, and their encoding: a count, each message's index, and a block of log entries. */
 import { countOf, packLog, unpackLog, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
-import { uniformEnd, uniformFrom } from '@jwp/protocol/internal'
+import { pooledBytes, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { Chunk } from './store.js'
 
 /** A run of messages, the first of them at `index`. */
@@ -12,10 +12,6 @@ export interface Slice {
 /** Small, so that a page reads little beyond its messages. */
 const maxChunkBytes = 32_768
 const headBytes = 12
-
-const poolBytes = 65_536
-let pool = new ArrayBuffer(0)
-let poolUsed = 0
 
 /** A chunk's size as counted against limits, including its index rows. */
 export const sizeOf = ({ length }: Pick<Chunk, 'length'>): number => length + 256
@@ -73,21 +69,16 @@ export const slicesAfter = (slices: readonly Slice[], timestamp: Timestamp): Sli
     .filter(({ run }) => run.lastTimestamp > timestamp)
     .map((slice) => cut(slice, Math.max(0, timestamp + 1 - slice.run.firstTimestamp)))
 
-/** Small contents share a buffer, since each buffer of their own would cost the garbage collector more than they do. */
-function allocate(length: number): Uint8Array {
-  if (length > poolBytes / 16) return new Uint8Array(length)
-  if (poolUsed + length > pool.byteLength) [pool, poolUsed] = [new ArrayBuffer(poolBytes), 0]
-  poolUsed += length
-  return new Uint8Array(pool, poolUsed - length, length)
-}
-
-/** @param slices in log order, at least one */
+/**
+ * @param slices in log order, at least one
+ * @returns bytes that may share their buffer: a store that keeps them must copy them
+ */
 export function encodeSlices(slices: readonly Slice[]): Uint8Array {
   const runs = slices.map(({ run }) => run)
   const [count, first] = [countOf(runs), slices[0]!.index]
   const parts = packLog(runs)
   let at = headBytes + 4 * count
-  const bytes = allocate(parts.reduce((sum, { length }) => sum + length, at))
+  const bytes = pooledBytes(parts.reduce((sum, { length }) => sum + length, at))
   for (const part of parts) {
     bytes.set(part, at)
     at += part.length

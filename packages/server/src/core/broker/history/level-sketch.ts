@@ -3,9 +3,9 @@
 const bitsPerTopic = 32
 
 /** FNV-1a of a level, seeded with its position. */
-function hashOf(position: number, level: string): number {
+function hashOf(position: number, name: string, from = 0, to = name.length): number {
   let hash = Math.imul(0x811c9dc5 ^ position, 0x01000193)
-  for (let k = 0; k < level.length; k++) hash = Math.imul(hash ^ level.charCodeAt(k), 0x01000193)
+  for (let k = from; k < to; k++) hash = Math.imul(hash ^ name.charCodeAt(k), 0x01000193)
   return hash ^ (hash >>> 15)
 }
 
@@ -30,12 +30,24 @@ export class LevelSketch {
 
   add(topic: string): void {
     this.room--
-    for (const key of sketchKeysOf(topic)) this.#words[this.#wordOf(key)]! |= maskOf(key)
+    // The keys of `sketchKeysOf`, without its arrays.
+    let levels = 0
+    for (let from = 0; from <= topic.length; levels++) {
+      const slash = topic.indexOf('/', from)
+      const to = slash === -1 ? topic.length : slash
+      this.#set(hashOf(levels, topic, from, to))
+      from = to + 1
+    }
+    this.#set(hashOf(levels, '/'))
   }
 
   /** @param keys of a filter. False: it matches none of the topics. */
   mayMatch(keys: readonly number[]): boolean {
     return keys.every((key) => (this.#words[this.#wordOf(key)]! & maskOf(key)) === maskOf(key))
+  }
+
+  #set(key: number): void {
+    this.#words[this.#wordOf(key)]! |= maskOf(key)
   }
 
   #wordOf(key: number): number {

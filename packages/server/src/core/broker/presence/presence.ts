@@ -99,6 +99,11 @@ export class Presence extends PresenceState implements TableProjection {
 
   apply(entry: LogEntry, index: LogIndex): void {
     this.#at = index
+    const isOfFleet = entry.kind === 'barrier' || entry.kind === 'session'
+    if (!isOfFleet || this.needs.directory.freedAt(index) !== undefined) this.#edit(entry, index)
+  }
+
+  #edit(entry: LogEntry, index: LogIndex): void {
     const resolve = (position: LogPosition): LogIndex => commonIndex(this.needs.log, position, index)
     const edit: PresenceEdit = {
       ...this.writerAt(index),

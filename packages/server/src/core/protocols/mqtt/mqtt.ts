@@ -182,17 +182,17 @@ export class Mqtt implements Adapter {
     const { outbox, wallClock } = this.#needs
     const batches = events.every(isBatch) ? events : events.filter(isBatch)
     if (batches.length === 0) return
-    const sharing: ClientId[] = []
+    let sharing: ClientId[] | undefined
     for (const client of clients) {
       const connection = this.#connections.get(client)!
       const session = connection.session!
-      if (connection.takesAnySize && session.takesShared(batches[0]!.first)) sharing.push(client)
-      else {
+      if (!connection.takesAnySize || !session.takesShared(batches[0]!.first)) {
         session.deliver(batches)
         this.#wake(connection)
-      }
+      } else if (sharing === undefined) sharing = [client]
+      else sharing.push(client)
     }
-    if (sharing.length > 0)
+    if (sharing !== undefined)
       outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: wallClock.hybridMs })
   }
 

@@ -99,13 +99,16 @@ export class Receiving {
     if (packet.expirySeconds !== undefined)
       meta = { ...meta, received: Math.ceil(this.needs.wallClock.hybridMs / 1_000) }
     let unretained = undefined as Rejection | undefined
-    const onUnretained = (info: string): void => {
-      unretained = { reason: reasons.quotaExceeded, info, isDelivered: true }
-    }
     const isRepeat =
       meta?.receipt !== undefined && persistent.get(this.holder.key, 'i', id)?.hash === meta.receipt[1]
+    const onUnretained =
+      isRepeat || !packet.retain
+        ? undefined
+        : (info: string): void => {
+            unretained = { reason: reasons.quotaExceeded, info, isDelivered: true }
+          }
     const pending = submit(this.needs, packet, meta, (message) =>
-      publishing.publishEvenIfFull(this.client, message, isRepeat ? undefined : onUnretained),
+      publishing.publishEvenIfFull(this.client, message, onUnretained),
     )
     if ('reason' in pending) {
       // Version 3.1.1 gets a plain acknowledgement, since closing would make it resend for ever.

@@ -40,20 +40,22 @@ export function encodePackets(
 ): Buffer {
   const isV5 = peer.version === 5
   let length = 0
-  const parts: (Buffer | mqtt.Acknowledgement | AliasedPublish)[] = []
+  // An array that grows from empty takes 17 slots, and most writes have one packet.
+  const parts = new Array<Buffer | mqtt.Acknowledgement | AliasedPublish>(packets.length)
+  let count = 0
   for (const packet of packets)
     if (packet.type === 'publish') {
       const aliased = peer.outgoingAliases?.apply(packet) ?? packet
       const rest = remainingLengthOf(aliased, isV5)
       length += 1 + mqtt.varintLength(rest) + rest
-      parts.push(aliased)
+      parts[count++] = aliased
     } else if (isAcknowledgement(packet)) {
       length += isV5 && (packet.reason ?? 0) !== 0 ? 5 : 4
-      parts.push(packet)
+      parts[count++] = packet
     } else {
       const control = encodeControl(packet, peer, maxPacketBytes)
       length += control.length
-      parts.push(control)
+      parts[count++] = control
     }
   const bytes = Buffer.allocUnsafe(length)
   let at = 0
