@@ -13,7 +13,10 @@ const causes: Readonly<Record<string, readonly [why: string, remedy: string]>> =
     'they were older than --backlog-age',
     'raise --backlog-age, or delete unused sessions and groups',
   ],
-  'history-full': ['the history was full', 'raise --history-bytes, or shorten a policy: jwp retention list'],
+  'history-full': [
+    'the history was full',
+    'raise --history-bytes, or the heap if the quota history-topics is nearly full, or shorten a policy: jwp retention list',
+  ],
   'disk-low': ['the disk was nearly full', 'free disk space, or lower --history-min-free'],
   damage: ['a history file was damaged', 'check the disk; other servers supply what they have'],
   purge: ['an operator purged them', 'nothing, if that was intended: jwp log --admin'],

@@ -15,6 +15,8 @@ export interface Reliable {
   readonly filters: readonly string[]
   /** Other rules apply to later messages, so no gap may span this index. */
   readonly upTo: LogIndex
+  /** Ascending: the only messages up to there that the client still needs. Undefined: it needs all. */
+  readonly awaited?: readonly LogIndex[]
 }
 
 /** Keeps state per client in the core, and so gets its clients' output itself. */

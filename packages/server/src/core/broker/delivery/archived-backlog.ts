@@ -1,5 +1,5 @@
 /** The part of a subscriber's backlog that has left the log. */
-import type { LogIndex, DurableFilter } from '@jwp/protocol'
+import type { ClientId, DurableFilter, LogIndex } from '@jwp/protocol'
 import type { HistoryParts } from '../history/parts.js'
 import { stepBytes, type Reader, type ReadRequest } from '../history/reader.js'
 import { countBacklog, type Backlog, type DeliveryStart } from '../durable/backlog.js'
@@ -31,6 +31,24 @@ export const openBacklog = (
 /** For an MQTT session, which may lose its QoS 0 messages. */
 export const onlyReliable = (durable: readonly string[]) =>
   ({ durable, away: [[0, Infinity]], reliableOnly: true }) as const
+
+/**
+ * Whether any of these messages of an MQTT session is gone.
+ * @param indexes ascending
+ * @returns undefined while they are being copied, or other servers are being asked
+ */
+export function lacksAny(
+  { openReader, log }: ArchivedBacklogNeeds,
+  { client, filters }: { readonly client: ClientId; readonly filters: readonly string[] },
+  indexes: readonly LogIndex[],
+  asks: NonNullable<ReadRequest['asks']>,
+): boolean | undefined {
+  const [start, end] = [(indexes[0] ?? Infinity) - 1, Math.min(indexes.at(-1) ?? 0, log.base)]
+  if (start >= end) return false
+  const wanted = { filters, broadcasts: false, includesExpired: true, ...onlyReliable(filters) }
+  const picked = openReader({ ...wanted, start, end, asks }).pick(indexes, client)
+  return picked && [...picked.missing.values()].includes('lacked')
+}
 
 /**
  * Moves the start of the backlog to the first message that is kept. A plain client's start moves past all losses,

@@ -5,7 +5,7 @@ import { sketchKeysOf, type LevelSketch } from '../history/level-sketch.js'
 import type { LoggedTopic } from '../history/log-topics.js'
 import { firstStretchOf } from '../history/message-expiry.js'
 import type { Reader } from '../history/reader.js'
-import { onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
+import { lacksAny, onlyReliable, openBacklog, searchBytes } from './archived-backlog.js'
 import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
 import { sectionAfter, type BacklogSection } from '../durable/backlog-section.js'
@@ -178,6 +178,10 @@ export class StreamReader implements LogProjection {
     const { clients, taken, durableBacklog } = stream
     const [only] = clients
     const reliable = this.needs.outbox.adapter?.reliableAfter(only!, stream.cursor)
+    // Acknowledged messages around those in flight may be gone, which is no reason to wait for other servers.
+    const hasAwaited =
+      reliable?.awaited !== undefined &&
+      lacksAny(this.needs, { client: only!, filters: reliable.filters }, reliable.awaited, 'none') === false
     const subscriber = {
       client: only!,
       filters: taken === 'broadcasts' ? [] : [...topicReaders.filtersOf(only!)],
@@ -186,11 +190,13 @@ export class StreamReader implements LogProjection {
       away: durableBacklog?.awayRanges ?? stream.skippedRanges,
       includesExpired: this.#isAdapters(stream),
       ...(reliable && onlyReliable(reliable.filters)),
+      ...(hasAwaited && { asks: 'none' as const }),
     }
     let backlog = this.#backlogs.get(stream)
     if (
       backlog?.position !== stream.cursor ||
       backlog.isDone ||
+      reliable?.awaited !== undefined ||
       [backlog.filters, backlog.durable].join('\n') !== [subscriber.filters, subscriber.durable].join('\n')
     )
       this.#backlogs.set(

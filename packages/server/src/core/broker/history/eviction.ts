@@ -164,7 +164,7 @@ export class Eviction {
     const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
     const cause = isFull ? 'history-full' : 'disk-low'
     const shrink = (portions: readonly Portion[], cost: number, room: number): Set<TopicRow> =>
-      this.#shrink(portions, bytesIn(portions) * (room < cost ? room / cost : 1), rules, cause)
+      this.#shrink(portions, cost, room, rules, cause)
     removals.beginStep()
     const shrunk = shrink(plain, plainCost, forPlain)
     if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
@@ -183,17 +183,27 @@ export class Eviction {
   }
 
   /** @returns the rows that it has evicted from */
-  #shrink(portions: readonly Portion[], budget: number, rules: Rules, cause: LossCause): Set<TopicRow> {
+  #shrink(
+    portions: readonly Portion[],
+    cost: number,
+    room: number,
+    rules: Rules,
+    cause: LossCause,
+  ): Set<TopicRow> {
     const { topics } = this.needs.archive
-    const goal = topics.bytes - (bytesIn(portions) - budget)
+    const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
+    const [bytesGoal, usedGoal] = [topics.bytes - (bytesIn(portions) - budget), this.#used - (cost - room)]
+    const isDone = (): boolean => topics.bytes <= bytesGoal || this.#used <= usedGoal
     const shrunk = new Set<TopicRow>()
-    for (const [{ row, newer }, share] of overShare(portions, budget).sort(
+    for (const [{ row, bytes, newer }, share] of overShare(portions, budget).sort(
       ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
     )) {
-      if (topics.bytes <= goal || this.removals.isSpent) break
+      if (isDone() || this.removals.isSpent) break
       const before = row.bytes
+      // A small topic costs most for its rows. Shortening each of them would free little, and give all readers a gap.
+      const goesWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
       const goes = (chunk: Chunk): boolean | 'skip' => {
-        if (row.bytes - newer <= share || topics.bytes <= goal) return false
+        if (!goesWhole && (row.bytes - newer <= share || isDone())) return false
         return newer > 0 && rules.leasedIn(row.topic, this.removals.spanOf(chunk)).length > 0 ? 'skip' : true
       }
       this.removals.evict(row, rules, goes, cause)

@@ -2,7 +2,7 @@
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { levelFive } from '../common/level-five.js'
-import { onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
+import { lacksAny, onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 import { keepResendsMs } from '../persistent/persistent-sessions.js'
 import { formerName, isShared, singledOut, type FormerRow, type WillRow } from '../persistent/rows.js'
@@ -116,34 +116,17 @@ export class SessionAdmission {
       ...new Set(former.filter((row) => row.until > index).map(({ filter }) => filter)),
     ]
     const inFlight = progress === undefined ? [] : singledOut(progress)
+    const lacksInFlight = (asks: 'none' | 'known'): boolean | undefined =>
+      lacksAny(this.needs, { client, filters: [...filters, ...formerAfter(0)] }, inFlight, asks)
     const tests = [
       this.#lossTest(client, filters, after, Infinity),
       this.#lossTest(client, formerAfter(after), after, until),
-      () => this.#lacks(client, [...filters, ...formerAfter(0)], inFlight),
+      () => lacksInFlight('none') && lacksInFlight('known'),
     ]
     return () => {
       const results = tests.map((test) => test())
       return results.includes(true) || (results.includes(undefined) ? undefined : false)
     }
-  }
-
-  /** @param indexes ascending */
-  #lacks(client: ClientState['id'], filters: string[], indexes: readonly LogIndex[]): boolean | undefined {
-    const [start, end] = [(indexes[0] ?? Infinity) - 1, Math.min(indexes.at(-1) ?? 0, this.needs.log.base)]
-    if (start >= end) return false
-    const request = {
-      filters,
-      broadcasts: false,
-      includesExpired: true,
-      ...onlyReliable(filters),
-      start,
-      end,
-    }
-    const lacks = (asks: 'none' | 'known'): boolean | undefined => {
-      const picked = this.needs.openReader({ ...request, asks }).pick(indexes, client)
-      return picked && [...picked.missing.values()].includes('lacked')
-    }
-    return lacks('none') && lacks('known')
   }
 
   #lossTest(

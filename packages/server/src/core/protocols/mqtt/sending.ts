@@ -306,11 +306,11 @@ export class Sending {
     return Math.min(position, this.#truncatedTo)
   }
 
-  /** Whether a message that the previous connection had in flight is in this range, and has not come again. */
-  awaits(from: LogIndex, to: LogIndex): boolean {
-    return [...this.#resumedAt].some(
-      ([index, { state }]) => from <= index && index <= to && state !== 'received',
-    )
+  /** The messages in this range that the previous connection had in flight, and that have not come again. Ascending. */
+  awaited(from: LogIndex, to: LogIndex): LogIndex[] {
+    return [...this.#resumedAt]
+      .flatMap(([index, { state }]) => (from <= index && index <= to && state !== 'received' ? [index] : []))
+      .sort((a, b) => a - b)
   }
 
   /** Forgets the acknowledged messages that follow an unacknowledged one, as far as `settledUpTo` can stand for them. */

@@ -137,17 +137,18 @@ export class Session implements SendingNeeds {
   }
 
   reliableAfter(index: LogIndex): Reliable {
-    return {
-      filters: this.subscriptions.reliable(index),
-      upTo: index < this.sending.settledUpTo ? this.sending.settledUpTo : Infinity,
-    }
+    const { settledUpTo: upTo } = this.sending
+    const filters = this.subscriptions.reliable(index)
+    return index < upTo
+      ? { filters, upTo, awaited: this.sending.awaited(index + 1, upTo) }
+      : { filters, upTo: Infinity }
   }
 
   /** Lost QoS 0 messages do not count, nor those that the previous connection has passed. */
   misses({ from, to, missed }: Extract<ClientEvent, { type: 'gap' }>): boolean {
     if (missed === 0) return false
     return to <= this.sending.settledUpTo
-      ? this.sending.awaits(from, to)
+      ? this.sending.awaited(from, to).length > 0
       : this.subscriptions.reliable(from - 1).length > 0
   }
 

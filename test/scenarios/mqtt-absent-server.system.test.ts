@@ -1,0 +1,36 @@
+/** A session waits for an absent server only if it needs a message that the running ones lack. */
+import { join } from 'node:path'
+import { eventually } from '@jwp/transport'
+import test from 'ava'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+
+test('acknowledged messages that have expired behind an unacknowledged one do not stall a session', async (t) => {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  for (const letter of ['a', 'b']) {
+    const flags = ['--retention-age', '1s', '--history-wait', '1h', '--data', join(network.folder, letter)]
+    await network.startServer(letter, letter === 'a' ? undefined : 'a', flags)
+  }
+  await network.untilOneTree('a', 'b')
+  const open = () => new RawMqtt(t, network.server('a').port, 5)
+  const session = { clientId: 'device', clean: false, properties: { sessionExpiryInterval: 3_600 } }
+  const [device, publisher] = [open(), open()]
+  await Promise.all([device.connect(session), publisher.connect()])
+  await device.subscribe('t', { qos: 1 })
+  for (const text of ['held', 'done', 'also done']) {
+    await publisher.publish('t', text)
+    const { messageId } = await device.take('publish')
+    if (text !== 'held') device.send({ cmd: 'puback', messageId: messageId! })
+  }
+  await eventually('the history has only the held message', async () => {
+    const metrics = await network.metrics('a')
+    return metrics['jwp_history_messages'] === 1 || undefined
+  })
+  await network.kill('b')
+  await publisher.publish('t', 'later')
+
+  const resumed = open()
+  t.true((await resumed.connect(session)).sessionPresent)
+  t.deepEqual([await resumed.text(), await resumed.text()], ['held', 'later'])
+})
