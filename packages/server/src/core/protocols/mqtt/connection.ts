@@ -26,6 +26,7 @@ import { leastWindow } from './sending.js'
 import { Session } from './session.js'
 import type { Statistics } from './statistics.js'
 import { Tenure } from './tenure.js'
+import { appended } from '../../base/appended.js'
 
 /**
  * Only unreleased QoS 2 messages beyond this close the connection. At QoS 1 the backlog is the server's, and common
@@ -194,25 +195,25 @@ export class Connection {
     const { session, client } = this
     if (this.#isOver || session === undefined) return !this.#isOver && this.connecting !== undefined
     const { committed } = sessionOperations
-    const packets: ServerPacket[] = []
+    let packets: ServerPacket[] | undefined
     if (this.isSessionDue) {
       const isWaiting = session.advance() || this.#deferred.length > 0
-      takeCommitted(session.outgoing, committed, packets)
+      packets = takeCommitted(session.outgoing, committed, undefined)
       // This turn's packets are held until it ends, so they count until the next one, unless they are few.
-      const leaving = packets.length > leastWindow ? packets.length : 0
+      const leaving = packets !== undefined && packets.length > leastWindow ? packets.length : 0
       session.queueing.account(leaving)
       this.isSessionDue = isWaiting || session.outgoing.length + leaving > 0
     }
     const isWaiting = this.isSessionDue
     const { replies } = this.#receiving!
-    if (!isIsolated || !session.isPersistent) takeCommitted(replies, committed, packets)
-    if (packets.length > 0) outbox.push({ type: 'mqtt-send', client: client.id, packets })
+    if (!isIsolated || !session.isPersistent) packets = takeCommitted(replies, committed, packets)
+    if (packets !== undefined) outbox.push({ type: 'mqtt-send', client: client.id, packets })
     // Answers must not pile up, in the log's queue or for a client that does not read them.
     const isPiledUp = replies.length + (isWaiting ? session.outgoing.length : 0) > 2 * receiveMaximum
     if (isPiledUp || (isWaiting && this.#defersTooMuch)) readFlow.pause(client, 'subscribing')
     else readFlow.resume(client, 'subscribing')
-    if (this.#unread + packets.length > 0)
-      this.#unread = streams.isBlocked(client.id) ? this.#unread + packets.length : 0
+    const unread = this.#unread + (packets?.length ?? 0)
+    if (unread > 0) this.#unread = streams.isBlocked(client.id) ? unread : 0
     if (this.#unread > 4 * receiveMaximum) readFlow.pause(client, 'not-reading')
     const awaited = replies.first?.[1]
     if (isWaiting || awaited === undefined) return isWaiting
@@ -511,7 +512,9 @@ export class Connection {
 function takeCommitted(
   queue: Fifo<readonly [ServerPacket, PendingEntry]>,
   committed: number,
-  packets: ServerPacket[],
-): void {
-  while (queue.length > 0 && queue.first![1].n <= committed) packets.push(queue.shift()![0])
+  earlier: ServerPacket[] | undefined,
+): ServerPacket[] | undefined {
+  let packets = earlier
+  while (queue.length > 0 && queue.first![1].n <= committed) packets = appended(packets, queue.shift()![0])
+  return packets
 }

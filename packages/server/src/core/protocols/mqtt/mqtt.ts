@@ -19,6 +19,7 @@ import { StaleInput } from './stale-input.js'
 import { Statistics } from './statistics.js'
 import { Watermark } from './watermark.js'
 import type { ClientInputOf } from '../inputs.js'
+import { appended } from '../../base/appended.js'
 
 /** A sweep that is later than this follows a stall. */
 const stallMs = 500
@@ -186,11 +187,12 @@ export class Mqtt implements Adapter {
     for (const client of clients) {
       const connection = this.#connections.get(client)!
       const session = connection.session!
-      if (!connection.takesAnySize || !session.takesShared(batches[0]!.first)) {
+      if (connection.takesAnySize && session.takesShared(batches[0]!.first))
+        sharing = appended(sharing, client)
+      else {
         session.deliver(batches)
         this.#wake(connection)
-      } else if (sharing === undefined) sharing = [client]
-      else sharing.push(client)
+      }
     }
     if (sharing !== undefined)
       outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: wallClock.hybridMs })

@@ -61,15 +61,17 @@ export class Decoder {
   /** The start of a packet. */
   #partial: Buffer | undefined
   #partialLength = 0
+  /** After `#decodeAll`: where the first incomplete packet begins. */
+  #decodedTo = 0
   #aliases: Map<number, string> | undefined
 
   constructor(private readonly maxPacketBytes: number) {}
 
   take(chunk: Buffer): mqtt.ClientPacket[] {
-    const packets: mqtt.ClientPacket[] = []
-    if (this.#isBroken) return packets
+    if (this.#isBroken) return []
     const bytes = this.#partial === undefined ? chunk : this.#append(chunk)
-    this.#keepPartial(bytes, this.#decodeInto(packets, bytes))
+    const packets = this.#decodeAll(bytes)
+    this.#keepPartial(bytes, this.#decodedTo)
     return packets
   }
 
@@ -99,9 +101,7 @@ export class Decoder {
 
   /** Call for each result of `takeUrgent`, in order, before the next `take`. */
   decodeDeferred(bytes: Buffer): mqtt.ClientPacket[] {
-    const packets: mqtt.ClientPacket[] = []
-    if (!this.#isBroken) this.#decodeInto(packets, bytes)
-    return packets
+    return this.#isBroken ? [] : this.#decodeAll(bytes)
   }
 
   /** The number of PUBLISH packets in a result of `takeUrgent`. */
@@ -118,21 +118,25 @@ export class Decoder {
     return count
   }
 
-  /** @returns where the first incomplete packet begins */
-  #decodeInto(packets: mqtt.ClientPacket[], bytes: Buffer): number {
+  #decodeAll(bytes: Buffer): mqtt.ClientPacket[] {
+    let packets: mqtt.ClientPacket[] | undefined
     let at = 0
     try {
       for (let span = this.#spanAt(bytes, at); span !== undefined; span = this.#spanAt(bytes, at)) {
-        packets.push(this.#decode(bytes, at, span[0], span[1]))
+        const packet = this.#decode(bytes, at, span[0], span[1])
+        // Most reads have one packet, and an array that grows from empty takes 17 slots.
+        if (packets === undefined) packets = [packet]
+        else packets.push(packet)
         at = span[1]
       }
     } catch (error) {
       if (!(error instanceof Violation)) throw error
       this.#isBroken = true
       at = bytes.length
-      packets.push({ type: 'violation', reason: error.reason, info: error.message })
+      packets = [...(packets ?? []), { type: 'violation', reason: error.reason, info: error.message }]
     }
-    return at
+    this.#decodedTo = at
+    return packets ?? []
   }
 
   #keepPartial(bytes: Buffer, at: number): void {

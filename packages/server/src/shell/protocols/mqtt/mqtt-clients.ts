@@ -87,7 +87,7 @@ export class MqttClients {
             subscriptionIds: [],
           })
       }
-    const byVersion: (Buffer | undefined)[] = []
+    const byVersion = new Array<Buffer | undefined>(6)
     // These bytes are shared, so they have no topic aliases.
     const encode = ({ version }: Decoder): Buffer =>
       (byVersion[version] ??= encodePackets(
