@@ -60,7 +60,7 @@ export class MqttClients {
 
   send({ client, packets }: ServerEffectOf<'mqtt-send'>): void {
     this.#countSent(packets, 1)
-    this.#write(client, (decoder) => encodePackets(packets, decoder, this.maxPacketBytes))
+    this.#write(client, packets)
   }
 
   sample(effect: ServerEffectOf<'mqtt-sample'>): void {
@@ -88,15 +88,8 @@ export class MqttClients {
           })
       }
     const byVersion = new Array<Buffer | undefined>(6)
-    // These bytes are shared, so they have no topic aliases.
-    const encode = ({ version }: Decoder): Buffer =>
-      (byVersion[version] ??= encodePackets(
-        packets,
-        { version, maximumPacketSize: Infinity },
-        this.maxPacketBytes,
-      ))
     this.#countSent(packets, clients.length)
-    for (const client of clients) this.#write(client, encode, clients.length)
+    for (const client of clients) this.#write(client, packets, byVersion, clients.length)
   }
 
   #received(client: ClientId, packets: readonly mqtt.ClientPacket[], { aliasBytes }: Decoder): void {
@@ -121,13 +114,27 @@ export class MqttClients {
     }
   }
 
-  #write(client: ClientId, encode: (decoder: Decoder) => Buffer, sharers = 1): void {
+  /** @param shared the bytes by protocol version, if several clients get them. They then have no topic aliases. */
+  #write(
+    client: ClientId,
+    packets: readonly mqtt.ServerPacket[],
+    shared?: (Buffer | undefined)[],
+    sharers = 1,
+  ): void {
     const connection = this.clients.connectionOf(client)
     if (connection === undefined || !('write' in connection)) return
     const input = this.#inputs.get(connection)!
     // The first packet is CONNACK.
     input.isAccepted = true
-    const bytes = encode(input.decoder)
+    const { version } = input.decoder
+    const bytes =
+      shared === undefined
+        ? encodePackets(packets, input.decoder, this.maxPacketBytes)
+        : (shared[version] ??= encodePackets(
+            packets,
+            { version, maximumPacketSize: Infinity },
+            this.maxPacketBytes,
+          ))
     if (bytes.length === 0) return
     this.clients.counters.writes++
     this.clients.counters.bytesOut += bytes.length
