@@ -58,7 +58,9 @@ export class LevelChanges {
     if (seen !== this.#seen) this.#sinceMs = time.nowMs
     this.#seen = seen
     const isSteady = time.nowMs - this.#sinceMs >= steadyMs
-    if (policy === 'newest' || (policy === 'auto' && isSteady)) return speaks
+    // After a failover, the older servers may be among the orphans that have yet to reattach.
+    const mayLockOut = supportedLevels.oldest < speaks && time.nowMs - this.#sinceMs < options.timing.graceMs
+    if ((policy === 'newest' && !mayLockOut) || (policy === 'auto' && isSteady)) return speaks
     return Math.min(clusterLevel.now, speaks)
   }
 
