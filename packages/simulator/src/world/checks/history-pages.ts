@@ -13,7 +13,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker, isOneHistory } from './checker.js'
 import { HistoryAgreement } from './history-agreement.js'
 import { HistoryGaps } from './history-gaps.js'
-import { HistoryRemoval } from './history-removal.js'
+import { beyondCounts, HistoryRemoval } from './history-removal.js'
 import { HistoryUnion } from './history-union.js'
 import { limitsFrom, mayExceedBytes, purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
@@ -103,8 +103,11 @@ export class HistoryPages extends Checker implements Observer {
     }
     this.#judgeAgreement(reader, log)
     const settled = reader.walks.filter(({ isSettled }) => isSettled)
-    this.judged.compared = this.#agreement.judge(settled, this.#publishedMs, (key, topic) =>
-      this.#mayExceedBytes(log.entries, key, topic),
+    this.judged.compared = this.#agreement.judge(
+      settled,
+      this.#publishedMs,
+      (key, topic) => this.#mayExceedBytes(log.entries, key, topic),
+      (key, topic) => beyondCounts(log.entries, topic).has(key),
     )
     this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot || this.#hasPausedExpiry)
     this.#removal.judgeExpired(reader.walks, log)

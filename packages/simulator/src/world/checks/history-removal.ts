@@ -28,7 +28,7 @@ function finalPolicies(entries: Entries): Pick<PolicyBody, 'filter' | 'limits'>[
 }
 
 /** The keys of this filter's messages that the count limits exclude at the end of these entries. */
-function beyondCounts(entries: Entries, filter: string): Set<string> {
+export function beyondCounts(entries: Entries, filter: string): Set<string> {
   const policies = finalPolicies(entries)
   const topics = new Set(entries.map(({ topic }) => topic).filter((topic) => takes(filter, topic)))
   return new Set(

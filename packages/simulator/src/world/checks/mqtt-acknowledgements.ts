@@ -113,12 +113,13 @@ export class MqttAcknowledgements extends MqttExcuses {
       const isInterrupted =
         hasEndedBy(first.worker, first.connection, first.atMs + settledWithinMs) ||
         (qos === 1 && hasEndedBy(sender, connection, completedAtMs))
-      const { server } = first.worker.connections[first.connection]!
-      const excuse =
-        fork ??
-        (isInterrupted
-          ? 'a connection ended around its acknowledgement'
-          : this.#whyCutOff(server.id, first.atMs))
+      // A paused server may hand out its copy after the reassigned one.
+      const cutOff = copies
+        .map(({ worker, connection, atMs }) =>
+          this.#whyCutOff(worker.connections[connection]!.server.id, atMs),
+        )
+        .find((why) => why !== undefined)
+      const excuse = fork ?? (isInterrupted ? 'a connection ended around its acknowledgement' : cutOff)
       if (this.run.coverage.of(noRepeat, 'messages').checksUnless(excuse) && copies.length > 1)
         this.accuse(noRepeat, `"${text}" went to ${copies.map(({ worker }) => worker.plan.name).join(', ')}`)
     }
