@@ -16,14 +16,14 @@ interface Sighting {
 
 export class HistoryAgreement extends Checker {
   /**
-   * @param mayExceedBytes like an age, a byte limit that was lifted may have reached only some servers
+   * @param mayHaveExpired like an age, a byte or count limit that was lifted may have reached only some servers
    * @param exceedsCount a server that lacks newer messages cannot count them, and may still show such a message
    * @returns how many messages had to be in a page because another server had them
    */
   judge(
     walks: readonly Walk[],
     publishedMs: ReadonlyMap<string, number>,
-    mayExceedBytes: (key: string, topic: string) => boolean,
+    mayHaveExpired: (key: string, topic: string) => boolean,
     exceedsCount: (key: string, topic: string) => boolean,
   ): number {
     const sightings = this.#sightingsIn(walks)
@@ -36,7 +36,7 @@ export class HistoryAgreement extends Checker {
           if (timestamp < low || timestamp > high || !takes(walk.filter, topic)) continue
           if (page.atMs - (publishedMs.get(key) ?? 0) >= this.#shortestAgeMs(topic)) continue
           if (other.server !== page.server) compared++
-          if (had.has(key) || mayExceedBytes(key, topic)) continue
+          if (had.has(key) || mayHaveExpired(key, topic)) continue
           if (other.hasHole && exceedsCount(key, topic)) continue
           this.accuse(
             walk.at === undefined ? 'a cursor continues at any server' : 'all servers agree on history',

@@ -106,7 +106,8 @@ export class HistoryPages extends Checker implements Observer {
     this.judged.compared = this.#agreement.judge(
       settled,
       this.#publishedMs,
-      (key, topic) => this.#mayExceedBytes(log.entries, key, topic),
+      (key, topic) =>
+        this.#mayExceedBytes(log.entries, key, topic) || this.#removal.mayReappear(log.entries, key, topic),
       (key, topic) => beyondCounts(log.entries, topic).has(key),
     )
     this.judged.excluded = this.#removal.judge(settled, log, this.#hasSnapshot || this.#hasPausedExpiry)

@@ -80,6 +80,14 @@ export class HistoryRemoval extends Checker {
     }
   }
 
+  /** A count limit had excluded this message, and a change on the rejoining side may have kept it there. */
+  mayReappear(entries: Entries, key: string, topic: string): boolean {
+    return (
+      this.#undoneChange(entries, topic) !== undefined &&
+      entries.some(({ kind }, k) => kind === 'policy' && beyondCounts(entries.slice(0, k), topic).has(key))
+    )
+  }
+
   /** A change that a merge undoes stays in force for a while, and may keep what the other side has expired. */
   #undoneChange(entries: Entries, filter: string): string | undefined {
     const isUndone = this.run.shadow.policyChanges.some(
