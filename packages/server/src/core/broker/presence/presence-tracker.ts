@@ -335,11 +335,18 @@ export class PresenceTracker implements LogProjection, SessionListener {
     }
     // A snapshot may contain both the login and this server's removal. The login is then published again.
     const logged = connection?.[2] ?? row.cursor
-    // A confirmation counts only together with the cursors that came with it.
-    const from = Math.max(logged, durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))
+    const confirmed = Math.max(logged, this.#localOffset(recipient))
+    // For durable subscriptions, a confirmation counts only together with the cursors that came with it.
+    const from = durableCursors.isPending(recipient) ? logged : confirmed
     // A client with this feature fetches a held subscription when it opens it.
     const held = local.client.features.tracksCursors ? undefined : row.held
-    return withDurable(backlogAfter(row, from, index, options.limits.offline), row.durable, from, index, held)
+    return withDurable(
+      backlogAfter(row, confirmed, index, options.limits.offline),
+      row.durable,
+      from,
+      index,
+      held,
+    )
   }
 
   /**
