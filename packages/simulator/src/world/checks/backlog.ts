@@ -8,6 +8,7 @@
  * out, it has what was written to its socket.
  */
 import type { DurableBody, ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
+import { type LevelBody } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -309,8 +310,13 @@ export class Backlog extends Checker implements Observer {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
       }
+      // A cluster that has had such a server keeps its level until it is raised.
+      const isRaised = log.entries
+        .slice(0, leftAt)
+        .some(({ kind, body }) => kind === 'level' && (jsonOf(body) as LevelBody).level >= 3)
       const hasOneCursor = this.world.servers.some(
-        (each) => (each.options.newestLevel ?? Infinity) < 3 && (each.endedAtMs ?? Infinity) > confirmedMs,
+        ({ options, endedAtMs = Infinity }) =>
+          (options.newestLevel ?? Infinity) < 3 && (endedAtMs > confirmedMs || !isRaised),
       )
       const byLevel = (index: number): string | undefined =>
         hasOneCursor && behind.some(([, at]) => index > at)

@@ -5,7 +5,7 @@
  * not opened must come again.
  * Judged by what its programs have said and heard, and by the log that all servers have in the end.
  */
-import type { ClientCommand, LogIndex, ServerCommand } from '@jwp/protocol'
+import type { ClientCommand, DurableBody, LogIndex, ServerCommand } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import { quietTopic } from '../plan/with-history.js'
@@ -22,6 +22,7 @@ import { purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { recipientOf } from './presence-model.js'
 import { takes } from './takes.js'
+import { jsonOf } from './read-bytes.js'
 
 interface Place {
   readonly epoch: string | undefined
@@ -192,10 +193,16 @@ export class DurableDelivery extends Checker implements Observer {
     // Unsubscribing discards what a loop has not handled.
     if (isForgotten || told === undefined || (over !== undefined && loops.length > 0)) return
     const origin = this.run.forks.at(told)
+    // If all servers of its branch have died, the subscription is unknown until the device makes it again.
+    const isLost =
+      origin !== undefined && !entries.some(({ key, kind }) => kind === 'durable' && origin.keys.has(key))
+    const madeAgainAt = isLost ? entries.findIndex((entry) => creates(entry, visitor, filter)) + 1 : 0
     const mayLose = !isIntact || (filter !== quietTopic && this.#isLossLogged)
     const excuse = (key: string, index: LogIndex): string | undefined => {
       const byFork = excuseOnEitherSide(forks, key, index)
-      if (origin !== undefined && (over !== undefined || byFork !== undefined)) return origin.excuse
+      const isUnknown = index < madeAgainAt
+      if (origin !== undefined && (over !== undefined || byFork !== undefined || isUnknown))
+        return origin.excuse
       // It may have unsubscribed on an abandoned branch, at an index that says nothing about the final log.
       if (byFork !== undefined && (over !== undefined || overtaken.has(key))) return byFork
       if (index > missedUpTo || !this.losses.wasReported(visitor, key)) return undefined
@@ -290,3 +297,10 @@ function openOf({ spans }: Device, filter: string): Span | undefined {
 }
 
 const isOpen = ({ over, isForgotten }: Span): boolean => over === undefined && !isForgotten
+
+/** @param visitor a user and its device, joined by a hyphen */
+function creates({ kind, body }: ShadowLog['entries'][number], visitor: string, filter: string): boolean {
+  if (kind !== 'durable') return false
+  const { device, filters, after } = jsonOf(body) as DurableBody
+  return after !== undefined && filters.includes(filter) && device.replace('\n', '-') === visitor
+}
