@@ -444,7 +444,7 @@ const workloadRows: readonly Row[] = [
     title: 'one server, 2,000 silent clients',
     workload: idleClients,
     options: { clients: 2_000 },
-    systems: pick(systems, 'jwp-balance nats'),
+    systems: pick(systems, 'jwp-balance jwp-library nats'),
     columns: perClient,
     ratios: [['jwp-balance', 'nats']],
   },

@@ -76,6 +76,12 @@ export const jwpSystems: readonly System[] = [
         ? RawConnection.open(processes.portOf(server), webSocketWire(jwpWire()))
         : inMemory.connect(processes, server, client, role),
   },
+  {
+    ...inMemory,
+    name: 'jwp-library',
+    note: 'the same, and clients use the library with its heartbeats',
+    connect: (processes, server) => connectOwn(processes, server),
+  },
   makeSystem('jwp-data', 'the same with --data: acknowledged when it is on the disks', (server, folder) => [
     '--no-balance',
     '--data',
