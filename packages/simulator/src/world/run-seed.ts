@@ -203,14 +203,14 @@ function watchPresence(world: World, judge: Judge): void {
     judge.accuse('the log falls silent', `it grew from ${before.join(' ')} to ${after.join(' ')}`)
 }
 
-/** The logs have grown, but only by entries of MQTT sessions and groups. */
+/** The logs have grown, but only by entries of MQTT sessions and groups, or by a delayed rise of the level. */
 function hasOnlyCursorsAfter(world: World, lastIndexes: readonly number[]): boolean {
   const kinds = world.alive().flatMap(({ core }, k) => {
     const { lastIndex, entryAt } = core.inspect()
     const after = lastIndexes[k] ?? lastIndex
     return Array.from({ length: lastIndex - after }, (_, n) => entryAt(after + n + 1)?.kind)
   })
-  return kinds.length > 0 && kinds.every((kind) => kind === 'session' || kind === 'group')
+  return kinds.length > 0 && kinds.every((kind) => kind === 'session' || kind === 'group' || kind === 'level')
 }
 
 function isAnybodyMoving(world: World): boolean {

@@ -7,8 +7,7 @@
  * read when it was killed was written less than a second before, and is in its backlog again. Else, and when it logs
  * out, it has what was written to its socket.
  */
-import type { DurableBody, ClientCommand, ClientId, ServerCommand } from '@jwp/protocol'
-import { type LevelBody } from '@jwp/protocol'
+import type { DurableBody, ClientCommand, ClientId, LevelBody, ServerCommand } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
