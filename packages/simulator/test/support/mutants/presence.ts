@@ -54,7 +54,7 @@ export const presenceMutants: readonly Mutant[] = [
   {
     title: 'a second connection to a server begins with what comes',
     file: 'server/dist/core/broker/presence/presence-tracker.js',
-    from: 'Math.max(logged, durableCursors.isPending(recipient) ? 0 : this.#localOffset(recipient))',
+    from: 'Math.max(logged, this.#localOffset(recipient))',
     to: 'row.connections.length > 1 ? index : logged',
     in: 'people',
   },
