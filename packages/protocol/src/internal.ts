@@ -51,3 +51,5 @@ export {
   type MessageProperties,
   type StoredProperties,
 } from './message-properties.js'
+export * from './operator-api.js'
+export { clientsTopic, isSystemTopic } from './system-topics.js'

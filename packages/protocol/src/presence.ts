@@ -35,6 +35,8 @@ export interface LogoutBody {
    * with it. What was delivered counts all the same.
    */
   readonly recipient?: string | undefined
+  /** Why the connection has ended. Older servers neither write nor read it. */
+  readonly reason?: string | undefined
 }
 
 export interface GoneBody {
@@ -146,6 +148,7 @@ export const logoutBodyShape: Check<LogoutBody> = record({
   at: logPositionShape,
   moving: maybe(flag),
   recipient: maybe(recipient),
+  reason: maybe(text(32)),
 })
 export const goneBodyShape: Check<GoneBody> = record({
   server,

@@ -7,15 +7,13 @@ import { isDeadLetterTopic } from './groups.js'
 import { inboxKindOf } from './inboxes.js'
 import { maxTopicBytes, maxTopicLevels } from './limits.js'
 import { isMemberTopic } from './rooms.js'
+import { isSystemTopic } from './system-topics.js'
 import { utf8Length } from './utf8-length.js'
+
+export { eventsTopic } from './system-topics.js'
 
 /** Topics that begin with it belong to the servers, and no wildcard at a filter's beginning stands for them. */
 const reserved = '$'
-/**
- * What happens to the servers, told by themselves. Nobody else publishes there, and only those read it whom a rule of
- * the operators allows to.
- */
-export const eventsTopic = '$sys/events'
 /** What cannot be shown in a line of a terminal, or written in UTF-8. */
 const unfit = /[\p{Cc}\p{Cs}]/u
 
@@ -33,7 +31,7 @@ export function whyNoTopic(value: unknown): string | undefined {
 /** Why this chooses nothing, in words; undefined: it is a filter. */
 export function whyNoFilter(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a filter must be a string'
-  if (value === eventsTopic) return undefined
+  if (isSystemTopic(value)) return undefined
   const whyNot = whyNoName('a filter', value, isDeadLetterTopic(value) || isMemberTopic(value))
   if (whyNot !== undefined) return whyNot
   const levels = value.split('/')

@@ -41,6 +41,16 @@ const examples: { readonly [Event in ServerEvent as Event['event']]: Omit<Event,
   'start-failed': { info: 'ENOMEM' },
   'at-most-servers': { servers: 7 },
   login: { username: 'aaron', device: 'phone' },
+  disconnect: {
+    username: 'aaron',
+    clientId: 'lamp',
+    protocol: 'mqtt',
+    address: '::1',
+    reason: 'kicked',
+    info: 'why',
+  },
+  'subscription-refused': { username: 'aaron', clientId: 'lamp', filter: 'a/+', count: 1, reason: 'acl' },
+  'client-events-suppressed': { counts: { login: 7 }, forMs: 900 },
   idle: { forMs: 900, clients: 7 },
   'kept-as-last': { forMs: 900 },
   draining: { children: 7 },
@@ -58,6 +68,7 @@ test('every event has a text that shows its fields, with servers by name only', 
     t.regex(text, /\w \w/, event)
     t.notRegex(text, /undefined|NaN|#/, event)
     if (event === 'child-joined') t.regex(text, /beta\.lan:3781/)
+    else if (event === 'client-events-suppressed') t.regex(text, /900 ms: 7 login$/)
     else
       for (const value of Object.values(fields)) t.true(text.includes(String(value).replace(/#.*/, '')), text)
   }

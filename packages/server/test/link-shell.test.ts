@@ -1,5 +1,5 @@
 import test from 'ava'
-import { toWire } from '@jwp/protocol'
+import { asLinkId, toWire } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
 import { LinkShell } from '#dist/shell/link-shell.js'
 import { partial } from './support/partial.js'
@@ -10,6 +10,7 @@ test('only bytes after the last whole message restart the heartbeat timeout at a
     ({ type }) => void inputs.push(type),
     partial({}),
     () => partial({}),
+    () => Promise.resolve(''),
   )
   const link = partial<Link>({ remoteHost: '127.0.0.1' })
   shell.accepted(link)
@@ -24,4 +25,37 @@ test('only bytes after the last whole message restart the heartbeat timeout at a
   shell.reportProgress()
   shell.reportProgress()
   t.deepEqual(inputs, ['link-progress'])
+})
+
+test('a query is answered only on a link that was given the status', async (t) => {
+  const [inputs, sent]: [string[], unknown[]] = [[], []]
+  const shell = new LinkShell(
+    ({ type }) => void inputs.push(type),
+    partial({}),
+    () => partial({}),
+    (query) => Promise.resolve(`answer to ${query}`),
+  )
+  const open = (): Link => {
+    const ignore = (): void => undefined
+    const link = partial<Link>({
+      send: (message) => void sent.push(message),
+      close: ignore,
+      flush: ignore,
+      trust: ignore,
+    })
+    shell.accepted(link)
+    return link
+  }
+  const query = { type: 'QUERY', id: 7, query: 'this' }
+  open().onMessages!([query])
+  t.deepEqual(inputs, ['link-accepted', 'link-closed'])
+
+  const link = open()
+  shell.send({ type: 'send', link: asLinkId(4), message: { type: 'STATUS_RESULT', status: partial({}) } })
+  link.onMessages!([query])
+  await new Promise(setImmediate)
+  t.like(sent, [
+    { type: 'STATUS_RESULT', takesQueries: true },
+    { id: 7, answer: 'answer to this' },
+  ])
 })

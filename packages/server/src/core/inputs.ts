@@ -14,6 +14,7 @@ import type { Command } from './broker/common/commands.js'
 import type { Chunk } from './broker/history/store.js'
 import type { Decoded } from './broker/common/invalid-command.js'
 import type { TraceWish } from './broker/monitoring/passage.js'
+import type { ClientAction } from './broker/operators/client-actions.js'
 import type { Removal } from './broker/operators/removals.js'
 import type { LiveLimits } from './live-limits.js'
 import type { ClientInput } from './protocols/inputs.js'
@@ -108,9 +109,11 @@ export type ServerInput =
   /** An authenticated operator changes an ACL rule. Answered by `answer-operator`. */
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
   /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
-  | { readonly type: 'delete-group'; readonly request: number; readonly name: string }
+  | { readonly type: 'delete-group'; readonly request: number; readonly name: string; readonly by?: string }
   /** An operator has their dead letters run again. Answered by `answer-operator`. */
-  | { readonly type: 'retry-group'; readonly request: number; readonly name: string }
+  | { readonly type: 'retry-group'; readonly request: number; readonly name: string; readonly by?: string }
+  /** An operator kicks a connection or publishes a message. Answered by `answer-operator`. */
+  | { readonly type: 'client-action'; readonly request: number; readonly action: ClientAction }
   /** An operator removes what users have stored. Answered by `answer-operator`. */
   | {
       readonly type: 'remove-stored'

@@ -22,7 +22,9 @@ import type { DrainProgress } from './broker/placement/draining.js'
 import { inspectionOf, statusOf, type Inspection } from './status.js'
 import type { TurnChanges } from './base/turn-changes.js'
 import type { Users } from './broker/operators/users.js'
-import { loadReportOf, type LoadReport } from './broker/monitoring/load-report.js'
+import { finish } from './broker/monitoring/job.js'
+import type { LoadReport } from './broker/monitoring/load-report.js'
+import type { Queries } from './broker/monitoring/queries.js'
 import type { Command } from './broker/common/commands.js'
 import { MemoryHistoryStore } from './broker/history/memory-store.js'
 import type { HistoryContents } from './broker/history/store.js'
@@ -94,8 +96,13 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 
   /** For `jwp users`. */
-  get users(): Pick<Users, 'find' | 'here' | 'names'> {
+  get users(): Pick<Users, 'find' | 'findAll' | 'here' | 'names' | 'sessions'> {
     return this.#components.users
+  }
+
+  /** @internal For `jwp clients`, `jwp topics` and the live page. */
+  get queries(): Queries {
+    return this.#components.queries
   }
 
   /** For `jwp groups` and metrics. */
@@ -121,7 +128,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
 
   /** @param after the log index at which the previous query ended */
   loadReport(after: LogIndex): LoadReport {
-    return loadReportOf(this.#components, after)
+    return finish(this.queries.load(after))
   }
 
   /** The current log's lineage up to a subscriber's position. */
@@ -287,9 +294,11 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
       case 'store-failed':
         return components.persistence.failed(input.info)
       case 'delete-group':
-        return components.groupChanges.delete(input.request, input.name)
+        return components.groupChanges.delete(input.request, input.name, input.by)
       case 'retry-group':
-        return components.groupChanges.retry(input.request, input.name)
+        return components.groupChanges.retry(input.request, input.name, input.by)
+      case 'client-action':
+        return components.clientActions.make(input.request, input.action)
       case 'remove-stored':
         return components.removals.make(input.request, input.removal, input.by)
       case 'change-retention':

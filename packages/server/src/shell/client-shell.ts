@@ -102,6 +102,7 @@ export class ClientShell {
       type: 'client-opened',
       client,
       remoteHost,
+      protocol: 'onCommand' in connection ? (isVisitor ? 'http' : 'sse') : 'json',
       addressGroup: addressGroup(remoteHost),
       isTrusted: this.trusted.has(remoteHost),
       reachedAt,

@@ -7,6 +7,7 @@
  */
 import { describeLoss } from '@jwp/protocol/internal'
 import type { ServerEvent } from '@jwp/server/core'
+import type { EventClient } from '../core/base/events.js'
 
 export function wordsFor(event: ServerEvent): string {
   switch (event.event) {
@@ -65,7 +66,17 @@ export function wordsFor(event: ServerEvent): string {
     case 'late-timers':
       return `process stalled for ${event.lateMs} ms (CPU overload, suspend or SIGSTOP): peers may time it out`
     case 'login':
-      return `${event.username} logged in${event.device === undefined ? '' : `, device ${event.device}`}`
+      return `${event.username} logged in${event.device === undefined ? idOf(event) : `, device ${event.device}`}${sourceOf(event)}`
+    case 'disconnect':
+      return `${event.username} disconnected${idOf(event)}${sourceOf(event)}: ${event.reason}: ${event.info}`
+    case 'subscription-refused':
+      return `${event.username} was refused a subscription${idOf(event)}${sourceOf(event)}: ${event.reason}: ${JSON.stringify(event.filter)} (${many(event.count, 'filter')})`
+    case 'client-events-suppressed':
+      return `suppressed more client events in the last ${inWords(event.forMs)}: ${Object.entries(
+        event.counts,
+      )
+        .map(([kind, count]) => `${count} ${kind}`)
+        .join(', ')}`
     case 'client-silent':
       return `client of ${event.username} timed out after ${inWords(event.forMs)}`
     case 'disk-stalled':
@@ -106,6 +117,12 @@ export function wordsFor(event: ServerEvent): string {
       return event.info
   }
 }
+
+const idOf = ({ clientId }: EventClient): string =>
+  clientId === undefined ? '' : `, client id ${JSON.stringify(clientId)}`
+
+const sourceOf = ({ protocol, address }: EventClient): string =>
+  address === undefined ? '' : ` (${protocol} from ${address})`
 
 /** The words of REFUSE, explained. */
 const refusalWords: Readonly<Record<string, string>> = {

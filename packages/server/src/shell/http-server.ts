@@ -20,15 +20,12 @@ import { HttpClients } from './protocols/http/http-clients.js'
 import { bufferLimitsOf } from './heap-limit.js'
 import { statusRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
-import { backupRoute } from './operator/backup-route.js'
-import { clusterRoutes } from './operator/cluster-routes.js'
-import { logRoute } from './operator/log-route.js'
+import { ClusterQueries } from './operator/cluster-queries.js'
 import { EventFeed } from './operator/event-feed.js'
 import { eventsRoute } from './operator/events-route.js'
 import { OperatorApi, whyNoOperator, type OperatorServer } from './operator/operator-api.js'
 import { OperatorRequests } from './operator/operator-requests.js'
-import { storageRoutes } from './operator/storage-routes.js'
-import { userRoutes } from './operator/user-routes.js'
+import { operatorRoutes } from './operator/routes.js'
 import { TraceRoute } from './operator/trace-route.js'
 import { serverMetrics, type ShellCounters } from './metrics.js'
 import { pageRoutes, siteRoutes } from './site-routes.js'
@@ -40,7 +37,7 @@ import type { RefusalLog } from './refusal-log.js'
 import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 
 /** The functions are called once the server has started. */
-export interface HttpServerNeeds extends Omit<OperatorServer, 'requests' | 'watch'> {
+export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'requests' | 'watch'> {
   readonly port: () => SharedPort
   /** Servers of the cluster, including dead ones: pages that they served continue here. */
   readonly contacts: () => readonly Address[]
@@ -53,6 +50,7 @@ export interface HttpServerNeeds extends Omit<OperatorServer, 'requests' | 'watc
 export class HttpServer {
   readonly requests: OperatorRequests
   readonly traces: TraceRoute
+  readonly cluster: ClusterQueries
   /** For the keyring. Undefined: the operator has chosen a token. */
   readonly localToken: string | undefined
   readonly answer: (request: IncomingMessage, response: ServerResponse) => void
@@ -78,6 +76,7 @@ export class HttpServer {
     this.#maxRate = options.maxRate
     this.requests = new OperatorRequests(server.handle)
     this.traces = new TraceRoute(server.handle)
+    this.cluster = new ClusterQueries(server)
     this.#feed = new EventFeed(() => server.self().name)
     this.#watch = watchFrom(server)
     const ownHosts = (): (string | undefined)[] => [options.advertisedHost, options.bindHost, hostname()]
@@ -125,16 +124,17 @@ export class HttpServer {
       whyFull: (request, response, isStream) => server.port().admitAsClient(request, response, isStream),
       maxRate: () => this.#maxRate,
     })
-    const routes = [backupRoute, logRoute, ...clusterRoutes, ...storageRoutes, ...userRoutes]
+    const operatorServer = { ...server, requests: this.requests, cluster: this.cluster, watch: this.#watch }
     const operators = new OperatorApi(
       () => this.#operatorToken,
       this.#openFeeds,
       [
-        ...routes.map((route) => route({ ...server, requests: this.requests, watch: this.#watch })),
+        ...operatorRoutes.map((route) => route(operatorServer)),
         eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
         this.traces,
       ],
       (request, info) => onRefused(request, { code: 'bad-token', info }),
+      (pass) => this.#passes.isOperator(pass),
     )
     this.whyForeign = whyNot
     this.answer = (request, response) => {
@@ -143,8 +143,13 @@ export class HttpServer {
     }
   }
 
+  /** For the metrics. */
+  count({ event }: ServerEvent): void {
+    this.#eventCounts.set(event, (this.#eventCounts.get(event) ?? 0) + 1)
+  }
+
+  /** For `jwp events`. */
   record(event: ServerEvent): void {
-    this.#eventCounts.set(event.event, (this.#eventCounts.get(event.event) ?? 0) + 1)
     this.#feed.record(event)
   }
 
@@ -179,6 +184,7 @@ export class HttpServer {
   close(): void {
     this.#watch.end()
     this.traces.close()
+    this.cluster.close()
     this.#feed.end()
   }
 }

@@ -12,11 +12,13 @@ import {
   type LinkId,
   type MachineFacts,
   type ServerMessage,
+  type ServerMessageOf,
 } from '@jwp/protocol'
 import { unpackMessage } from '@jwp/protocol/internal'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import type { DialAttempt, DialIdentity } from '@jwp/lines'
 import { dialLink, type Link } from '@jwp/transport'
+import { isQuery, takesQueries, type QueryMessage, type QueryResult } from './watch/link-queries.js'
 
 export class LinkShell {
   readonly #links = new Map<LinkId, Link>()
@@ -26,6 +28,8 @@ export class LinkShell {
   readonly #progress = new WeakMap<Link, number>()
   /** The version of the protocol, where a peer has said what it can speak. */
   readonly #spoken = new WeakMap<Link, number>()
+  /** Links that have asked for the status with the right secret, and so may send queries. */
+  readonly #mayQuery = new WeakSet<Link>()
   /** Accepted links are even, dialled ones odd (the core numbers those). */
   #nextAccepted = 2
 
@@ -33,6 +37,7 @@ export class LinkShell {
     private readonly handle: (input: ServerInput) => void,
     private readonly identity: DialIdentity,
     private readonly machine: () => MachineFacts,
+    private readonly answerQuery: (query: string) => Promise<string>,
   ) {}
 
   accepted(link: Link): void {
@@ -75,7 +80,8 @@ export class LinkShell {
     // First what is said most.
     const packed = packMessage(message)
     if (packed !== undefined) link.send(packed, packed.byteLength)
-    else link.send(toWire(this.#completed(message), this.#spoken.get(link)), approximateBytes(message))
+    else if (message.type === 'STATUS_RESULT') this.#sendStatus(link, message)
+    else link.send(toWire(message, this.#spoken.get(link)), approximateBytes(message))
     if (admits !== true) this.#unflushed.add(link)
     else {
       link.trust()
@@ -117,9 +123,21 @@ export class LinkShell {
   }
 
   /** A core knows nothing of disks and certificates. */
-  #completed(message: ServerMessage): ServerMessage {
-    if (message.type !== 'STATUS_RESULT') return message
-    return { ...message, status: { ...message.status, machine: this.machine() } }
+  #sendStatus(link: Link, { type, status }: ServerMessageOf<'STATUS_RESULT'>): void {
+    const result = toWire({ type, status: { ...status, machine: this.machine() } }, this.#spoken.get(link))
+    link.send({ ...result, ...takesQueries })
+    link.trust()
+    this.#mayQuery.add(link)
+  }
+
+  async #answer(linkId: LinkId, link: Link, { id, query }: QueryMessage): Promise<void> {
+    const outcome = await this.answerQuery(query).then(
+      (answer) => ({ answer }),
+      (error: unknown) => ({ error: (error as Error).message }),
+    )
+    if (this.#links.get(linkId) !== link) return
+    link.send({ type: 'QUERY_RESULT', id, ...outcome } satisfies QueryResult)
+    link.flush()
   }
 
   #attach(id: LinkId, link: Link): void {
@@ -143,6 +161,10 @@ export class LinkShell {
   /** False when the link is gone, and with it what else came in the frame. */
   #received(id: LinkId, link: Link, raw: unknown): boolean {
     if (this.#links.get(id) !== link) return false
+    if (!(raw instanceof Uint8Array) && this.#mayQuery.has(link) && isQuery(raw)) {
+      void this.#answer(id, link, raw)
+      return true
+    }
     let message: ServerMessage | ForeignMessage
     try {
       message = raw instanceof Uint8Array ? unpackMessage(raw, true) : fromWire(raw, serverProtocolVersions)

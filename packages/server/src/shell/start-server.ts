@@ -11,6 +11,7 @@ import { openAccounts } from './accounts/open-accounts.js'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import { execute, type EffectHandlers } from './execute.js'
 import { checkOptions } from './check-options.js'
+import { ClientEventLimit } from './client-event-limit.js'
 import { ClientShell } from './client-shell.js'
 import { ClockLine } from './clock-line.js'
 import { ContactsFile, rememberedAt, type ContactsKeeper } from './contacts-file.js'
@@ -118,6 +119,8 @@ class ServerShell implements RunningServer {
   readonly #dialTls: DialTls | undefined
   readonly #handle: CoreDriver['handle'] = (input) => this.#driver.handle(input)
   readonly #refusals = new RefusalLog((message, fields) => this.#log.warn(message, fields))
+  readonly #loggedEvents = new ClientEventLimit(10, (event) => this.#log.event(event))
+  readonly #fedEvents = new ClientEventLimit(1_000, (event) => this.#http.record(event))
   #tls: TlsIdentity | undefined
   #clientCa: readonly X509Certificate[] | undefined
   #log!: ServerLog
@@ -153,7 +156,12 @@ class ServerShell implements RunningServer {
     this.#tls = options.tls
     this.#clientCa = openClientCa(options)
     this.#machine = new MachineWatch(options.data?.path)
-    this.#links = new LinkShell(handle, identity, () => this.#machine.facts())
+    this.#links = new LinkShell(
+      handle,
+      identity,
+      () => this.#machine.facts(),
+      (query) => this.#http.cluster.answer(query),
+    )
     this.#clock = new ClockLine(handle, identity)
     this.#record = new RecordLine(handle, identity)
     this.#hashing = new SecretHashing(handle)
@@ -453,6 +461,8 @@ class ServerShell implements RunningServer {
   #stopComponents(): void {
     this.#driver.stop()
     this.#refusals.flush()
+    this.#loggedEvents.flush()
+    this.#fedEvents.flush()
     this.#http.close()
     this.#accounts.end()
     this.#clock.close()
@@ -475,8 +485,11 @@ class ServerShell implements RunningServer {
   }
 
   readonly #report = ({ event }: ServerEffectOf<'report'>): void => {
-    this.#http.record(event)
+    this.#http.count(event)
+    // Released programs may read every such login from `jwp events`.
+    if (event.event === 'login' && event.protocol !== 'mqtt') this.#http.record(event)
+    else this.#fedEvents.add(event)
     if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)
-    if (event.event !== 'login') this.#log.event(event)
+    this.#loggedEvents.add(event)
   }
 }

@@ -8,6 +8,7 @@ import {
   restoredState,
   type HistoryStore,
   type mqtt,
+  type ServerEvent,
   type ServerInput,
   type StoreChange,
   type StoredState,
@@ -40,6 +41,7 @@ export class HistoryCore {
   /** `roomBytes`: what other programs leave to the history. */
   readonly disk = { diskBytes: 102_400 * mebibyte, roomBytes: 51_200 * mebibyte }
   readonly warnings: string[] = []
+  readonly events: ServerEvent[] = []
   readonly lone: LoneCore
   readonly #say: (...commands: object[]) => Line[]
   readonly #packets = new Map<number, mqtt.ServerPacket[]>()
@@ -68,6 +70,7 @@ export class HistoryCore {
       (effect) => {
         if (effect.type === 'store') this.#changes.push(effect.change)
         if (effect.type === 'mqtt-send') this.#packets.get(effect.client)?.push(...effect.packets)
+        if (effect.type === 'report') this.events.push(effect.event)
         if (effect.type === 'report' && effect.event.event === 'warning')
           this.warnings.push(effect.event.info)
         if (effect.type === 'hash-secret')

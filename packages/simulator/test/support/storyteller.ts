@@ -50,7 +50,7 @@ export class Storyteller implements Observer {
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'refused' && !this.#shown.has('refusals')) return
     // The client tells of it.
-    if (event.event === 'login') return
+    if (['login', 'disconnect', 'subscription-refused'].includes(event.event)) return
     this.say(shortName(server.id), describeEvent(event, shortName))
   }
 

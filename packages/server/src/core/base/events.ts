@@ -1,6 +1,14 @@
 /** What a server reports to its operator. */
 import type { PublisherId, ServerId } from '@jwp/protocol'
 
+export interface EventClient {
+  readonly username: string
+  readonly clientId?: string | undefined
+  readonly connection?: string | undefined
+  readonly protocol?: string | undefined
+  readonly address?: string | undefined
+}
+
 /** For logs, the live tree and transcripts; never per message. */
 export type ServerEvent =
   | { readonly event: 'became-root'; readonly epochNumber: number }
@@ -54,8 +62,23 @@ export type ServerEvent =
   | { readonly event: 'late-timers'; readonly lateMs: number }
   /** No server of the tree answers for the users connected there. */
   | { readonly event: 'users-gone'; readonly server: PublisherId }
-  /** A client has logged in here. Too many for the log: only who asks for events hears of it. */
-  | { readonly event: 'login'; readonly username: string; readonly device?: string }
+  /** A client has logged in here. The shell limits the rate of this event and the next two. */
+  | ({ readonly event: 'login'; readonly device?: string } & EventClient)
+  /** The root reports the clients of a lost server. */
+  | ({ readonly event: 'disconnect'; readonly reason: string; readonly info: string } & EventClient)
+  /** `filter` is the first of `count` in one request. */
+  | ({
+      readonly event: 'subscription-refused'
+      readonly filter: string
+      readonly count: number
+      readonly reason: string
+    } & EventClient)
+  /** From the shell: how many more of each kind there were than it has shown. */
+  | {
+      readonly event: 'client-events-suppressed'
+      readonly counts: Readonly<Record<string, number>>
+      readonly forMs: number
+    }
   /** Its line is cut, or its process hangs. */
   | { readonly event: 'client-silent'; readonly forMs: number; readonly username: string }
   | { readonly event: 'disk-failed'; readonly info: string }

@@ -41,10 +41,13 @@ export class Clients {
       isTrusted = false,
       certificate,
       heldBytes,
+      protocol,
     } = opening
     const reachedAt = remoteHost === undefined || isLoopbackHost(remoteHost) ? undefined : opening.reachedAt
     this.needs.sessions.add({
       ...{ id, freshToken, capabilities, addressGroup, isTrusted, certificate, heldBytes, reachedAt },
+      protocol,
+      remoteHost,
       openedMs: this.needs.time.nowMs,
       heardMs: this.needs.time.nowMs,
       isAsked: false,

@@ -8,6 +8,7 @@ import { AuditTrail } from './accounts/audit-trail.js'
 import { Directory } from './accounts/directory.js'
 import { MemberRights } from './accounts/member-rights.js'
 import { ProvisionalAccounts } from './accounts/provisional-accounts.js'
+import { ClientActions } from './operators/client-actions.js'
 import { Users } from './operators/users.js'
 import { AccessChanges } from './acl/access-changes.js'
 import { OwnRules } from './acl/own-rules.js'
@@ -30,6 +31,7 @@ import { DroppedBacklogs } from './history/dropped-backlogs.js'
 import { Reader, type ReadRequest } from './history/reader.js'
 import { Pages } from './delivery/pages.js'
 import { Housekeeping } from './housekeeping.js'
+import { Queries } from './monitoring/queries.js'
 import { Tracing } from './monitoring/tracing.js'
 import { LossLedger } from './common/loss-ledger.js'
 import { MessageCodec } from './common/message-codec.js'
@@ -50,9 +52,11 @@ import { PresenceTracker } from './presence/presence-tracker.js'
 import { Presence } from './presence/presence.js'
 import { Acknowledgements } from './publishing/acknowledgements.js'
 import { Backpressure } from './publishing/backpressure.js'
+import { ClientsTopic } from './publishing/clients-topic.js'
 import { EventsTopic } from './publishing/events-topic.js'
 import { MessageNumbers } from './publishing/message-numbers.js'
 import { Publishing } from './publishing/publishing.js'
+import { ConnectionLog } from './sessions/connection-log.js'
 import { ConnectionUsage } from './sessions/connection-usage.js'
 import { heapCosts } from './quotas/heap-costs.js'
 import { LogMemory } from './quotas/log-memory.js'
@@ -189,6 +193,7 @@ export function createBroker(
   const decisions: Decisions = new Decisions({ time, readFlow })
   const stores = {
     ...{ ...below, ...tables, ...past, sessions, quotas, connectionUsage, logMemory, readFlow, decisions },
+    connectionLog: new ConnectionLog(below),
     cursors: new SessionCursors({ ...below, quotas, sessions }),
     takeovers: new Takeovers({ ...below, sessions }),
     loginEnds: new LoginEnds({ ...below, sessions }),
@@ -197,7 +202,7 @@ export function createBroker(
       (topic) => past.logTopics.named(topic),
     ),
   }
-  const { cursors, takeovers, loginEnds } = stores
+  const { connectionLog, cursors, takeovers, loginEnds } = stores
 
   // Rights and durable subscriptions
   const ownRules = new OwnRules(stores)
@@ -252,6 +257,9 @@ export function createBroker(
   const backpressure = new Backpressure(base)
   const publishing = new Publishing({ ...base, numbers, backpressure })
   const eventsTopic: EventsTopic = new EventsTopic(base)
+  const clientsTopic = new ClientsTopic(base)
+  presence.onConnection = persistent.onConnection = (change) =>
+    clientsTopic.changed(connectionLog.changed(change))
   const roomMembers: RoomMembers = new RoomMembers({ ...base, memberRows })
   const [beforeRetained, afterRetained] = roomResets({ ...base, memberRows })
 
@@ -284,6 +292,7 @@ export function createBroker(
   /** The adapter and the tracker must read a client's offset before its stream is removed. */
   const sessionListeners: readonly SessionListener[] = [
     outbox,
+    connectionLog,
     connectionUsage,
     serverList,
     tracker,
@@ -378,6 +387,7 @@ export function createBroker(
       { apply: (entry, index) => sessionDeadlines.applied(entry, index) },
       tables.forgottenDevices,
       presence,
+      clientsTopic,
       acknowledgements,
       ownEntries,
       tracker,
@@ -389,7 +399,7 @@ export function createBroker(
   }
   return {
     host,
-    housekeeping: new Housekeeping({ ...all, eventsTopic, sweep }),
+    housekeeping: new Housekeeping({ ...all, eventsTopic, clientsTopic, sweep }),
     timed: [
       silence,
       loginEnds,
@@ -442,7 +452,9 @@ export function createBroker(
       ...{ ...all, clients, accessChanges, accountChanges, retentionChanges },
       ...{ gaps, writer, fanOut, replays, tracing, eventsTopic, absentDevices },
       removals: new Removals(base),
-      users: new Users(base),
+      clientActions: new ClientActions(all),
+      queries: new Queries(all),
+      users: new Users(all),
       messageNumbers: numbers,
       publisherOwners,
     },

@@ -2,6 +2,7 @@
  * End-of-turn steps for membership and placement. Skipped in traffic-only turns, unless one of them is waiting for the
  * log.
  */
+import type { ClientsTopic } from './publishing/clients-topic.js'
 import type { EventsTopic } from './publishing/events-topic.js'
 import type { Copier } from './history/copying/copier.js'
 import type { Pages } from './delivery/pages.js'
@@ -12,6 +13,7 @@ import type { DeliveryParts } from './delivery/parts.js'
 
 export interface HousekeepingNeeds extends DeliveryParts, Placement {
   readonly eventsTopic: Pick<EventsTopic, 'flush' | 'hasMore'>
+  readonly clientsTopic: Pick<ClientsTopic, 'flush' | 'hasMore'>
   readonly copier: Pick<Copier, 'advance'>
   readonly pages: Pick<Pages, 'flush'>
   readonly roomMembers: Pick<RoomMembers, 'flush' | 'hasPending'>
@@ -31,6 +33,7 @@ export class Housekeeping {
     // After the takeovers: a session's former server must let go before it sees its members published elsewhere.
     this.needs.roomMembers.flush()
     eventsTopic.flush()
+    this.needs.clientsTopic.flush()
     this.needs.copier.advance()
   }
 
@@ -51,13 +54,14 @@ export class Housekeeping {
   #closeIfStalled(): void {
     const { strict, sessions } = this.needs
     if (strict?.availability.service !== 'off') return
-    for (const client of [...sessions.all()]) if (client.member !== undefined) sessions.close(client)
+    for (const client of [...sessions.all()])
+      if (client.member !== undefined) sessions.close(client, { reason: 'server-unavailable' })
   }
 
   /** Something came too late to be published in this turn. */
   get hasMore(): boolean {
-    const { takeovers, eventsTopic, roomMembers } = this.needs
-    return takeovers.hasPending || eventsTopic.hasMore || roomMembers.hasPending
+    const { takeovers, eventsTopic, clientsTopic, roomMembers } = this.needs
+    return takeovers.hasPending || eventsTopic.hasMore || clientsTopic.hasMore || roomMembers.hasPending
   }
 
   /** No step has work before the next state change or deadline. */

@@ -31,6 +31,7 @@ export interface ClientServices {
   readonly liveness: Only<'liveness', 'longStallEndedMs'>
   readonly draining: Only<'draining', 'takeSpareSlots'>
   readonly connectionUsage: Only<'connectionUsage', 'add' | 'hasTakenOver' | 'setQueued'>
+  readonly connectionLog: Only<'connectionLog', 'accepted' | 'refused'>
   readonly quotas: Only<'quotas', 'connectionMemory' | 'mqttPacketIds' | 'mqttQueues'>
 }
 
@@ -71,4 +72,5 @@ export interface GroupServices {
   readonly groups: Only<'groups', 'all' | 'idOf'>
   readonly groupReports: Only<'groupReports', 'hasMissedFor'>
 }
-export { maxShownId, sessionKeyOf } from './persistent/session-owners.js'
+export { maxShownId } from './common/connection-change.js'
+export { sessionKeyOf } from './persistent/session-owners.js'

@@ -23,6 +23,7 @@ import type { Deadpool } from './tree/deadpool.js'
 import type { Leaving } from './tree/leaving.js'
 import type { LinkTable } from './tree/link-table.js'
 import type { Liveness } from './tree/liveness.js'
+import type { LostServers } from './tree/lost-servers.js'
 import type { Membership } from './tree/membership.js'
 import type { Merging } from './tree/merging.js'
 import type { RetryBudget } from './tree/retry-budget.js'
@@ -103,6 +104,7 @@ export interface TreeServices {
   readonly liveness: Pick<Liveness, 'longStallEndedMs'>
   readonly children: Pick<Children, 'all' | 'count' | 'get' | 'treeSize'>
   readonly deadpool: Pick<Deadpool, 'absent' | 'contacts' | 'heirs' | 'members' | 'path' | 'refused'>
+  readonly lostServers: Pick<LostServers, 'isLost'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs'>
   readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'ranOut'>

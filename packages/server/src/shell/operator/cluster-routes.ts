@@ -95,17 +95,18 @@ export interface LoadAnswer {
  * `jwp top` polls each server for its status and load.
  * GET `/load?after=INDEX`: topics are those of the messages after this log index.
  */
-const loadRoute = ({ core }: OperatorServer): OperatorRoute => ({
+const loadRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
   path: '/load',
-  read: (query) => {
+  read: async (query) => {
     const after = Number(query.get('after') ?? Infinity)
     if (Number.isNaN(after)) throw new Error('after must be a log index')
+    const report = await cluster.run(core().queries.load(after))
     const { user, system } = process.cpuUsage()
     const answer = {
       nowMs: steadyUnixMs(),
       status: withoutSecrets(core().status()) as ServerStatus,
       figures: core().figures(),
-      report: core().loadReport(after),
+      report,
       cpuMs: (user + system) / 1_000,
       memoryBytes: process.memoryUsage.rss(),
     } satisfies LoadAnswer

@@ -1,6 +1,7 @@
 /** What has happened to this server and its clients, for operators who watch: the last events, and those that come. */
 import { randomBytes } from 'node:crypto'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
+import { isAboutClient } from '../client-event-limit.js'
 import { wordsFor } from '../event-words.js'
 
 /** Of about 200 bytes each. */
@@ -10,8 +11,8 @@ const maxKept = 1_000
 type Listener = (line: string | undefined) => void
 
 export class EventFeed {
-  /** Logins are many, and must not push out what happens to the tree. */
-  readonly #kept = { logins: new Array<Kept>(), others: new Array<Kept>() }
+  /** Events about clients are many, and must not push out what happens to the tree. */
+  readonly #kept = { clients: new Array<Kept>(), others: new Array<Kept>() }
   readonly #listeners = new Set<Listener>()
   /** With the count, it lets a reader who asks again tell what it has seen. */
   readonly #run = randomBytes(6).toString('hex')
@@ -21,7 +22,7 @@ export class EventFeed {
   constructor(private readonly server: () => string) {}
 
   record(event: ServerEvent): void {
-    const kept = event.event === 'login' ? this.#kept.logins : this.#kept.others
+    const kept = isAboutClient(event) ? this.#kept.clients : this.#kept.others
     const line = this.lineOf({ ...besideOwnFields(event), message: wordsFor(event) })
     kept.push({ place: this.#count, line })
     if (kept.length > maxKept) kept.shift()
@@ -36,8 +37,8 @@ export class EventFeed {
 
   /** The last so many, oldest first. */
   last(count: number): readonly string[] {
-    const { logins, others } = this.#kept
-    const all = [...logins, ...others].sort((a, b) => a.place - b.place)
+    const { clients, others } = this.#kept
+    const all = [...clients, ...others].sort((a, b) => a.place - b.place)
     return all.slice(Math.max(0, all.length - count)).map(({ line }) => line)
   }
 

@@ -1,6 +1,6 @@
 /**
- * The operator API: a list of HTTP routes, one for each command. Only the operator token authorises a request; an
- * address never does, not even loopback.
+ * The operator API: a list of HTTP routes, one for each command. Only the operator token authorises a request, or
+ * for the live page's routes a pass that was issued for it. An address never does, not even loopback.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { TLSSocket } from 'node:tls'
@@ -13,6 +13,8 @@ import type { HistoryCopy } from '../disk/history/history-copy.js'
 import type { OpenFeeds } from '../open-feeds.js'
 import { readBody } from '../read-body.js'
 import type { TreeWatch } from '../watch/tree-watch.js'
+import type { ClusterQueries } from './cluster-queries.js'
+import { Busy } from './job-runner.js'
 import type { OperatorAnswer, OperatorRequests } from './operator-requests.js'
 
 /** The limit of a POST body. Its strings have limits of their own. */
@@ -27,11 +29,14 @@ export interface OperatorServer {
   readonly self: () => Address
   readonly clients: ClientShell
   readonly requests: Pick<OperatorRequests, 'ask'>
+  readonly cluster: Pick<ClusterQueries, 'askAll' | 'run'>
   readonly watch: TreeWatch
 }
 
 export interface OperatorRoute {
   readonly path: string
+  /** A live page with an operator's pass may use it. */
+  readonly isForPages?: boolean
   /** GET. */
   readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>
   /** POST with JSON. The message of an error that it throws is sent with status 400. */
@@ -47,6 +52,7 @@ export class OperatorApi {
     private readonly feeds: OpenFeeds,
     private readonly routes: readonly OperatorRoute[],
     private readonly onRefused: (request: IncomingMessage, info: string) => void,
+    private readonly isOperatorPass: (pass: string) => boolean = () => false,
   ) {}
 
   /** False: not one of these routes. */
@@ -54,7 +60,11 @@ export class OperatorApi {
     const [path, query] = (request.url ?? '').split(/\?(.*)/s)
     const route = this.routes.find((each) => each.path === path)
     if (route === undefined) return false
-    const whyNot = whyNoOperator(request, this.token())
+    const whyNot = whyNoOperator(
+      request,
+      this.token(),
+      route.isForPages === true ? this.isOperatorPass : undefined,
+    )
     if (whyNot !== undefined) {
       this.onRefused(request, whyNot)
       request.resume()
@@ -86,7 +96,7 @@ async function answerOf(
     request.resume()
     if (request.method === 'GET' && read !== undefined) return await read(query)
   } catch (error) {
-    return [400, { error: (error as Error).message }]
+    return [error instanceof Busy ? 503 : 400, { error: (error as Error).message }]
   }
   const methods = [(read ?? stream) && 'GET', change && 'POST'].filter((method) => method !== undefined)
   response.setHeader('allow', methods.join(', '))
@@ -94,13 +104,17 @@ async function answerOf(
 }
 
 /** Why this request does not come from an operator. */
-export function whyNoOperator(request: IncomingMessage, token: string): string | undefined {
+export function whyNoOperator(
+  request: IncomingMessage,
+  token: string,
+  isPass?: (pass: string) => boolean,
+): string | undefined {
   const given = bearerOf(request)
   if (given === undefined) return 'the operator token is required as a bearer token'
   const { socket } = request
   const isSecret = (socket as Partial<TLSSocket>).encrypted === true || isFromThisMachine(socket)
   if (!isSecret) return 'remote operator requests require TLS'
-  return isSameText(given, token) ? undefined : 'wrong operator token'
+  return isSameText(given, token) || isPass?.(given) === true ? undefined : 'wrong operator token'
 }
 
 /** For a route that writes its response itself. */
@@ -110,6 +124,10 @@ export function refuse(response: ServerResponse, code: number, error: string): v
 
 function send(response: ServerResponse, [code, answer]: OperatorAnswer): void {
   const { text, contentType = 'application/json' } = jsonAnswer(answer)
-  response.writeHead(code, { 'content-type': contentType, 'x-content-type-options': 'nosniff' })
+  response.writeHead(code, {
+    'content-type': contentType,
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+  })
   response.end(text)
 }

@@ -7,12 +7,13 @@ import type { OperatorRoute, OperatorServer } from './operator-api.js'
 /** `jwp groups`: GET lists the consumer groups, POST deletes those of one name, or retries their dead letters. */
 const groupsRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
   path: '/groups',
+  isForPages: true,
   read: () => [200, { groups: core().groups() }],
-  change: ({ does, name }) => {
+  change: ({ does, name, by }) => {
     const action = oneOf(['delete', 'retry'] as const, does, 'the action')
     const whyNot = whyNoGroupName(name)
     if (whyNot !== undefined) throw new Error(whyNot)
-    return requests.ask({ type: `${action}-group`, name: name as string })
+    return requests.ask({ type: `${action}-group`, name: name as string, by: operatorNameIn(by) })
   },
 })
 

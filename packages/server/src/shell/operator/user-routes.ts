@@ -48,28 +48,27 @@ function ruleChangeFrom(body: Record<string, unknown>): ServerInputOf<'change-ac
 const maxUsers = 10_000
 
 /** `jwp users`: GET lists this server's sessions, or the record of one or all users. POST changes an account. */
-function usersRoute({ core, clients, requests }: OperatorServer): OperatorRoute {
-  const sessions = (): OperatorAnswer => {
-    const { users } = core()
-    const here = Array.from(users.here(), ({ client, ...session }) => ({
+function usersRoute({ core, clients, cluster, requests }: OperatorServer): OperatorRoute {
+  const sessions = async (): Promise<OperatorAnswer> => {
+    const here = (await cluster.run(core().users.sessions())).map(({ client, ...session }) => ({
       ...session,
       address: clients.remoteHostOf(client),
     }))
     // The status names the other servers to query.
     return [200, { status: withoutSecrets(core().status()), sessions: here }]
   }
-  const all = (): OperatorAnswer => {
+  const all = async (): Promise<OperatorAnswer> => {
     const { users } = core()
     const names = Array.from(users.names())
-    const shown = names.slice(0, maxUsers).flatMap((name) => users.find(name) ?? [])
+    const shown = await cluster.run(users.findAll(names.slice(0, maxUsers)))
     return [200, { users: shown, more: names.length - shown.length }]
   }
   return {
     path: '/users',
-    read: (query) => {
+    read: async (query) => {
       const name = query.get('name')
       if (name === null) return query.has('all') ? all() : sessions()
-      const user = core().users.find(name)
+      const [user] = await cluster.run(core().users.findAll([name]))
       return user === undefined ? [404, { error: `${name} is not registered` }] : [200, { user }]
     },
     change: (body) => requests.ask({ type: 'change-account', change: accountChangeFrom(body) }),

@@ -1,40 +1,42 @@
 /**
- * Who may see the live page from where no address says it: a program of this machine gets a code that is good for half
- * a minute and once, and a browser trades it for a pass.
+ * Access to the live page without a token in the browser: the operator gets a single-use code that expires after half a
+ * minute, and the page trades it for a pass.
  */
 import { randomBytes } from 'node:crypto'
 
+/** `status`: only the tree. `operator`: also clients, topics and groups, with their payloads and actions. */
+export type Scope = 'status' | 'operator'
+
 const usualCodeLifeMs = 30_000
-const mostCodes = 100
-const mostPasses = 1_000
+const maxCodes = 100
+const maxPasses = 1_000
 
 export class Passes {
-  /** Until when, by code. */
-  readonly #codes = new Map<string, number>()
+  readonly #codes = new Map<string, { readonly untilMs: number; readonly scope: Scope }>()
   /** Oldest first. */
-  readonly #passes = new Set<string>()
+  readonly #passes = new Map<string, Scope>()
 
   constructor(private readonly codeLifeMs = usualCodeLifeMs) {}
 
-  newCode(): string {
-    if (this.#codes.size >= mostCodes) this.#codes.delete([...this.#codes.keys()][0]!)
+  newCode(scope: Scope = 'status'): string {
+    if (this.#codes.size >= maxCodes) this.#codes.delete([...this.#codes.keys()][0]!)
     const code = randomBytes(16).toString('base64url')
-    this.#codes.set(code, performance.now() + this.codeLifeMs)
+    this.#codes.set(code, { untilMs: performance.now() + this.codeLifeMs, scope })
     return code
   }
 
-  /** Undefined: the code is none, was used, or is too old. */
+  /** Undefined: the code is unknown, used or expired. */
   trade(code: string): string | undefined {
-    const untilMs = this.#codes.get(code)
+    const issued = this.#codes.get(code)
     this.#codes.delete(code)
-    if (untilMs === undefined || untilMs < performance.now()) return undefined
-    if (this.#passes.size >= mostPasses) this.#passes.delete([...this.#passes][0]!)
+    if (issued === undefined || issued.untilMs < performance.now()) return undefined
+    if (this.#passes.size >= maxPasses) this.#passes.delete([...this.#passes.keys()][0]!)
     const pass = randomBytes(32).toString('base64url')
-    this.#passes.add(pass)
+    this.#passes.set(pass, issued.scope)
     return pass
   }
 
-  /** The token for which they were given holds no more. */
+  /** The operator token has been replaced. */
   withdraw(): void {
     this.#codes.clear()
     this.#passes.clear()
@@ -42,5 +44,9 @@ export class Passes {
 
   has(pass: string | undefined): boolean {
     return pass !== undefined && this.#passes.has(pass)
+  }
+
+  isOperator(pass: string | undefined): boolean {
+    return pass !== undefined && this.#passes.get(pass) === 'operator'
   }
 }

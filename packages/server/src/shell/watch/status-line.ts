@@ -13,6 +13,7 @@ import {
 import type { DialAttempt, DialTls } from '@jwp/lines'
 import { dialLink, type Link } from '@jwp/transport'
 import { denialCode } from '../../core/replication/tree/stop-code.js'
+import { isQueryResult, offersQueries, type QueryMessage } from './link-queries.js'
 import { NoStatus } from './no-status.js'
 import type { StatusTarget } from './walk-network.js'
 
@@ -21,8 +22,8 @@ const answerLimitMs = 2_000
 
 const tlsFailures = { handshake: 'no-tls', 'unknown-ca': 'untrusted' } as const
 
-interface Question {
-  readonly resolve: (status: ServerStatus) => void
+interface Question<Answer> {
+  readonly resolve: (answer: Answer) => void
   readonly reject: (failure: NoStatus) => void
   readonly limit: NodeJS.Timeout
 }
@@ -32,7 +33,10 @@ export class StatusLine {
   readonly #place: string
   readonly #attempt: DialAttempt
   #link: Link | undefined
-  #questions: Question[] = []
+  #questions: Question<ServerStatus>[] = []
+  readonly #queries = new Map<number, Question<string>>()
+  #queryCount = 0
+  #takesQueries = false
   /** Why nothing can be asked on this line any more. */
   #failure: NoStatus | undefined
 
@@ -63,6 +67,19 @@ export class StatusLine {
     })
   }
 
+  /** Call after `ask` has succeeded. @throws NoStatus */
+  query(query: string, limitMs: number): Promise<string> {
+    return new Promise((resolve, reject) => {
+      if (this.#failure) return reject(this.#failure)
+      if (!this.#takesQueries) return reject(new NoStatus('version', 'it runs an older release'))
+      const id = ++this.#queryCount
+      const limit = setTimeout(() => this.#end(unreachable(`${this.#place} does not answer`)), limitMs)
+      this.#queries.set(id, { resolve, reject, limit })
+      this.#link!.send({ type: 'QUERY', id, query } satisfies QueryMessage)
+      this.#link!.flush()
+    })
+  }
+
   close(): void {
     this.#end(unreachable(`the request to ${this.#place} was cancelled`))
   }
@@ -88,6 +105,14 @@ export class StatusLine {
 
   /** @throws MalformedMessage for what is no message of ours. */
   #read(raw: unknown): void {
+    if (isQueryResult(raw)) {
+      const query = this.#queries.get(raw.id)
+      this.#queries.delete(raw.id)
+      clearTimeout(query?.limit)
+      return raw.answer === undefined
+        ? query?.reject(unreachable(String(raw.error)))
+        : query?.resolve(raw.answer)
+    }
     const message = fromWire(raw)
     if (message.type === 'FOREIGN') {
       const info = noVersionInCommon('this jwp', serverProtocolVersions, 'that server', message.versions)
@@ -95,6 +120,7 @@ export class StatusLine {
     }
     if (message.type === 'AUTHENTICATION_FAIL') return this.#end(refused(this.#place, message.info))
     if (message.type !== 'STATUS_RESULT') return
+    this.#takesQueries = offersQueries(raw)
     const question = this.#questions.shift()
     clearTimeout(question?.limit)
     question?.resolve(message.status)
@@ -105,11 +131,12 @@ export class StatusLine {
     this.#failure = failure
     if (this.#link) this.#link.close()
     else this.#attempt.cancel()
-    for (const { reject, limit } of this.#questions) {
+    for (const { reject, limit } of [...this.#questions, ...this.#queries.values()]) {
       clearTimeout(limit)
       reject(failure)
     }
     this.#questions = []
+    this.#queries.clear()
   }
 }
 

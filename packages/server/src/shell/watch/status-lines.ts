@@ -21,6 +21,13 @@ export class StatusLines {
     return line.ask()
   }
 
+  /** @internal An operator's query to a server that has just answered `ask`. */
+  async query(target: StatusTarget, query: string, limitMs: number): Promise<string> {
+    const line = this.#lines.get(keyOf(target))
+    if (line === undefined) throw new Error('the request was cancelled')
+    return line.query(query, limitMs)
+  }
+
   close(): void {
     for (const line of this.#lines.values()) line.close()
     this.#lines.clear()

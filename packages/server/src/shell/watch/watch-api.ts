@@ -97,7 +97,8 @@ export class WatchApi {
     if (body === undefined) return [400, { error: `send JSON of at most ${maxBodyBytes} bytes` }]
     if (path === '/tree/code') {
       const refusal = whyNoCode(request)
-      return refusal === undefined ? [200, { code: passes.newCode() }] : [403, { error: refusal }]
+      const scope = body['operator'] === true ? 'operator' : 'status'
+      return refusal === undefined ? [200, { code: passes.newCode(scope), scope }] : [403, { error: refusal }]
     }
     if (path === '/tree/pass') {
       const pass = passes.trade(String(body['code']))

@@ -58,6 +58,12 @@ export function describeEvent(event: ServerEvent, nameOf: NameOf): string {
       return `woke up ${event.lateMs}ms late`
     case 'login':
       return `lets ${event.username} in`
+    case 'disconnect':
+      return `has lost a client of ${event.username}: ${event.reason}`
+    case 'subscription-refused':
+      return `refuses ${event.username} a subscription to ${event.filter}: ${event.reason}`
+    case 'client-events-suppressed':
+      return 'suppresses events about clients'
     case 'client-silent':
       return `times out a client after ${event.forMs} ms`
     case 'disk-stalled':

@@ -7,6 +7,7 @@ import {
   type AccessRow,
   type Verdict,
 } from '@jwp/protocol'
+import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
 import { forgottenPerEntry, isKnown, keptResets, type ForgetBody } from './forgotten-rules.js'
 import type { Permissions } from './permissions.js'
@@ -54,7 +55,9 @@ export class AccessChanges {
     const { permissions, levelGate, outbox } = this.needs
     const { verdict, by } = change
     const key = this.#keyOf(change)
-    const whyNot = this.#whyNoRoom(key, verdict) ?? levelGate.open(entryKindFor(key))
+    const whyNot =
+      this.#whyNoRoom(key, verdict) ??
+      levelGate.open(key.filter === clientsTopic ? levelSix : entryKindFor(key))
     if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
     this.#publish({ ...key, verdict, knows: permissions.rowOf(key)?.knows ?? [], by }, (index) => {
       const holds = this.#verdictOf(key)

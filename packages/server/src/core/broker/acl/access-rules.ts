@@ -20,7 +20,7 @@ import {
   type SessionRule,
   type Verdict,
 } from '@jwp/protocol'
-import { roomOf } from '@jwp/protocol/internal'
+import { clientsTopic, isSystemTopic, roomOf } from '@jwp/protocol/internal'
 import { RuleIndex, type VersionedRule } from './rule-index.js'
 import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
@@ -46,8 +46,8 @@ export class AccessRules {
   /** Later versions share these two. The map has the rules of the latest, by key. */
   #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
   #latest = new Map<string, VersionedRule>()
-  /** Rules that deny each action, that allow subscribing to `$sys/events`, and that reserve all group names. */
-  #counts = { publish: 0, subscribe: 0, group: 0, events: 0, allNames: 0 }
+  /** Rules that deny each action, that allow subscribing to each system topic, and that reserve all group names. */
+  #counts = { publish: 0, subscribe: 0, group: 0, events: 0, clients: 0, allNames: 0 }
 
   /** @param isOpen allow when no rule matches */
   constructor(
@@ -81,6 +81,11 @@ export class AccessRules {
   /** Some rule allows subscribing to `$sys/events`. */
   get opensEvents(): boolean {
     return this.#counts.events > 0
+  }
+
+  /** Some rule allows subscribing to `$sys/clients`. */
+  get opensClients(): boolean {
+    return this.#counts.clients > 0
   }
 
   /** The rules after this row has replaced that of its key. Call it once, on the latest version. */
@@ -117,6 +122,7 @@ export class AccessRules {
   #count(may: AccessKind, { filter, isDenying, levels }: Rule, sign: 1 | -1): void {
     if (isDenying) this.#counts[may] += sign
     else if (may === 'subscribe' && filter === eventsTopic) this.#counts.events += sign
+    else if (may === 'subscribe' && filter === clientsTopic) this.#counts.clients += sign
     else if (may === 'group' && (levels !== undefined || isAnyName(filter))) this.#counts.allNames += sign
   }
 
@@ -130,7 +136,7 @@ export class AccessRules {
   /** @param topic undefined for a broadcast */
   allows(who: Who, may: 'publish' | 'subscribe', topic: string | undefined): boolean {
     const subject = subjectOf(who)
-    if (!this.restricts(may, subject.rules)) return topic !== eventsTopic
+    if (!this.#needsRules(may, subject, topic)) return topic !== eventsTopic
     // Reading a dead letter also needs permission for its original topic.
     const origin = topic !== undefined && isDeadLetterTopic(topic) ? originOfDeadLetter(topic) : undefined
     if (origin && !this.allows(subject, may, origin)) return false
@@ -159,7 +165,7 @@ export class AccessRules {
   /** Whether every topic that matches this filter is denied. */
   shuts(who: Who, asked: string): boolean {
     const [subject, filter] = [subjectOf(who), roomOf(asked)]
-    if (!this.restricts('subscribe', subject.rules)) return filter === eventsTopic
+    if (!this.#needsRules('subscribe', subject, filter)) return filter === eventsTopic
     const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
     return (
       denied.some((each) => filterCovers(each, filter)) ||
@@ -194,9 +200,14 @@ export class AccessRules {
     return !denied.some(isAbout) && (!isReserved || allowed.some(isAbout))
   }
 
+  /** A rule for `$sys/clients` slows down no other topic, since its messages are always checked. */
+  #needsRules(may: AccessKind, { rules }: Subject, name: string | undefined): boolean {
+    return name === clientsTopic || this.restricts(may, rules)
+  }
+
   /** The default when no rule matches. */
   #isOpenFor(name: string): boolean {
-    return this.isOpen && name !== eventsTopic
+    return this.isOpen && !isSystemTopic(name)
   }
 
   #filtersFor(subject: Subject, may: AccessKind): Filters {
@@ -260,7 +271,7 @@ export function expandedRules(subject: Subject): SessionRule[] | undefined {
   return ownRules(subject.rules, 'subscribe').flatMap((rule): SessionRule[] => {
     // The root only chooses a member, whose server checks each job. So a deny rule may be left out or cut short.
     const [filter] = filtersOf(rule, subject)
-    if (filter === undefined || whyNoRuleFilter(filter) !== undefined) return []
+    if (filter === undefined || filter === clientsTopic || whyNoRuleFilter(filter) !== undefined) return []
     return [{ may: 'subscribe', filter, verdict: rule.isDenying ? 'deny' : 'allow' }]
   })
 }

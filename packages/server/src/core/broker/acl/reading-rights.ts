@@ -2,7 +2,8 @@
  * Which subscribers may get a message of a stream. The ACLs at the message's index must allow it. A stream that is behind
  * (a backlog, a resumed session, a slow subscriber) needs the current ACLs as well. Without ACLs this costs nothing.
  */
-import { anonymous, eventsTopic, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
+import { anonymous, inboxKindOf, isOwnInbox, type ClientId, type LogIndex } from '@jwp/protocol'
+import { isSystemTopic } from '@jwp/protocol/internal'
 import type { AccessRules, ReadBounds } from './access-rules.js'
 import type { Permissions } from './permissions.js'
 import type { OwnRules } from './own-rules.js'
@@ -62,7 +63,7 @@ export class ReadingRights {
     clients: Readers,
   ): 'all' | readonly Readers[] {
     const { permissions, ownRules } = this.needs
-    const isChecked = ownRules.exist || topic === eventsTopic
+    const isChecked = ownRules.exist || isSystemTopic(topic)
     if (subscribers.length === 0 || !(permissions.mayForbidReading || isChecked)) return subscribers
     const rules = permissions.forMessageAt(index)
     const current = this.#isBehind ? permissions.now : rules

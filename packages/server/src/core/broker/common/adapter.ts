@@ -1,6 +1,7 @@
 /** The protocol adapters, as the broker sees them. */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { ClientEvent, StreamNotice } from './client-events.js'
+import type { ClientView } from './client-view.js'
 import type { StreamItem } from './stream-event.js'
 import type { SessionListener } from './session-listener.js'
 
@@ -28,6 +29,10 @@ export interface Adapter extends SessionListener {
   deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void
   /** What its client must not lose after this index; undefined: it is not one of its clients. */
   reliableAfter(client: ClientId, index: LogIndex): Reliable | undefined
+  /** Undefined: it is not one of its clients, or has no session yet. */
+  viewOf(client: ClientId): ClientView | undefined
+  /** Its clients that have messages in their send queues. */
+  backlogged(): Iterable<ClientId>
   /** The client's socket has closed. @returns true: the adapter closes the client once it has handled its input */
   lingers(client: ClientId): boolean
   /** The client has output to send, or its socket takes data again. */

@@ -9,6 +9,7 @@ import type {
   SessionRule,
   SessionToken,
 } from '@jwp/protocol'
+import type { ClientProtocol, RefusedSubscription } from '@jwp/protocol/internal'
 import type { StoredMessage } from './message-codec.js'
 
 export interface Member {
@@ -66,6 +67,8 @@ export interface NumberedSession {
 export interface ClientOpening {
   readonly client: ClientId
   readonly remoteHost?: string
+  /** Default: `json`. */
+  readonly protocol?: ClientProtocol
   /** The key for per-address limits; undefined: no such limits. */
   readonly addressGroup?: string
   /** A shared address, subject only to per-name login limits. Default: false. */
@@ -123,6 +126,8 @@ export interface ClientState {
   readonly id: ClientId
   readonly freshToken: SessionToken
   readonly capabilities: Capabilities
+  readonly protocol?: ClientProtocol | undefined
+  readonly remoteHost?: string | undefined
   /** The address that limits count it by; undefined: it is not counted. */
   readonly addressGroup: string | undefined
   /** The address is shared: failures are counted per username. */
@@ -148,6 +153,8 @@ export interface ClientState {
   session: NumberedSession | undefined
   /** The persistent session that it holds. */
   holds?: { readonly clientId: string; readonly stamp: number } | undefined
+  /** The last subscriptions that it was refused, for operators. */
+  refusedFilters?: readonly RefusedSubscription[] | undefined
   /** The client has half-closed the connection. */
   hasEnded: boolean
 }

@@ -1,8 +1,18 @@
 /** Components that are notified, in a fixed order, when a client disconnects. */
+import type { Refusal, RefusalCode } from '@jwp/protocol'
+import type { DisconnectReason } from '@jwp/protocol/internal'
 import type { ClientState } from './client-state.js'
 
+/** Why a connection ends, for operators and connection events. */
+export interface Cause {
+  /** Absent: the socket has closed. */
+  readonly reason?: DisconnectReason | undefined
+  /** Says more than the reason's own description. */
+  readonly info?: string | undefined
+}
+
 /** How a client leaves this server. */
-export interface Departure {
+export interface Departure extends Cause {
   /** The connection was reset: the last writes may be unread. */
   readonly isReset?: boolean
   /** It was sent to another server, or is there already. */
@@ -16,3 +26,27 @@ export interface Departure {
 export interface SessionListener {
   clientLeft(client: ClientState, departure: Departure): void
 }
+
+const reasonsByCode: Partial<Record<RefusalCode, DisconnectReason>> = {
+  banned: 'banned',
+  kicked: 'kicked',
+  'account-deleted': 'account-deleted',
+  'session-taken-over': 'taken-over',
+  'group-deleted': 'session-deleted',
+  'messages-missed': 'messages-missed',
+  'no-room': 'quota-exceeded',
+  unavailable: 'server-unavailable',
+  'outcome-unknown': 'server-unavailable',
+  malformed: 'protocol-error',
+  'unknown-command': 'protocol-error',
+  'unsupported-version': 'protocol-error',
+  'not-logged-in': 'protocol-error',
+}
+
+/** For a refusal that closes the connection. */
+export const causeOf = ({ code, info }: Refusal): Cause => ({
+  reason: reasonsByCode[code] ?? 'login-ended',
+  info,
+})
+
+export const reasonOf = ({ reason }: Cause): DisconnectReason => reason ?? 'connection-closed'

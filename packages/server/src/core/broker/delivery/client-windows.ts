@@ -29,6 +29,10 @@ export class ClientWindows implements SessionListener {
     return this.#windows.has(client)
   }
 
+  sizeOf(client: ClientId): number | undefined {
+    return this.#windows.get(client)?.lines
+  }
+
   /** Remaining credit, in lines. */
   roomOf(client: ClientId): number {
     const window = this.#windows.get(client)

@@ -58,7 +58,7 @@ export class Gaps {
         code: 'messages-missed',
       })
       const state = sessions.get(client)
-      if (state !== undefined) sessions.close(state)
+      if (state !== undefined) sessions.close(state, { reason: 'messages-missed' })
     }
   }
 }

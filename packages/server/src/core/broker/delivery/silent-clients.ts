@@ -60,7 +60,7 @@ export class SilentClients {
         username: client.member?.username ?? '',
       })
       // Data written since the connection died is unread, whether or not the client acknowledges.
-      sessions.close(client, { isReset: true })
+      sessions.close(client, { isReset: true, reason: 'keep-alive-timeout' })
     } else if (silentMs >= limitMs / 2 && !client.isAsked) {
       client.isAsked = true
       if (!streams.isBlocked(client.id)) outbox.sendToClient(client.id, { type: 'ping' })

@@ -78,6 +78,10 @@ export class Streams implements SessionListener {
     return this.#byClient.get(client)?.blocked === true
   }
 
+  of(client: ClientId): Readonly<Stream> | undefined {
+    return this.#byClient.get(client)
+  }
+
   position(client: ClientId): LogIndex | undefined {
     return this.#byClient.get(client)?.cursor
   }

@@ -67,7 +67,7 @@ export class Subscribing implements SessionListener {
   accessChanged(clients: readonly ClientId[], index: LogIndex): void {
     const { topicReaders, permissions, sessions } = this.needs
     const [before, now] = [permissions.at(index - 1), permissions.at(index)]
-    if (!now.restricts('subscribe') && !before.restricts('subscribe')) return
+    if (!now.restricts('subscribe') && !before.restricts('subscribe') && !before.opensClients) return
     for (const id of clients) {
       const client = sessions.get(id)
       if (client === undefined) continue
@@ -132,6 +132,8 @@ export class Subscribing implements SessionListener {
     const broadcasts = from !== undefined && replaysBroadcasts
     const past = this.#pastFor(client, allowed, broadcasts, from)
     const why = this.#whyNoRoom(client, allowed, isDurable, past)
+    this.needs.connectionLog.refused(client, denied, 'acl')
+    if (why !== undefined) this.needs.connectionLog.refused(client, allowed, 'quota')
     if (why !== undefined)
       return this.#answer(client, 'subscribed', {
         filters: [],
@@ -227,6 +229,7 @@ export class Subscribing implements SessionListener {
         begun.filter((filter) => tooMany.includes(filter)),
       )
       replay?.without(tooMany)
+      this.needs.connectionLog.refused(client, tooMany, 'quota')
       this.#answer(client, 'subscribed', {
         ...{ filters: held, durable: true },
         ...(cursors.length > 0 && client.features.tracksCursors && { cursors }),
@@ -282,6 +285,7 @@ export class Subscribing implements SessionListener {
       filters.filter((filter) => !durable.includes(filter)),
     )
     const why = 'no permission to read this'
+    this.needs.connectionLog.refused(client, filters, 'acl')
     outbox.sendToClient(client.id, { type: 'unsubscribed', filters, ...this.#positionOf(index), why })
   }
 

@@ -1,6 +1,8 @@
 /** The durable subscriptions in a device's presence row. */
 import {
+  isDevice,
   recipientOf,
+  userOfRecipient,
   maxDurableFilters,
   openEnd,
   type DurableFilter,
@@ -20,6 +22,9 @@ export interface DeviceRows {
 /** Undefined: the client has logged in without a device. */
 export const deviceOf = ({ member }: ClientState): string | undefined =>
   member?.device === undefined ? undefined : recipientOf(member.username, member.device)
+
+export const deviceNameOf = (recipient: string): string | undefined =>
+  isDevice(recipient) ? recipient.slice(userOfRecipient(recipient).length + 1) : undefined
 
 export function deviceRowOf(presence: DeviceRows, client: ClientState): PresenceRow | undefined {
   const device = deviceOf(client)

@@ -3,15 +3,20 @@ import type { Group } from './group-rows.js'
 import { deadLettersOf, openJobs } from './jobs-reader.js'
 import type { Operation } from './rows.js'
 import type { GroupParts } from './parts.js'
+import type { OperatorAction } from '../common/entry-summary.js'
 import { levelFive } from '../common/level-five.js'
 
 export class GroupChanges {
   constructor(private readonly needs: GroupParts) {}
 
-  /** @param request the shell's request id, repeated in the answer */
-  delete(request: number, name: string): void {
+  /**
+   * @param request the shell's request id, repeated in the answer
+   * @param by the operator, for the audit log
+   */
+  delete(request: number, name: string, by?: string): void {
     const { ownEntries, outbox } = this.needs
     this.#withGroups(request, name, 'deleted', (named) => {
+      this.#audit(by, `groups delete ${name}`)
       const operations = named.map(({ id }): Operation => ({ does: 'delete', group: id }))
       ownEntries.publishJson('group', operations, (index) =>
         outbox.push({ type: 'answer-operator', request, index }),
@@ -20,7 +25,7 @@ export class GroupChanges {
   }
 
   /** Runs the dead letters again that no earlier call has covered. The answer counts them. */
-  retry(request: number, name: string): void {
+  retry(request: number, name: string, by?: string): void {
     const { ownEntries, outbox, levelGate, log, remoteReads } = this.needs
     this.#withGroups(request, name, 'retried', (named) => {
       const info = levelGate.open(levelFive)
@@ -32,6 +37,7 @@ export class GroupChanges {
       const elsewhere = remoteReads.isPossible(true) ? reader.lostIn(after, log.base) : 0
       const total = named.reduce((sum, { row }) => sum + row.deadLetters, 0)
       const count = Math.max(kept, Math.min(total, kept + elsewhere))
+      this.#audit(by, `groups retry ${name}`)
       const operations = named
         .filter(({ row }) => row.maxAttempts > 0)
         .map(({ id }): Operation => ({ does: 'revive', group: id }))
@@ -39,6 +45,10 @@ export class GroupChanges {
         outbox.push({ type: 'answer-operator', request, index, count: operations.length === 0 ? 0 : count }),
       )
     })
+  }
+
+  #audit(by: string | undefined, says: string): void {
+    if (by !== undefined) this.needs.ownEntries.publishJson('barrier', { by, says } satisfies OperatorAction)
   }
 
   #withGroups(request: number, name: string, done: string, change: (named: readonly Group[]) => void): void {

@@ -59,13 +59,20 @@ export class Members implements SessionListener {
     return this.#byClient.has(client)
   }
 
+  of(client: ClientId): readonly Membership[] {
+    return [...(this.#byClient.get(client) ?? [])]
+  }
+
   /** @returns a refusal if it is known at once; a later one goes to `worker.ended` */
   join(client: ClientState, request: ConsumeRequest, worker: Worker): Membership | Refusal {
     const { groups, groupOperations, levelGate, readingRights } = this.needs
     if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
     // Their dead letters would be public.
     if (isReservedTopic(request.filter) && !isDeadLetterTopic(request.filter))
-      return refusal('malformed', 'a group cannot consume an inbox or $sys/events, nor presence')
+      return refusal(
+        'malformed',
+        'a group cannot consume an inbox or $sys/events, nor presence or $sys/clients',
+      )
     if (filtersOverlap(request.filter, deadFilterOf(request)))
       return refusal('malformed', 'a group cannot consume its own dead letters')
     const denied = this.#whyDenied(client, request)

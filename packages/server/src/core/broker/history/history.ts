@@ -10,11 +10,13 @@ import {
 import type { ReadBounds } from '../acl/access-rules.js'
 import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
 import { DamagedChunk, type Archive } from './archive.js'
-import { decodeSlices } from './chunks.js'
+import { decodeSlices, sizeOf } from './chunks.js'
+import type { Interval } from './intervals.js'
 import { PolicyEnds } from './policy-ends.js'
 import { rangesOf, within, without, type Range } from './ranges.js'
 import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
 import type { Chunk } from './store.js'
+import type { TopicRow } from './topic-rows.js'
 import type { ArchiveParts } from './archive-parts.js'
 import { CutoffFloors } from './cutoff-floors.js'
 import type { AgeMark } from './message-ages.js'
@@ -203,19 +205,35 @@ export class History {
   /** The number of selected messages after this index. It reads only the chunks that count in part. */
   countAfter(afterIndex: LogIndex, selection: Selection): number {
     const { archive, log, logTopics } = this.needs
-    const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: log.base + 1 }
     let count = logTopics.countAfter(afterIndex, selection)
-    for (const { topic, newestTimestamp } of afterIndex < log.base ? archive.topics.matching(selection) : [])
-      for (const chunk of archive.store.ofTopic(topic, newestTimestamp, true)) {
-        if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > log.base) continue
-        const floor = selection.floorOf(topic)
-        if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break
-        const isWhole = chunk.first > afterIndex && chunk.last <= log.base && chunk.firstTimestamp > floor
-        const content = isWhole ? 'whole' : archive.store.read(chunk)
-        if (typeof content === 'string') count += chunk.count
-        else for (const slice of decodeSlices(content)) count += clip(slice, query)?.run.count ?? 0
-      }
+    for (const row of afterIndex < log.base ? archive.topics.matching(selection) : [])
+      count += this.archivedTotals(row, [afterIndex, log.base], selection).count
     return count
+  }
+
+  /** The selected messages of one topic that the archive has of this range of the log. */
+  archivedTotals(
+    { topic, newestTimestamp }: Pick<TopicRow, 'newestTimestamp' | 'topic'>,
+    [afterIndex, upTo]: Interval,
+    selection: Selection,
+  ): { count: number; bytes: number } {
+    const { store } = this.needs.archive
+    const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: upTo + 1 }
+    const totals = { count: 0, bytes: 0 }
+    for (const chunk of store.ofTopic(topic, newestTimestamp, true)) {
+      if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > upTo) continue
+      const floor = selection.floorOf(topic)
+      if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break
+      const isWhole = chunk.first > afterIndex && chunk.last <= upTo && chunk.firstTimestamp > floor
+      const content = isWhole ? 'whole' : store.read(chunk)
+      const count =
+        typeof content === 'string'
+          ? chunk.count
+          : decodeSlices(content).reduce((sum, slice) => sum + (clip(slice, query)?.run.count ?? 0), 0)
+      totals.count += count
+      totals.bytes += (sizeOf(chunk) * count) / chunk.count
+    }
+    return totals
   }
 
   /** Whether the archive reaches this timestamp. That of a side whose clock was ahead reaches beyond this log. */

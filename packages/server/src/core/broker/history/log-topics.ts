@@ -17,7 +17,19 @@ export interface TopicTotals {
 }
 
 /** One object per topic, for as long as the log has a message of it. */
-export type LoggedTopic = TopicTotals & TopicMatch
+export type LoggedTopic = TopicTotals &
+  TopicMatch & {
+    /** The index of its newest message. After a truncation, an upper bound. */
+    last: LogIndex
+  }
+
+/** Consecutive messages of one topic. */
+export interface TopicRun {
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  readonly count: number
+  readonly bytes: number
+}
 
 /** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
 class Page {
@@ -30,6 +42,12 @@ class Page {
   /** Made on demand. */
   distinct: readonly TopicTotals[] | undefined
   sketch: LevelSketch | undefined
+
+  /** The index of its last message. */
+  get last(): LogIndex {
+    const k = this.topics.length - 1
+    return this.indexes[k]! + this.counts[k]! - 1
+  }
 
   selectsAny(selection: Query['selection']): boolean {
     return this.mayMatch(selection) && this.#distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
@@ -79,7 +97,7 @@ export class LogTopics implements LogProjection {
     private readonly voids: ReadonlySet<LogIndex> = new Set(),
   ) {}
 
-  get all(): Iterable<TopicTotals> {
+  get all(): Iterable<LoggedTopic> {
     return this.#totals.values()
   }
 
@@ -118,6 +136,35 @@ export class LogTopics implements LogProjection {
         if (indexes[k]! + counts[k]! - 1 > after && takes(topics[k]!)) return Math.max(after, indexes[k]! - 1)
     }
     return end
+  }
+
+  /**
+   * Visits the runs of the wanted topics in (`after`, `upTo`], in log order, without reading the log. It yields after
+   * each page, and the log may change meanwhile.
+   * @param wanted gives the visitor of a topic; it is asked once per topic
+   */
+  *walk(
+    [after, upTo]: readonly [LogIndex, LogIndex],
+    wanted: (topic: string) => ((run: TopicRun) => void) | undefined,
+  ): Generator<void> {
+    const visitors = new Map<LoggedTopic, ((run: TopicRun) => void) | false>()
+    for (let position = after; position < upTo; yield) {
+      const p = firstWhere(this.#pages, (page) => page.last > position)
+      const page = this.#pages[p]
+      if (page === undefined) return
+      const { topics, indexes, timestamps, counts, sizes } = page
+      for (let k = page.placeOf(position + 1); k < topics.length; k++) {
+        const topic = topics[k]!
+        let visit = visitors.get(topic)
+        if (visit === undefined) visitors.set(topic, (visit = wanted(topic.topic) ?? false))
+        if (visit === false) continue
+        const skipped = Math.max(0, position + 1 - indexes[k]!)
+        const count = Math.min(counts[k]!, upTo + 1 - indexes[k]!) - skipped
+        const [index, timestamp] = [indexes[k]! + skipped, timestamps[k]! + skipped]
+        if (count > 0) visit({ index, timestamp, count, bytes: (sizes[k]! * count) / counts[k]! })
+      }
+      position = page.last
+    }
   }
 
   /** -1: all pages begin later. */
@@ -165,7 +212,10 @@ export class LogTopics implements LogProjection {
     const count = to - from
     let totals = this.#totals.get(topic)
     if (totals === undefined) {
-      this.#totals.set(topic, (totals = { topic, count: 0, bytes: 0, readers: undefined, revision: 0 }))
+      this.#totals.set(
+        topic,
+        (totals = { topic, count: 0, bytes: 0, last: 0, readers: undefined, revision: 0 }),
+      )
       this.heapBytes += heapCosts.loggedTopic(topic)
     }
     // An equal string, so that the log keeps one per topic instead of one per run.
@@ -175,6 +225,7 @@ export class LogTopics implements LogProjection {
     if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
     const size = run.ends[to - 1]! - run.bodyStart(from) + count * entryOverheadBytes
     totals.count += count
+    totals.last = first + count - 1
     totals.bytes += size
     page.distinct = page.sketch = undefined
     const k = page.topics.push(totals) - 1

@@ -8,7 +8,7 @@ import type { TableParts } from '../persistent/parts.js'
 
 export interface HistoryParts extends TableParts {
   readonly archive: Archive
-  readonly history: Pick<History, 'agesForCopy' | 'hiddenIn'>
+  readonly history: Pick<History, 'agesForCopy' | 'archivedTotals' | 'hiddenIn' | 'policyFloors' | 'select'>
   readonly openReader: (request: ReadRequest) => Reader
   readonly remoteReads: Pick<RemoteReads, 'isPossible' | 'revision'>
   readonly logTopics: LogTopics

@@ -3,7 +3,11 @@
  * at the same log index.
  */
 import {
+  maxOperatorWordsLength,
+  maybe,
+  record,
   refusal,
+  text,
   unavailable,
   type AccountBody,
   type ClientId,
@@ -12,8 +16,17 @@ import {
   type Refusal,
 } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
+import { bodyOf } from '../common/keyed-table.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { TableParts } from '../persistent/parts.js'
+
+/** In the body of a barrier: the server that has this connection ends it. Older servers ignore it. */
+export interface KickBody {
+  readonly kick: string
+  readonly why?: string | undefined
+}
+
+const kickBodyShape = record({ kick: text(64), why: maybe(text(maxOperatorWordsLength)) })
 
 export class Dismissals implements LogProjection {
   /**
@@ -36,7 +49,9 @@ export class Dismissals implements LogProjection {
     this.#dismiss((member) => member.username === username, clients ?? [])
   }
 
-  apply({ kind }: Pick<LogEntry, 'kind'>, index: LogIndex): void {
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { kind, body } = entry
+    if (kind === 'barrier' && body.length > 0) return this.#kickConnection(entry)
     const change = kind === 'account' ? this.needs.amendments.changeAt(index) : undefined
     if (change === undefined) return
     if (change.does === 'kick') this.#kick(change)
@@ -109,6 +124,17 @@ export class Dismissals implements LogProjection {
       if (client?.member?.username === username)
         this.#end(client, refusal('kicked', `an operator has ended this session of ${username}${reason}`))
     }
+  }
+
+  #kickConnection(entry: LogEntry): void {
+    const { platform, sessions, connectionLog } = this.needs
+    const { kick = '', why } = bodyOf(entry, kickBodyShape, platform) ?? {}
+    const client = sessions.get(Number(kick.slice(kick.lastIndexOf('-') + 1)) as ClientId)
+    if (client === undefined || connectionLog.connectionOf(client.id) !== kick) return
+    this.#end(
+      client,
+      refusal('kicked', `an operator has ended this connection${why === undefined ? '' : `: ${why}`}`),
+    )
   }
 
   #end(client: ClientState, reason: Refusal): void {

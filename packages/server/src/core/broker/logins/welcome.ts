@@ -136,8 +136,12 @@ export class Welcome {
       // reads the loss notice, so that is repeated until it confirms something.
       if (!features.confirmsDelivery || resume?.lineage === undefined)
         tracker.begins(client.id, missed > 0 ? start.lost!.after : at)
-      const { username, device } = member
-      outbox.report({ event: 'login', username, ...(device === undefined ? {} : { device }) })
+      const { device } = member
+      outbox.report({
+        event: 'login',
+        ...this.needs.connectionLog.describe(client),
+        ...(device && { device }),
+      })
       balance.arrived(client, { goesOn: client.session !== undefined && resume !== undefined })
     }
     decisions.nextLines(client)

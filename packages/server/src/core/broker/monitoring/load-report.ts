@@ -1,44 +1,46 @@
 /** What `jwp top` shows of a server besides its status and metrics. Computed on demand. */
 import { type LogIndex, anonymous, type ClientId } from '@jwp/protocol'
-import type { LogHold, LogServices } from '../../replication/services.js'
-import { busyTopics, type BusyTopics, type BusyTopicsNeeds } from './busy-topics.js'
-import type { DeliveryParts } from '../delivery/parts.js'
+import type { LogHold } from '../../replication/services.js'
+import { busyTopics, type BusyTopics } from './busy-topics.js'
+import { summariesOf } from './clients/client-list.js'
+import { connectedClient } from './clients/known-clients.js'
+import type { Job } from './job.js'
+import type { QueryParts } from './parts.js'
 
-/** Slow subscribers: clients that are behind the applied index because they do not read. */
 const maxReported = 20
 
-export type SlowReadersNeeds = Pick<DeliveryParts, 'commit' | 'log' | 'sessions' | 'streams'>
-
+/** A client that has messages waiting because it does not read or acknowledge them. */
 export interface SlowReader {
   /** Valid on this server, while the client is connected. */
   readonly client: ClientId
   readonly username: string
+  /** Or its MQTT client id. */
   readonly device: string | undefined
-  /** Messages applied since its cursor, whether or not it subscribes to them. */
+  /** Its lag: the messages that match its subscriptions and have not been sent to it. */
   readonly behind: number
 }
 
 /** Furthest behind first. A client that appears in only one sample may just be busy. */
-export function slowReaders({ log, commit, streams, sessions }: SlowReadersNeeds): SlowReader[] {
-  const { applied } = commit
-  const slow: { client: ClientId; behind: number }[] = []
-  for (const stream of streams.all)
-    if (streams.isStuck(stream))
-      for (const client of stream.clients) {
-        const behind = log.activitiesBetween(Math.min(applied, streams.writtenUpTo(client)), applied)
-        if (behind > 0) slow.push({ client, behind })
-      }
-  return slow
+function* slowReaders(needs: QueryParts): Job<SlowReader[]> {
+  const { streams, sessions, outbox } = needs
+  const stuck = streams.all.flatMap((stream) => (streams.isStuck(stream) ? [...stream.clients] : []))
+  const clients = [...new Set([...stuck, ...(outbox.adapter?.backlogged() ?? [])])].flatMap(
+    (id) => sessions.get(id) ?? [],
+  )
+  const summaries = yield* summariesOf(
+    needs,
+    clients.map((client) => connectedClient(needs, client)),
+  )
+  return summaries
+    .map(({ username = anonymous, clientId: device, lag: behind }, k) => ({
+      client: clients[k]!.id,
+      username,
+      device,
+      behind,
+    }))
+    .filter(({ behind }) => behind > 0)
     .sort((a, b) => b.behind - a.behind)
     .slice(0, maxReported)
-    .map(({ client, behind }) => {
-      const { username = anonymous, device } = sessions.get(client)?.member ?? {}
-      return { client, username, device, behind }
-    })
-}
-
-export interface LoadReportNeeds extends BusyTopicsNeeds, SlowReadersNeeds {
-  readonly retention: Pick<LogServices['retention'], 'hold'>
 }
 
 export interface LoadReport {
@@ -49,8 +51,7 @@ export interface LoadReport {
 }
 
 /** @param after the log index at which the previous query ended */
-export const loadReportOf = (needs: LoadReportNeeds, after: LogIndex): LoadReport => ({
-  busy: busyTopics(needs, after),
-  slowReaders: slowReaders(needs),
-  hold: needs.retention.hold,
-})
+export function* loadReportOf(needs: QueryParts, after: LogIndex): Job<LoadReport> {
+  const slow = yield* slowReaders(needs)
+  return { busy: busyTopics(needs, after), slowReaders: slow, hold: needs.retention.hold }
+}

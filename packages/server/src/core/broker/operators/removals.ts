@@ -76,7 +76,7 @@ export class Removals {
           json(
             some.flatMap(([key, { stamp }]): Operation[] => [
               // The first ends a connected session, and the second an offline one.
-              { does: 'end', key, stamp, expiryMs: 0, keepsWill: false },
+              { does: 'end', key, stamp, expiryMs: 0, keepsWill: false, reason: 'session-deleted' },
               { does: 'expire', key, stamp },
             ]),
           ),

@@ -1,20 +1,10 @@
 /** Queries for `jwp users`: local sessions, and a user's state in the log. */
-import {
-  anonymous,
-  isDevice,
-  openEnd,
-  recipientOf,
-  serverNameOf,
-  userOfRecipient,
-  type ClientId,
-  type LogIndex,
-  type PresenceRow,
-  type ServerId,
-  type Timestamp,
-} from '@jwp/protocol'
+import { anonymous, userOfRecipient, type ClientId, type Timestamp } from '@jwp/protocol'
 import { hasOutsideUsers, outsideAccount, outsideUser, type AccountOwner } from '../accounts/outside-user.js'
-import { backlogAfter, countBacklog, withDurable } from '../durable/backlog.js'
-import type { DeliveryParts } from '../delivery/parts.js'
+import { summariesOf } from '../monitoring/clients/client-list.js'
+import { connectedClient, nameOfServer, storedRecipient } from '../monitoring/clients/known-clients.js'
+import { finish, type Job } from '../monitoring/job.js'
+import type { QueryParts } from '../monitoring/parts.js'
 
 export interface UserSession {
   readonly client: ClientId
@@ -22,7 +12,7 @@ export interface UserSession {
   readonly device: string | undefined
   /** Connection time, in Unix milliseconds. */
   readonly sinceMs: number
-  /** Upper bound on undelivered messages: it counts all topics. */
+  /** Its lag: the messages that match its subscriptions and have not been sent to it. */
   readonly behind: number
 }
 
@@ -31,7 +21,7 @@ export interface KnownRecipient {
   readonly device: string | undefined
   /** Names of the servers that it is connected to. */
   readonly servers: readonly string[]
-  /** Upper bound on pending messages. */
+  /** The broadcasts and messages of durable subscriptions that it has not confirmed. */
   readonly owed: number
   readonly awaySince: Timestamp | undefined
 }
@@ -44,17 +34,27 @@ export interface KnownUser {
 }
 
 export class Users {
-  constructor(private readonly needs: DeliveryParts) {}
+  constructor(private readonly needs: QueryParts) {}
 
   *here(): Generator<UserSession> {
-    const { sessions, streams } = this.needs
-    for (const { id, member, openedMs, capabilities, holds } of sessions.all()) {
-      if (member === undefined || member.username === anonymous || !(capabilities.receivesMessages || holds))
-        continue
-      const { username, device = holds?.clientId } = member
-      const behind = this.#countAfter(streams.writtenUpTo(id))
-      yield { client: id, username, device, sinceMs: openedMs, behind }
-    }
+    yield* finish(this.sessions())
+  }
+
+  /** As `here`, in steps. */
+  *sessions(): Job<UserSession[]> {
+    const { needs } = this
+    const clients = [...needs.sessions.all()].filter(
+      ({ member, capabilities, holds }) =>
+        member !== undefined && member.username !== anonymous && (capabilities.receivesMessages || holds),
+    )
+    const summaries = yield* summariesOf(
+      needs,
+      clients.map((client) => connectedClient(needs, client)),
+    )
+    return summaries.map(({ username, clientId: device, lag: behind }, k) => {
+      const { id: client, openedMs: sinceMs } = clients[k]!
+      return { client, username: username!, device, sinceMs, behind }
+    })
   }
 
   names(): Iterable<string> {
@@ -68,17 +68,36 @@ export class Users {
   }
 
   find(username: string): KnownUser | undefined {
-    const { directory, presence } = this.needs
-    const user = directory.find(username) ?? this.#externalUser(username)
-    if (user === undefined) return undefined
-    return {
-      username,
-      banned: user.ban === undefined ? undefined : (user.ban.why ?? ''),
-      recipients: presence.recipientsOf(username).flatMap((recipient) => {
+    return finish(this.findAll([username]))[0]
+  }
+
+  /** As `find`, in steps. Unknown names are left out. */
+  *findAll(names: readonly string[]): Job<KnownUser[]> {
+    const { needs } = this
+    const { directory, presence } = needs
+    const users = names.flatMap((username) => {
+      const user = directory.find(username) ?? this.#externalUser(username)
+      const rows = presence.recipientsOf(username).flatMap((recipient) => {
         const row = presence.row(recipient)
-        return row === undefined ? [] : [this.#known(username, recipient, row)]
-      }),
-    }
+        return row === undefined ? [] : [{ row, known: storedRecipient(needs, recipient, row) }]
+      })
+      return user === undefined ? [] : [{ username, ban: user.ban, rows }]
+    })
+    const summaries = yield* summariesOf(
+      needs,
+      users.flatMap(({ rows }) => rows.map(({ known }) => known)),
+    )
+    let k = 0
+    return users.map(({ username, ban, rows }) => ({
+      username,
+      banned: ban === undefined ? undefined : (ban.why ?? ''),
+      recipients: rows.map(({ row, known }) => ({
+        device: known.identity.clientId,
+        servers: row.connections.map(([server]) => nameOfServer(server)),
+        owed: summaries[k++]!.lag,
+        awaySince: row.awaySince,
+      })),
+    }))
   }
 
   /** A name without an account is known if it is banned, or an external user has logged in with it. */
@@ -89,37 +108,5 @@ export class Users {
       hasOutsideUsers(options) &&
       presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
     return wasHere || user.ban !== undefined ? user : undefined
-  }
-
-  #known(username: string, recipient: string, row: PresenceRow): KnownRecipient {
-    return {
-      device: isDevice(recipient) ? recipient.slice(recipientOf(username, '-').length - 1) : undefined,
-      servers: row.connections.map(([home]) => serverNameOf(home as string as ServerId)),
-      owed: this.#pendingCount(recipient, row),
-      awaySince: row.awaySince,
-    }
-  }
-
-  /** The size of the backlog for a login now. */
-  #pendingCount(recipient: string, row: PresenceRow): number {
-    const { commit, presence, options } = this.needs
-    const from = presence.deliveredTo(recipient)
-    const now = commit.applied
-    const isConnected = row.windows.at(-1)?.[1] === openEnd
-    const backlog = backlogAfter(row, from, now, isConnected ? 'missed' : options.limits.offline)
-    return countBacklog(withDurable(backlog, row.durable, from, now, row.held), now, (after, upTo) =>
-      this.#countBetween(after, upTo),
-    )
-  }
-
-  #countAfter(index: LogIndex): number {
-    return this.#countBetween(index, this.needs.commit.applied)
-  }
-
-  /** Expired messages do not count. */
-  #countBetween(after: LogIndex, upTo: LogIndex): number {
-    const { log } = this.needs
-    const from = Math.max(after, log.base)
-    return from < upTo ? log.activitiesBetween(from, upTo) : 0
   }
 }

@@ -18,6 +18,7 @@ import {
 import { hasMetaMember, publisherAt, timestampAt, uniformEnd } from '@jwp/protocol/internal'
 import type { Restart } from '../../replication/services.js'
 import { bodyOf, defined } from '../common/keyed-table.js'
+import type { ConnectionListener } from '../common/connection-change.js'
 import { commonIndex } from '../common/positions.js'
 import {
   deliveredTest,
@@ -62,6 +63,7 @@ export class PersistentSessions extends SessionRows {
   #lastRow: SubscriptionRow | undefined
   /** Called when a session changes hands or ends; without a key after a snapshot. */
   onChanged: (key?: string) => void = () => undefined
+  onConnection: ConnectionListener = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
   onLost: (key: string, stamp: number) => void = () => undefined
 
@@ -202,13 +204,13 @@ export class PersistentSessions extends SessionRows {
         return isHolder ? this.#forgetPrevious(index, key, row) : undefined
       case 'end':
         if (isHolder && row.endedAt === undefined)
-          this.#end(at, key, { ...row, expiryMs: operation.expiryMs })
+          this.#end(at, key, { ...row, expiryMs: operation.expiryMs }, operation.reason)
         else if (row.previous === stamp) this.#forgetPrevious(index, key, row)
         return
       case 'lose':
         if (!(isHolder && row.endedAt === undefined && operation.term === entry.epoch)) return
         this.onLost(key, stamp)
-        return this.#end(at, key, { ...row, previous: stamp })
+        return this.#end(at, key, { ...row, previous: stamp }, 'server-lost')
       case 'expire':
         if (isHolder && row.endedAt !== undefined) this.#delete(index, key)
     }
@@ -258,6 +260,11 @@ export class PersistentSessions extends SessionRows {
     if (will !== undefined) this.set(index, key, ['w', stamp], will)
     if (resumed === undefined && expiryMs > 0)
       this.set(index, key, ['p'], { mark: index, acknowledged: [], assigned: [] })
+    if (wasConnected) {
+      const isLost = before.home !== entry.publisher && this.get('', 'g', before.home) !== undefined
+      this.#announce(index, key, before, isLost ? 'server-lost' : 'taken-over', true)
+    }
+    this.#announce(index, key, this.sessions.get(key)!, undefined, true)
     this.#forgetIfIdle(index, before?.home)
     this.needs.onConnected(entry.publisher)
     this.onChanged(key)
@@ -268,7 +275,13 @@ export class PersistentSessions extends SessionRows {
     const before = this.sessions.get(key)
     if (before === undefined ? expiryMs > 0 : before.stamp !== stamp || before.previous !== stamp) return
     const row = before ?? { username, clientId, expiryMs, stamp, home: entry.publisher, createdBy: stamp }
-    this.set(index, key, ['h'], defined({ ...row, endedAt: undefined, previous: undefined }))
+    this.set(
+      index,
+      key,
+      ['h'],
+      defined({ ...row, endedAt: undefined, reason: undefined, previous: undefined }),
+    )
+    if (before === undefined || before.endedAt !== undefined) this.#announce(index, key, row, undefined, true)
     const will = this.get(key, 'w', stamp)
     if (will !== undefined) this.set(index, key, ['w', stamp], defined({ ...will, dueAt: undefined }))
     this.#endedMs.delete(key)
@@ -328,16 +341,27 @@ export class PersistentSessions extends SessionRows {
     this.onChanged(key)
   }
 
-  #end({ index, entry: { timestamp } }: At, key: string, row: SessionRow): void {
+  #end({ index, entry: { timestamp } }: At, key: string, row: SessionRow, reason: string | undefined): void {
     const will = this.get(key, 'w', row.stamp)
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
     if (will !== undefined) this.set(index, key, ['w', row.stamp], { ...will, dueAt })
     this.#endedMs.set(key, this.needs.time.nowMs)
     this.#detach(index, key)
     if (row.expiryMs === 0) this.#delete(index, key)
-    else this.set(index, key, ['h'], { ...row, endedAt: timestamp })
+    else this.set(index, key, ['h'], { ...row, endedAt: timestamp, ...(reason !== undefined && { reason }) })
+    this.#announce(index, key, row, reason ?? 'unknown', false)
     this.#forgetIfIdle(index, row.home)
     this.onChanged(key)
+  }
+
+  #announce(
+    index: LogIndex,
+    session: string,
+    { username, clientId, home: server }: SessionRow,
+    reason: string | undefined,
+    isOnline: boolean,
+  ): void {
+    this.onConnection({ index, username, clientId, session, server, reason, isOnline })
   }
 
   /** Its wills stay until they are published. */

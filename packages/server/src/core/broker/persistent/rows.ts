@@ -32,6 +32,8 @@ export interface SessionRow {
   readonly expiryMs: number
   /** Absent while connected. */
   readonly endedAt?: Timestamp | undefined
+  /** With `endedAt`: why the connection has ended, for operators. Older servers ignore it. */
+  readonly reason?: string | undefined
   /** The previous connection, until it has logged its final progress or its successor has logged any. */
   readonly previous?: number | undefined
   /** Receipts before this timestamp may also be on their way from a dead server. */
@@ -176,7 +178,12 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       /** Deletes the former subscriptions that pass `deliveredTest`. Feature level 6. */
       readonly dropsFormer?: boolean | undefined
     } & ProgressRow)
-  | { readonly does: 'end'; readonly expiryMs: number; readonly keepsWill: boolean }
+  | {
+      readonly does: 'end'
+      readonly expiryMs: number
+      readonly keepsWill: boolean
+      readonly reason?: string | undefined
+    }
   /** From the root: its server is gone. Void in any other term, since a server that is partitioned thinks so of all. */
   | { readonly does: 'lose'; readonly term: string }
   | { readonly does: 'expire' }
@@ -214,6 +221,7 @@ export const sessionRowShape: Check<SessionRow> = record({
   home: publisherShape,
   createdBy: count,
   endedAt: maybe(count),
+  reason: maybe(text(32)),
   previous: maybe(count),
   resendsUntil: maybe(count),
 })
@@ -247,7 +255,7 @@ const fieldsOf: Readonly<Record<Operation['does'], Check<object>>> = {
   unsubscribe: record({ filter: topic, at: maybe(logPositionShape) }),
   release: record({ id: count }),
   progress: record({ ...progress, at: logPositionShape, dropsFormer: maybe(flag) }),
-  end: record({ expiryMs: count, keepsWill: flag }),
+  end: record({ expiryMs: count, keepsWill: flag, reason: maybe(text(32)) }),
   lose: record({ term: text(352) }),
   expire: record({}),
   alive: record({}),

@@ -2,6 +2,7 @@
  * The root ends the sessions of gone servers and deleted accounts, expires offline ones, and publishes wills that are due.
  */
 import { asPublisherId, type LogEntry, type LogIndex } from '@jwp/protocol'
+import type { DisconnectReason } from '@jwp/protocol/internal'
 import { DeadlineQueue } from '../../base/deadline-queue.js'
 import type { Isolation } from './isolation.js'
 import { noWait, type OperationBatcher, type PendingEntry } from './operation-batcher.js'
@@ -149,7 +150,8 @@ export class SessionDeadlines {
       for (const [stamp, will] of persistent.all(key, 'w')) {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
         const waitMs = row?.previous === Number(stamp) && row.previous !== row.stamp ? overtakenMs : 0
-        if (isBanned(username) || directory.isFree(username)) this.#end(key, Number(stamp), row?.expiryMs)
+        if (isBanned(username) || directory.isFree(username))
+          this.#end(key, Number(stamp), row?.expiryMs, isBanned(username) ? 'banned' : undefined)
         else if (
           will.dueAt !== undefined &&
           this.#isDue(this.#deadlines.of(will, will.dueAt) + waitMs, key)
@@ -191,8 +193,8 @@ export class SessionDeadlines {
   }
 
   /** Drops the will of this connection. If it is still connected, it ends too. */
-  #end(key: string, stamp: number, expiryMs = 0): void {
-    this.#log({ does: 'end', key, stamp, expiryMs, keepsWill: false })
+  #end(key: string, stamp: number, expiryMs = 0, reason: DisconnectReason = 'account-deleted'): void {
+    this.#log({ does: 'end', key, stamp, expiryMs, keepsWill: false, reason })
   }
 
   #log(operation: Operation): void {

@@ -1,11 +1,9 @@
 /** Which account a session belongs to. Its key is a hash, so that the next owner of a name inherits nothing. */
 import type { Platform } from '@jwp/protocol'
 import { hasOutsideUsers, outsideAccount } from '../accounts/outside-user.js'
+import { maxShownId } from '../common/connection-change.js'
 import type { TableParts } from './parts.js'
 import type { SessionRow } from './rows.js'
-
-/** A row has this much of a client id. */
-export const maxShownId = 256
 
 export const sessionKeyOf = (
   platform: Pick<Platform, 'sha256Hex'>,

@@ -198,7 +198,8 @@ export class Draining {
     this.#nextRoundMs = time.nowMs + pauseMs
     const members = this.#members()
     this.#noteDone(this.progress.isDone)
-    for (const client of members) if (movable.isIdleVisitor(client)) sessions.close(client)
+    for (const client of members)
+      if (movable.isIdleVisitor(client)) sessions.close(client, { reason: 'server-shutdown' })
     const wanted = this.#ready().length + members.filter(({ id }) => outbox.adapter?.owns(id)).length
     if (wanted > 0) {
       drainTargets.ask(Math.min(wanted, maxPerRound))

@@ -6,5 +6,5 @@ import type { SessionParts } from '../sessions/parts.js'
 
 export function redirect({ outbox, sessions }: SessionParts, client: ClientState, to: Address): void {
   outbox.sendToClient(client.id, { type: 'redirected', to: seenByClient(client, to) })
-  sessions.close(client, { isMoving: true })
+  sessions.close(client, { isMoving: true, reason: 'moved', info: `it was redirected to ${to.name}` })
 }

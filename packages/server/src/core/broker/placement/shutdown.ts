@@ -56,7 +56,7 @@ export class Shutdown {
       if (closed++ === maxClosedPerTurn) return false
       const target = client.member === undefined ? undefined : this.#closing.take()
       if (target !== undefined) redirect(this.needs, client, target)
-      else sessions.close(client)
+      else sessions.close(client, { reason: 'server-shutdown' })
     }
     this.#hasClients = false
     return true

@@ -18,11 +18,11 @@ export class Logouts {
     const { sessions, tracker, time, options } = this.needs
     const { id } = client
     // The client is closing the connection itself, so it does not want unread output.
-    if (!client.features.awaitsLogout) return sessions.close(client, { isEnding: false })
+    if (!client.features.awaitsLogout) return sessions.close(client, { isEnding: false, reason: 'normal' })
     const hasOffset = tracker.numberOf(id) !== undefined
     this.#waiting.set(id, time.nowMs + options.timing.decideWithinMs)
-    tracker.leave(id, {}, () => this.#close(id, true))
-    sessions.remove(id)
+    tracker.leave(id, { reason: 'normal' }, () => this.#close(id, true))
+    sessions.remove(id, { reason: 'normal' })
     if (!hasOffset) this.#close(id, true)
   }
 

@@ -15,7 +15,7 @@ import {
   type LogPosition,
 } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
-import type { Departure, SessionListener } from '../common/session-listener.js'
+import { reasonOf, type Departure, type SessionListener } from '../common/session-listener.js'
 import { earliest } from '../../base/earliest.js'
 import type { LogProjection, Restart } from '../../replication/services.js'
 import { backlogAfter, withDurable, type Backlog } from '../durable/backlog.js'
@@ -49,6 +49,7 @@ interface Local {
   ending?: Ending
   /** The final offset, once it has left. */
   had?: LogIndex
+  reason?: string
   whenLoggedOut?: (() => void) | undefined
 }
 
@@ -81,6 +82,11 @@ export class PresenceTracker implements LogProjection, SessionListener {
   /** Named users connected here. */
   get count(): number {
     return this.#locals.size
+  }
+
+  /** The last index that a named client has confirmed. */
+  confirmedBy(client: ClientId): LogIndex | undefined {
+    return this.#locals.get(client)?.confirmed
   }
 
   /** The client with this connection number. */
@@ -121,15 +127,13 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   /** @param whenLogged called once the logout is applied */
-  leave(
-    client: ClientId,
-    { isReset = false, isMoving = false, isEnding = false }: Departure = {},
-    whenLogged?: () => void,
-  ): void {
+  leave(client: ClientId, departure: Departure = {}, whenLogged?: () => void): void {
     const local = this.#locals.get(client)
     if (local === undefined) return
     this.#locals.delete(client)
+    const { isReset = false, isMoving = false, isEnding = false } = departure
     local.whenLoggedOut = whenLogged
+    local.reason = reasonOf(departure)
     const [written, certain] = [this.#positionOf(local), this.#certainOf(local)]
     if (isReset || !isEnding || certain === written) return this.#left(local, isReset, isMoving)
     const untilMs = this.needs.time.nowMs + settledAfterMs
@@ -302,7 +306,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     // It cannot confirm, so what was written counts for its held subscriptions too.
     if (!local.client.features.confirmsDelivery) durableCursors.confirmed(local.client, had)
     const body: LogoutBody = {
-      ...{ connection, at: this.#positionAt(had) },
+      ...{ connection, at: this.#positionAt(had), reason: local.reason },
       ...(isMoving ? { moving: true } : {}),
       ...(presence.isConnected(self.publisher, connection) ? { recipient } : {}),
     }

@@ -17,6 +17,7 @@ import {
   type PresenceTable,
   type PublisherId,
   isDevice,
+  userOfRecipient,
   cursorBodyShape,
   deliveredBodyShape,
   durableBodyShape,
@@ -27,12 +28,13 @@ import {
 } from '@jwp/protocol'
 import type { Restart, TableChanges, Tables } from '../../replication/services.js'
 import type { Directory } from '../accounts/directory.js'
+import type { ConnectionListener } from '../common/connection-change.js'
 import type { DroppedEntries, StoredTable, TableProjection } from '../common/projection.js'
 import { applyGone, applyLogin, applyLogout, forgetUser } from './connection-entries.js'
 import { applyDelivered, cursorOf } from './consumer-offsets.js'
 import { type PresenceEdit, PresenceState, type PresenceStateNeeds } from './presence-state.js'
 import type { CommonParts } from '../common/parts.js'
-import { rowAfterDurable, rowAfterCursors } from '../durable/rows.js'
+import { deviceNameOf, rowAfterDurable, rowAfterCursors } from '../durable/rows.js'
 import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 
@@ -76,7 +78,10 @@ function* prefixed<Row>({
 }
 
 export class Presence extends PresenceState implements TableProjection {
+  onConnection: ConnectionListener = () => undefined
   #at: LogIndex = 0
+  /** Why the entry that is being applied ends connections. */
+  #reason = 'unknown'
 
   constructor(private readonly needs: PresenceNeeds) {
     super(needs)
@@ -105,8 +110,14 @@ export class Presence extends PresenceState implements TableProjection {
 
   #edit(entry: LogEntry, index: LogIndex): void {
     const resolve = (position: LogPosition): LogIndex => commonIndex(this.needs.log, position, index)
+    const writer = this.writerAt(index)
     const edit: PresenceEdit = {
-      ...this.writerAt(index),
+      ...writer,
+      setRow: (recipient, row) => {
+        const before = this.row(recipient)
+        writer.setRow(recipient, row)
+        if (before?.connections !== row?.connections) this.#announce(index, recipient, before, row)
+      },
       state: this,
       index,
       timestamp: entry.timestamp,
@@ -115,8 +126,22 @@ export class Presence extends PresenceState implements TableProjection {
     this.#dispatch(edit, entry)
     const freed = this.needs.directory.freedAt(index)
     if (freed === undefined) return
+    this.#reason = 'account-deleted'
     forgetUser(edit, freed)
     this.needs.onFreed()
+  }
+
+  #announce(index: LogIndex, recipient: string, before?: PresenceRow, after?: PresenceRow): void {
+    const [old, now] = [before?.connections ?? [], after?.connections ?? []]
+    const [username, clientId] = [userOfRecipient(recipient), deviceNameOf(recipient)]
+    const client = { index, username, clientId, session: undefined, isOnline: now.length > 0 }
+    for (const [some, others, reason] of [
+      [old, now, this.#reason],
+      [now, old, undefined],
+    ] as const)
+      for (const [server, number] of some)
+        if (!others.some(([at, its]) => at === server && its === number))
+          this.onConnection({ ...client, server, reason })
   }
 
   truncateTo(end: LogIndex): void {
@@ -157,9 +182,13 @@ export class Presence extends PresenceState implements TableProjection {
           onLogin(server)
         })
       case 'logout':
-        return read(logoutBodyShape, (body) => applyLogout(edit, server, body))
+        return read(logoutBodyShape, (body) => {
+          this.#reason = body.reason ?? 'unknown'
+          applyLogout(edit, server, body)
+        })
       case 'gone':
         return read(goneBodyShape, (body) => {
+          this.#reason = 'server-lost'
           applyGone(edit, body)
           if (body.connections === undefined) onGone(body.server)
         })

@@ -118,6 +118,14 @@ export class Publishing {
     this.needs.backpressure.apply(client)
   }
 
+  /** No ACL applies. @throws RefusedMessage */
+  publishAsOperator(user: Pick<Member, 'username'>, message: Message): void {
+    const stored = this.store({ ...user, secret: undefined, verifier: undefined }, message)
+    const refused = this.#check(undefined, stored)
+    if (refused !== undefined) throw refused
+    this.#append(stored, undefined)
+  }
+
   /** Checks a will like a message, but needs no room in the retained store yet. @throws RefusedMessage */
   acceptWill(member: Member, message: Message & { readonly topic: string }, delayMs: number): WillRow {
     const stored = this.store(member, message)
@@ -191,7 +199,7 @@ export class Publishing {
 
   /**
    * Applies the current ACLs, and claims the room for a retained message.
-   * @param author undefined: an older server has logged this will without one
+   * @param author undefined: an operator, or a will that an older server has logged without one
    */
   #check(author: Author | undefined, message: StoredMessage): RefusedMessage | undefined {
     const { permissions, codec } = this.needs

@@ -149,6 +149,11 @@ export class Retained implements TableProjection {
     return change
   }
 
+  /** A copy. */
+  topics(): string[] {
+    return [...this.#rows.keys()]
+  }
+
   of(topic: string): RetainedRow | undefined {
     return this.#rows.get(topic)
   }

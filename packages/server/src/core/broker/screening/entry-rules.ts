@@ -7,7 +7,6 @@ import {
   broadcastFilter,
   cursorBodyShape,
   durableBodyShape,
-  eventsTopic,
   goneBodyShape,
   inboxKindOf,
   loginBodyShape,
@@ -20,6 +19,7 @@ import {
   type SessionRule,
   type Verdict,
 } from '@jwp/protocol'
+import { isSystemTopic } from '@jwp/protocol/internal'
 import { outsideAccount, outsideUser } from '../accounts/outside-user.js'
 import { registrationIn } from '../accounts/registration-in.js'
 import { mayDirectReply } from '../acl/reply-rights.js'
@@ -134,7 +134,7 @@ export class EntryRules {
   admitsMessage(username: string, topic: string | undefined, body: Uint8Array): boolean {
     const { permissions, options, directory, codec } = this.needs
     // Only servers publish there.
-    if (topic === eventsTopic) return true
+    if (isSystemTopic(topic)) return true
     if (!this.#admitsUser(username)) return false
     const isExternal =
       options.outsideAccounts === true &&

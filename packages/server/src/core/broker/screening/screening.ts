@@ -61,7 +61,7 @@ export class Screening implements Screens {
       const isLoggedIn = (client.member ?? client.registered) !== undefined
       // An adapter cannot write to a client without a session.
       if (isLoggedIn && outbox.adapter?.owns(client.id) !== true) {
-        sessions.remove(client.id)
+        sessions.remove(client.id, { reason: 'server-unavailable' })
         this.#waiting.push(client)
         continue
       }
@@ -70,7 +70,7 @@ export class Screening implements Screens {
         request: 'login',
         ...unavailable(`${joined}, log in again`),
       })
-      sessions.close(client)
+      sessions.close(client, { reason: 'server-unavailable' })
     }
   }
 

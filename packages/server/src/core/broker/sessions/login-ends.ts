@@ -38,7 +38,7 @@ export class LoginEnds implements SessionListener {
       // Released clients log in again after this prefix.
       const info = 'not decided: your login has ended, log in again'
       outbox.sendToClient(client.id, { type: 'refused', request: 'login', info, code: 'login-expired' })
-      sessions.close(client)
+      sessions.close(client, { reason: 'login-ended', info: 'its login has expired' })
     }
   }
 

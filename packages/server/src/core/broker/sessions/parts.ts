@@ -1,6 +1,7 @@
 /** What the folders above `sessions/` build on. */
 import type { CommonParts } from '../common/parts.js'
 import type { Quotas } from '../quotas/quotas.js'
+import type { ConnectionLog } from './connection-log.js'
 import type { ConnectionUsage } from './connection-usage.js'
 import type { Decisions } from './decisions.js'
 import type { LoginEnds } from './login-ends.js'
@@ -16,6 +17,7 @@ export interface SessionParts extends CommonParts {
   readonly decisions: Decisions
   readonly readFlow: ReadFlow
   readonly connectionUsage: ConnectionUsage
+  readonly connectionLog: ConnectionLog
   readonly topicReaders: TopicReaders
   readonly cursors: SessionCursors
   readonly takeovers: Takeovers

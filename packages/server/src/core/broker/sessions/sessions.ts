@@ -12,7 +12,7 @@ import {
 import { PublisherNumbers, type LogProjection, type Restart } from '../../replication/services.js'
 import type { ClientRefusal } from '../common/client-outbox.js'
 import type { ClientState, NumberedSession } from '../common/client-state.js'
-import type { Departure, SessionListener } from '../common/session-listener.js'
+import { causeOf, type Departure, type SessionListener } from '../common/session-listener.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface SessionsNeeds extends Pick<CommonParts, 'outbox' | 'platform'> {
@@ -129,7 +129,7 @@ export class Sessions implements LogProjection {
     const { outbox } = this.needs
     outbox.sendToClient(state.id, { type: 'refused', request, ...why })
     if (logged !== undefined) outbox.refused(state, { ...logged, ...why })
-    this.close(state, dismissals.includes(why.code) ? { isDismissed: true } : {})
+    this.close(state, { ...causeOf(why), isDismissed: dismissals.includes(why.code) })
   }
 
   /** Closes a connection from our side. */

@@ -49,7 +49,7 @@ export function shedBuffers(
     if (!client.features.isNegotiated)
       outbox.sendToClient(id, { type: 'refused', request: 'connection', ...why })
     outbox.push({ type: 'close-client', client: id, dropsUnsent: true })
-    sessions.close(client, { isReset: true })
+    sessions.close(client, { isReset: true, reason: 'quota-exceeded', info: why.info })
   }
   const info = `the socket buffers are full: closed ${closed} connections that were slow to send or to read, beginning with those of ${heaviest}`
   outbox.report({ event: 'warning', info })

@@ -70,7 +70,7 @@ export class Takeovers implements LogProjection, TreeListener {
       })
     }
     // Presence follows the session.
-    this.needs.sessions.close(before, { isMoving: true })
+    this.needs.sessions.close(before, { isMoving: true, reason: 'taken-over' })
   }
 
   parentFound({ answer }: ParentFound): void {

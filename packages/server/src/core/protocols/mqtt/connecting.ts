@@ -110,9 +110,10 @@ export class Connecting implements Holder {
     const info =
       this.stamp === 0 ? admission.takeSession(member, holder, identity.clientId, this.will) : undefined
     if (info !== undefined) return { reason: reasons.quotaExceeded, info }
+    const reason = isClean && !this.packet.cleanStart ? 'messages-missed' : 'taken-over'
     // An earlier attempt must not leave a will behind.
     if (this.stamp !== 0)
-      sessionOperations.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false })
+      sessionOperations.add({ does: 'end', key, stamp: this.stamp, expiryMs, keepsWill: false, reason })
     this.stamp = stamp
     this.#step = 'logging'
     this.#lossTest = undefined

@@ -3,6 +3,8 @@ import { anonymous, type RefusalCode } from '@jwp/protocol'
 import { heapCosts, textBytes, type PendingEntry } from '../../broker/services.js'
 import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { ClientState } from '../../broker/common/client-state.js'
+import type { ClientView } from '../../broker/common/client-view.js'
+import { reasonOf, type Cause, type Departure } from '../../broker/common/session-listener.js'
 import { loginCommand } from '../http/http-commands.js'
 import { valid } from '../../broker/common/invalid-command.js'
 import type { Command } from '../../broker/common/commands.js'
@@ -21,9 +23,10 @@ import {
   type ServerPacket,
 } from './packets.js'
 import { isBridgeState, Receiving } from './receiving.js'
-import { classify, reasonFor, type Rejection } from './refusals.js'
+import { causeOfRejection, classify, reasonFor, type Rejection } from './refusals.js'
 import { leastWindow } from './sending.js'
 import { Session } from './session.js'
+import { viewOfSession } from './session-view.js'
 import type { Statistics } from './statistics.js'
 import { Tenure } from './tenure.js'
 import { appended } from '../../base/appended.js'
@@ -126,6 +129,19 @@ export class Connection {
     if (this.session !== undefined)
       this.close({ reason: reasons.keepAliveTimeout, info: 'keep-alive timeout' })
     else this.close(this.#connect && { reason: reasons.unavailable, info: 'the cluster did not answer' })
+  }
+
+  /** Undefined before CONNACK. */
+  get view(): ClientView | undefined {
+    const { session, connecting } = this
+    if (session === undefined) return undefined
+    const version = this.#connect!.version === 5 ? '5.0' : '3.1.1'
+    const mqtt = {
+      version,
+      keepAliveSeconds: this.#keepAliveSeconds,
+      expiryMs: connecting!.expiryMs,
+    } as const
+    return { ...viewOfSession(session, this.needs.commit.applied), mqtt, will: connecting!.will }
   }
 
   get hasUnknownName(): boolean {
@@ -231,10 +247,10 @@ export class Connection {
     return verdict === 'open'
   }
 
-  close(why?: Rejection): void {
+  close(why?: Rejection, cause: Cause = why === undefined ? {} : causeOfRejection(why)): void {
     if (why !== undefined) this.#tell(why)
     this.#isTold = true
-    this.needs.sessions.close(this.client)
+    this.needs.sessions.close(this.client, cause)
   }
 
   /**
@@ -249,9 +265,9 @@ export class Connection {
   }
 
   /** The connection has been closed by either side. Its stream still exists. */
-  left(isClosedByServer: boolean): void {
+  left(departure: Departure): void {
     const { sessionOperations } = this.needs
-    if (isClosedByServer) this.#tellUnavailable('the server is shutting down')
+    if (departure.isEnding === true) this.#tellUnavailable('the server is shutting down')
     this.#isOver = true
     this.memory.release()
     this.#leaveQueue()
@@ -264,7 +280,7 @@ export class Connection {
     this.session?.end()
     if (keepsWill && will !== undefined && Math.min(will.delayMs, expiryMs) === 0)
       this.needs.publishing.publishWill(will)
-    sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill })
+    sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill, reason: reasonOf(departure) })
   }
 
   /** Continues its login, and runs the requests that may run now. */
@@ -398,6 +414,7 @@ export class Connection {
     })
     this.client.heardMs = this.needs.time.nowMs
     this.client.holds = connecting
+    this.needs.connectionLog.accepted(this.client)
     this.tenure!.accepted()
     this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
     this.session = new Session(this.needs, this.client, connecting, packet)
@@ -498,14 +515,15 @@ export class Connection {
     }
     this.#keepsWill = reason !== reasons.success
     if (reason === reasons.success) this.session!.shares.returnJobs()
-    this.close()
+    this.close(undefined, { reason: 'normal' })
   }
 
   /** Ends the session, so that Session Present = 0 reveals the loss. */
   #endForLoss(): void {
     this.needs.overflows.add(this.client.member!.username, this.connecting!.clientId)
     this.#expiryMs = 0
-    this.close({ reason: reasons.quotaExceeded, info: 'messages for this session are past their retention' })
+    const info = 'messages for this session are past their retention'
+    this.close({ reason: reasons.quotaExceeded, info, cause: 'messages-missed' })
   }
 }
 

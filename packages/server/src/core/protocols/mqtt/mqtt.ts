@@ -6,6 +6,7 @@ import type { ClientEvent } from '../../broker/common/client-events.js'
 import type { MessageBatch, StreamItem } from '../../broker/common/stream-event.js'
 import { Usage } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
+import type { ClientView } from '../../broker/common/client-view.js'
 import type { Departure } from '../../broker/common/session-listener.js'
 import { ConnectionMemory } from './connection-memory.js'
 import { Connection } from './connection.js'
@@ -103,7 +104,7 @@ export class Mqtt implements Adapter {
   opened(input: ClientInputOf<'client-opened'>): void {
     const { clients, sessions } = this.#needs
     // The session joins its stream itself, from its own position.
-    clients.opened(input, { receivesMessages: false, followsRedirects: false })
+    clients.opened({ ...input, protocol: 'mqtt' }, { receivesMessages: false, followsRedirects: false })
     const client = sessions.get(input.client)!
     const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
     const connection = new Connection(
@@ -164,6 +165,15 @@ export class Mqtt implements Adapter {
     return this.#connections.has(client)
   }
 
+  viewOf(client: ClientId): ClientView | undefined {
+    return this.#connections.get(client)?.view
+  }
+
+  *backlogged(): Generator<ClientId> {
+    for (const [client, { session }] of this.#connections)
+      if ((session?.sending.queued ?? 0) > 0) yield client
+  }
+
   reliableAfter(client: ClientId, index: LogIndex): Reliable | undefined {
     return this.#connections.get(client)?.session?.reliableAfter(index)
   }
@@ -198,11 +208,11 @@ export class Mqtt implements Adapter {
       outbox.push({ type: 'mqtt-deliver', clients: sharing, batches, unixMs: wallClock.hybridMs })
   }
 
-  clientLeft({ id }: ClientState, { isEnding = false }: Departure): void {
+  clientLeft({ id }: ClientState, departure: Departure): void {
     const connection = this.#connections.get(id)
     if (connection === undefined) return
     this.#staleInput.discard(connection)
-    connection.left(isEnding)
+    connection.left(departure)
     this.statistics.clientLeft(id)
     this.#connections.delete(id)
     this.#active.delete(connection)

@@ -63,6 +63,11 @@ export class Queueing {
     return this.#retained.length > 0
   }
 
+  /** Retained messages that are not in the send queue yet. */
+  get waitingRetained(): number {
+    return this.#retainedCount - (this.#retained.first?.taken ?? 0)
+  }
+
   /** How many retained messages a subscription may still bring. */
   get roomForRetained(): number {
     return maxRetained - this.#retainedCount

@@ -1,6 +1,8 @@
 /** Maps the broker's refusal codes to MQTT's reason codes, and back for the log and metrics. */
 import type { RefusalCode } from '@jwp/protocol'
+import type { DisconnectReason } from '@jwp/protocol/internal'
 import type { ClientRefusal } from '../../broker/common/client-outbox.js'
+import type { Cause } from '../../broker/common/session-listener.js'
 import { reasons } from './packets.js'
 
 export interface Rejection {
@@ -8,6 +10,8 @@ export interface Rejection {
   readonly info: string
   /** Of a message: it was published, and only not retained. */
   readonly isDelivered?: boolean
+  /** Of a connection: why it ends, where the reason code does not tell. */
+  readonly cause?: DisconnectReason
 }
 
 const reasonsByCode: Partial<Record<RefusalCode, number>> = {
@@ -47,6 +51,20 @@ const codes: Readonly<Record<number, RefusalCode>> = {
   [reasons.takenOver]: 'session-taken-over',
   [reasons.quotaExceeded]: 'no-room',
 }
+
+const causes: Readonly<Record<number, DisconnectReason>> = {
+  [reasons.keepAliveTimeout]: 'keep-alive-timeout',
+  [reasons.takenOver]: 'taken-over',
+  [reasons.quotaExceeded]: 'quota-exceeded',
+  [reasons.shuttingDown]: 'server-shutdown',
+  [reasons.notAuthorized]: 'login-ended',
+}
+
+/** For a rejection that closes the connection. */
+export const causeOfRejection = ({ reason, info, cause }: Rejection): Cause => ({
+  reason: cause ?? causes[reason] ?? (violations.has(reason) ? 'protocol-error' : 'server-unavailable'),
+  info,
+})
 
 /**
  * Undefined: an accepted connection ends for another reason than a protocol error.

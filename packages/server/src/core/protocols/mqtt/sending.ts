@@ -118,6 +118,15 @@ export class Sending {
     return this.#inFlight.size
   }
 
+  /** How many messages may be in flight. */
+  get window(): number {
+    return Math.min(this.needs.receiveMaximum, maxInFlight)
+  }
+
+  get isWindowFull(): boolean {
+    return this.inFlight >= this.window || this.#exactlyOnce >= maxExactlyOnce || !this.#hasRoom(maxSpan)
+  }
+
   /** Messages from the oldest unacknowledged one on. */
   get tracked(): number {
     return this.#sent.length

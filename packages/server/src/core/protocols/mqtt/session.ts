@@ -37,6 +37,12 @@ const maxUnsent = 1_024
 /** With more messages in flight, progress lists only those that an acknowledgement has overtaken. */
 const maxSingled = 64
 
+const subscribeRefusals = [
+  [reasons.notAuthorized, 'acl'],
+  [reasons.quotaExceeded, 'quota'],
+  [reasons.badFilter, 'invalid'],
+] as const
+
 export class Session implements SendingNeeds {
   readonly subscriptions = new Subscriptions()
   readonly sending: Sending
@@ -48,7 +54,7 @@ export class Session implements SendingNeeds {
   readonly maximumPacketSize: number
   readonly isPersistent: boolean
   /** QoS 0 messages up to here were published while the client was offline. */
-  #connectedAt: LogIndex
+  connectedAt: LogIndex
   readonly #isBridge: boolean
   #progressEntry = noWait
   #logged: LogIndex
@@ -75,7 +81,7 @@ export class Session implements SendingNeeds {
       acknowledged: [],
       assigned: [],
     }
-    this.#connectedAt = commit.applied
+    this.connectedAt = commit.applied
     this.#isBridge = isBridge
     this.#logged = progress.mark
     this.receiveMaximum = receiveMaximum
@@ -120,7 +126,7 @@ export class Session implements SendingNeeds {
     return (
       queueing.isIdle &&
       subscriptions.special === 0 &&
-      first > Math.max(subscriptions.newest, this.#connectedAt)
+      first > Math.max(subscriptions.newest, this.connectedAt)
     )
   }
 
@@ -130,7 +136,7 @@ export class Session implements SendingNeeds {
       // A bridge would retain it.
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
         match = { ...match, retain: false }
-      if (match === undefined || message.index > this.#connectedAt) return match
+      if (match === undefined || message.index > this.connectedAt) return match
       const isDue = message.index > this.sending.settledUpTo && match.qos > 0 && !isLiveOnly(message)
       return isDue || this.sending.isResumed(message.index) ? match : undefined
     })
@@ -203,6 +209,7 @@ export class Session implements SendingNeeds {
       this.queueing.expectRetained({ filter, options, after: commit.applied }, rows)
       return options.qos
     })
+    this.#reportRefused(asked, granted)
     // This stores the retained messages that are due. The mark may also be old, since it follows the log only while
     // there are subscriptions that need it.
     this.logProgress()
@@ -238,7 +245,7 @@ export class Session implements SendingNeeds {
     queueing.fill()
     sending.reached(position)
     if (sending.queued > 0 && !streams.isBlocked(client.id)) {
-      const isTight = sending.queued + sending.tracked > leastWindow && this.#isTight
+      const isTight = sending.queued + sending.tracked > leastWindow && this.isTight
       sending.pump(wallClock.hybridMs, isTight ? leastWindow : undefined)
     }
     const hasFormer = this.subscriptions.hasFormer
@@ -254,7 +261,7 @@ export class Session implements SendingNeeds {
     sending.endTurn()
     return (
       queueing.hasRetained ||
-      position < this.#connectedAt ||
+      position < this.connectedAt ||
       (hasFormer && position < this.subscriptions.newest) ||
       (sending.queued > 0 && sending.inFlight === 0)
     )
@@ -332,11 +339,19 @@ export class Session implements SendingNeeds {
   }
 
   truncateTo(end: LogIndex): void {
-    this.#connectedAt = Math.min(this.#connectedAt, end)
+    this.connectedAt = Math.min(this.connectedAt, end)
     this.#logged = Math.min(this.#logged, end)
     this.subscriptions.truncateTo(end)
     this.queueing.truncateTo(end)
     this.sending.truncateTo(end)
+  }
+
+  #reportRefused(asked: readonly { readonly filter: string }[], granted: readonly number[]): void {
+    if (granted.every((code) => code < reasons.unspecified)) return
+    for (const [code, reason] of subscribeRefusals) {
+      const filters = asked.flatMap(({ filter }, k) => (granted[k] === code ? [filter] : []))
+      this.needs.connectionLog.refused(this.client, filters, reason)
+    }
   }
 
   /** Since its last progress entry. */
@@ -346,7 +361,7 @@ export class Session implements SendingNeeds {
   }
 
   /** Its user has no room for more messages in flight, which are logged when the connection ends. */
-  get #isTight(): boolean {
+  get isTight(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
     return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
   }
@@ -428,7 +443,7 @@ export class Session implements SendingNeeds {
 
   #unsentRetained(isFinal: boolean): readonly Assignment[] {
     if (this.queueing.isIdle) return []
-    const most = this.#isTight ? leastWindow : maxUnsent
+    const most = this.isTight ? leastWindow : maxUnsent
     // Progress may be logged in every turn, so only the last entry lists many topics.
     const unsent = new UnsentRetained(isFinal ? most : leastWindow, most)
     this.queueing.listRetained(unsent)

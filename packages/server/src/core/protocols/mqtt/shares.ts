@@ -8,6 +8,7 @@ import {
   type PendingEntry,
 } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
+import { causeOf } from '../../broker/common/session-listener.js'
 import { LazyMap } from './lazy-map.js'
 import { isLiveOnly, storedMessageAt } from './messages.js'
 import type { MqttNeeds } from './needs.js'
@@ -34,6 +35,12 @@ export class Shares {
 
   get isEmpty(): boolean {
     return this.#all.size + this.#suspended.size === 0
+  }
+
+  /** The subscriptions, including those that could not join their groups. */
+  get subscribed(): (readonly [shared: string, SubscriptionOptions])[] {
+    const joined = [...this.#all].filter(([, { membership }]) => !membership.isRetiring)
+    return [...joined.map(([shared, { options }]) => [shared, options] as const), ...this.#suspended]
   }
 
   /** Whether a group must wait for acknowledgements before it can give this client more. */
@@ -152,7 +159,7 @@ export class Shares {
     const { outbox, sessions } = this.needs
     if (sessions.get(this.client.id) === undefined) return
     outbox.sendToClient(this.client.id, { type: 'refused', request: 'membership', id: 0, ...why })
-    sessions.close(this.client)
+    sessions.close(this.client, causeOf(why))
   }
 }
 

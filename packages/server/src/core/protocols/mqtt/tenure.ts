@@ -16,6 +16,7 @@ const settleWithinMs = 30_000
 
 const takenOver: Rejection = { reason: reasons.takenOver, info: 'another connection has this client id' }
 const ended: Rejection = {
+  cause: 'session-deleted',
   reason: reasons.unspecified,
   info: 'an operator has deleted the session, or the cluster has ended it while this server was partitioned',
 }

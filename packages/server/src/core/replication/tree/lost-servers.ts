@@ -38,6 +38,10 @@ export class LostServers implements TreeListener {
       .map(({ name, atMs }) => ({ name, agoMs: Math.max(0, nowMs - atMs) }))
   }
 
+  isLost(name: ServerName): boolean {
+    return this.#states.get(name)?.state === 'lost'
+  }
+
   /** The field for REPORT and SOME. */
   forReport(): { readonly states?: readonly MemberState[] } {
     const states = this.#current()

@@ -1,0 +1,46 @@
+/** A client's subscriptions and delivery state, connected or not, in one form for all protocols. Made on demand. */
+import type { LogIndex } from '@jwp/protocol'
+import type { MqttReport, SubscriptionReport } from '@jwp/protocol/internal'
+
+/** The messages of one filter in (`after`, `upTo`]. */
+export interface FilterRange {
+  /** `$broadcast` stands for messages without a topic. */
+  readonly filter: string
+  readonly after: LogIndex
+  readonly upTo: LogIndex
+  /** Only those that are kept for an offline MQTT session: above QoS 0, and not expired. */
+  readonly isReliableOnly?: boolean
+}
+
+export interface ClientView {
+  readonly subscriptions: readonly SubscriptionReport[]
+  /** Its lag is this number plus the messages in `unsent`. Negative: some of those are acknowledged already. */
+  readonly queued: number
+  readonly unsent: readonly FilterRange[]
+  /** Likewise for its messages in flight. */
+  readonly inFlight: number
+  readonly unconfirmed?: readonly FilterRange[]
+  readonly window?: number | undefined
+  readonly isWindowFull?: boolean
+  /** Its user's quota limits what is queued and in flight. */
+  readonly isOverQuota?: boolean
+  readonly mqtt?: MqttReport
+  readonly will?:
+    | {
+        readonly topic: string
+        readonly body: string
+        readonly retain?: string | undefined
+        readonly delayMs: number
+      }
+    | undefined
+}
+
+/** For an MQTT subscription, which may be `$share/NAME/FILTER`. */
+export function mqttSubscriptionOf(
+  name: string,
+  { qos, noLocal }: { readonly qos: number; readonly noLocal?: boolean | undefined },
+  isPersistent: boolean,
+): SubscriptionReport {
+  const [, group, filter = name] = /^\$share\/([^/]*)\/(.*)$/s.exec(name) ?? []
+  return { filter, qos, isDurable: isPersistent && qos > 0, group, noLocal: noLocal === true || undefined }
+}

@@ -1,0 +1,155 @@
+/** One server's part of `jwp clients`. */
+import { filterMatches, isDevice } from '@jwp/protocol'
+import type { ClientIdentity, ClientProtocol, ClientSort, ClientSummary } from '@jwp/protocol/internal'
+import type { ClientView } from '../../common/client-view.js'
+import { forEach, type Job } from '../job.js'
+import { PageCollector, type Page, type PageRequest } from '../paging.js'
+import type { QueryParts } from '../parts.js'
+import { connectedClient, storedRecipient, storedSession, type KnownClient } from './known-clients.js'
+import { countRanges, tallyOf, type Tally } from './range-counts.js'
+
+/** A client must match every field that is given. */
+export interface ClientSelection {
+  /** Part of its id, connection, user or address, in any case. */
+  readonly search?: string | undefined
+  readonly username?: string | undefined
+  readonly server?: string | undefined
+  readonly protocol?: ClientProtocol | undefined
+  /** One of its filters matches this topic. */
+  readonly topic?: string | undefined
+  readonly isLagging?: boolean | undefined
+}
+
+export function* connectedClients(needs: QueryParts): Generator<KnownClient> {
+  for (const client of [...needs.sessions.all()]) {
+    // One that has only registered, and has closed its side, lingers for a moment.
+    const isOver =
+      needs.sessions.get(client.id) !== client || (client.hasEnded && client.member === undefined)
+    if (!isOver) yield connectedClient(needs, client)
+  }
+}
+
+/** Every server has the same. Undefined stands for a row that is left out, so that a job can pause there too. */
+export function* offlineClients(needs: QueryParts): Generator<KnownClient | undefined> {
+  for (const [key, row] of needs.persistent.sessions)
+    yield row.endedAt === undefined ? undefined : storedSession(needs, key, row)
+  for (const [recipient, row] of needs.presence.rows())
+    yield isDevice(recipient) && row.connections.length === 0
+      ? storedRecipient(needs, recipient, row)
+      : undefined
+}
+
+export function* listClients(
+  needs: QueryParts,
+  clients: Iterable<KnownClient | undefined>,
+  selection: ClientSelection,
+  request: PageRequest<ClientSort>,
+): Job<Page<ClientSummary>> {
+  const { sort } = request
+  const matches = matcherOf(selection)
+  if (selection.isLagging === true || sort === 'subscriptions' || sort === 'in-flight' || sort === 'lag') {
+    const selected: KnownClient[] = []
+    yield* forEach(clients, (known) => known !== undefined && matches(known) && void selected.push(known))
+    const collector = new PageCollector<ClientSummary>(request)
+    yield* forEach((yield* summariesOf(needs, selected)).entries(), ([k, summary]) => {
+      if (selection.isLagging !== true || summary.lag > 0)
+        collector.add([sortValueOf(summary, sort), `${summary.id}\n${selected[k]!.key}`], summary)
+    })
+    return collector.page
+  }
+  // Only the clients on the page need to be counted.
+  const collector = new PageCollector<KnownClient>(request)
+  yield* forEach(clients, (known) => {
+    if (known !== undefined && matches(known))
+      collector.add([sortValueOf(known.identity, sort), `${known.identity.id}\n${known.key}`], known)
+  })
+  const { entries, ...rest } = collector.page
+  const summaries = yield* summariesOf(
+    needs,
+    entries.map(([, known]) => known),
+  )
+  return { ...rest, entries: entries.map(([key], k) => [key, summaries[k]!]) }
+}
+
+/** In the same order. */
+export function* summariesOf(needs: QueryParts, clients: Iterable<KnownClient>): Job<ClientSummary[]> {
+  const summaries: ClientSummary[] = []
+  const open: (readonly [position: number, unsent: Tally, unconfirmed: Tally, hasNoLocal: boolean])[] = []
+  for (const known of clients) {
+    const view = known.view()
+    const { subscriptions, inFlight, queued } = view
+    const count = summaries.push({
+      ...known.identity,
+      subscriptions: subscriptions.length,
+      inFlight,
+      lag: queued,
+    })
+    if (view.unsent.length > 0 || (view.unconfirmed?.length ?? 0) > 0 || queued < 0)
+      open.push([
+        count - 1,
+        tallyOf(known.subject, view.unsent),
+        tallyOf(known.subject, view.unconfirmed),
+        hasNoLocal(view),
+      ])
+    if (count % 16 === 0 || subscriptions.length > 16) yield
+  }
+  yield* countRanges(
+    needs,
+    open.flatMap(([, unsent, unconfirmed]) => [unsent, unconfirmed]),
+  )
+  yield* forEach(open, ([k, unsent, unconfirmed, isNoLocal]) => {
+    const summary = summaries[k]!
+    summaries[k] = {
+      ...summary,
+      inFlight: summary.inFlight + unconfirmed.count,
+      lag: Math.max(0, summary.lag + unsent.count),
+      isLagUpperBound: unsent.isUpperBound || (isNoLocal && unsent.count > 0) || undefined,
+    }
+  })
+  return summaries
+}
+
+const hasNoLocal = ({ subscriptions }: ClientView): boolean =>
+  subscriptions.some(({ noLocal }) => noLocal === true)
+
+function matcherOf({
+  search,
+  username,
+  server,
+  protocol,
+  topic,
+}: ClientSelection): (known: KnownClient) => boolean {
+  const part = search?.toLowerCase()
+  return (known) => {
+    const { identity } = known
+    if (username !== undefined && identity.username !== username) return false
+    if (server !== undefined && identity.server !== server) return false
+    if (protocol !== undefined && identity.protocol !== protocol) return false
+    const texts = [identity.id, identity.connection, identity.username, identity.address]
+    if (part !== undefined && !texts.some((text) => text?.toLowerCase().includes(part) === true)) return false
+    return (
+      topic === undefined || known.view().subscriptions.some(({ filter }) => filterMatches(filter, topic))
+    )
+  }
+}
+
+function sortValueOf(client: ClientIdentity & Partial<ClientSummary>, sort: ClientSort): string | number {
+  switch (sort) {
+    case 'id':
+      return client.id
+    case 'user':
+      return client.username ?? ''
+    case 'address':
+      return client.address ?? ''
+    case 'server':
+      return client.server ?? ''
+    case 'age':
+      return -(client.sinceMs ?? 0)
+    case 'subscriptions':
+      return client.subscriptions!
+    case 'in-flight':
+      return client.inFlight!
+    case 'lag':
+      return client.lag!
+  }
+}

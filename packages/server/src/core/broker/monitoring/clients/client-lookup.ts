@@ -1,0 +1,213 @@
+/** Finds the client that an operator names, from what each server knows of that id. */
+import { metaOf, recipientOf, unixMsOfTimestamp, userOfRecipient } from '@jwp/protocol'
+import {
+  describeDisconnect,
+  type ClientDetail,
+  type ClientIdentity,
+  type DeliveryVerdict,
+  type Disconnection,
+  type WillReport,
+} from '@jwp/protocol/internal'
+import type { ClientView } from '../../common/client-view.js'
+import { maxShownId } from '../../common/connection-change.js'
+import { deviceNameOf } from '../../durable/rows.js'
+import type { SessionRow } from '../../persistent/rows.js'
+import type { PastConnection } from '../../sessions/connection-log.js'
+import { forEach, type Job } from '../job.js'
+import type { QueryParts } from '../parts.js'
+import { previewOf } from '../topics/messages.js'
+import { connectedClients, summariesOf } from './client-list.js'
+import { verdictFor } from './delivery-verdict.js'
+import {
+  nameOfServer,
+  noView,
+  offlineSubject,
+  storedRecipient,
+  storedSession,
+  type KnownClient,
+} from './known-clients.js'
+
+export interface Lookup {
+  /** A connection, a client id, or the name of a user. */
+  readonly id: string
+  readonly username?: string | undefined
+  /** Also tell whether the client would get a message of this topic. */
+  readonly topic?: string | undefined
+}
+
+export interface Match {
+  readonly client: ClientDetail
+  readonly verdict?: DeliveryVerdict | undefined
+}
+
+/** What one server knows. */
+export interface Findings {
+  readonly connected: readonly Match[]
+  readonly past: readonly PastConnection[]
+}
+
+/** Enough to show an operator what an ambiguous id may mean. */
+const maxMatches = 20
+const maxShownFilters = 1_000
+const willBytes = 1_024
+
+export function* findHere(needs: QueryParts, lookup: Lookup): Job<Findings> {
+  const found = yield* bestOf(connectedClients(needs), lookup)
+  // A connection may be named by its own id, and has the past of its client.
+  const ids = new Set([
+    lookup.id,
+    ...found.map(({ identity }) => identity.clientId ?? identity.username ?? ''),
+  ])
+  return {
+    connected: yield* matchesOf(needs, found, lookup),
+    past: [...ids].flatMap((id) => needs.connectionLog.pastOf(id.slice(0, maxShownId))),
+  }
+}
+
+/**
+ * Adds the offline clients to the findings of all servers. A connection is preferred to a client id, and that to a user.
+ * @param answered the names of the servers that the findings come from
+ * @returns several if the id is ambiguous
+ */
+export function* resolveClient(
+  needs: QueryParts,
+  lookup: Lookup,
+  findings: readonly Findings[],
+  answered: ReadonlySet<string>,
+): Job<Match[]> {
+  const connected = findings.flatMap((each) => each.connected)
+  const past = findings.flatMap((each) => each.past)
+  const known = new Set(connected.map(({ client }) => ownerOf(client)))
+  const offline: KnownClient[] = []
+  const addIfNew = (each: KnownClient): void => {
+    const { identity } = each
+    if (known.has(ownerOf(identity))) return
+    known.add(ownerOf(identity))
+    // Its server no longer has the connection, and is about to log that.
+    const hasLeft = identity.server !== undefined && answered.has(identity.server)
+    offline.push(hasLeft ? { ...each, identity: { ...identity, state: 'offline', server: undefined } } : each)
+  }
+  yield* findStored(needs, lookup.id.slice(0, maxShownId), addIfNew, past)
+  for (const each of past.toSorted((a, b) => b.disconnect.atMs - a.disconnect.atMs))
+    addIfNew(goneClient(needs, each))
+  const matches = [...connected, ...(yield* matchesOf(needs, yield* bestOf(offline, lookup), lookup))]
+  const best = Math.max(...matches.map(({ client }) => rankOf(client, lookup)))
+  return matches
+    .filter(({ client }) => rankOf(client, lookup) === best)
+    .slice(0, maxMatches)
+    .map(({ client, verdict }) => {
+      const lastDisconnect = lastOf(past.filter((each) => ownerOf(each) === ownerOf(client)))
+      return { client: { ...client, lastDisconnect }, verdict }
+    })
+}
+
+/** @param past gets the disconnects that the rows record */
+function* findStored(
+  needs: QueryParts,
+  id: string,
+  add: (known: KnownClient) => void,
+  past: PastConnection[],
+): Job<void> {
+  const { persistent, presence } = needs
+  yield* forEach(persistent.sessions, ([key, row]) => {
+    if (row.clientId !== id) return
+    add(storedSession(needs, key, row))
+    if (row.endedAt !== undefined) past.push(pastOf(row, row.endedAt))
+  })
+  yield* forEach(presence.rows(), ([recipient, row]) => {
+    if (deviceNameOf(recipient) === id || userOfRecipient(recipient) === id)
+      add(storedRecipient(needs, recipient, row))
+  })
+}
+
+function pastOf(
+  { username, clientId, home, reason = 'unknown' }: SessionRow,
+  endedAt: number,
+): PastConnection {
+  const atMs = unixMsOfTimestamp(endedAt)
+  const disconnect = { reason, info: describeDisconnect(reason), atMs, server: nameOfServer(home) }
+  return { username, clientId, protocol: 'mqtt', disconnect }
+}
+
+/** The server's own record says more than the log's row, which follows it closely. */
+function lastOf(past: readonly PastConnection[]): Disconnection | undefined {
+  const timeOf = ({ atMs, address }: Disconnection): number => atMs + (address === undefined ? 0 : 1_000)
+  return past.map(({ disconnect }) => disconnect).sort((a, b) => timeOf(b) - timeOf(a))[0]
+}
+
+/** Nothing is stored for it, as for a clean session. */
+function goneClient(
+  needs: QueryParts,
+  { username, clientId, protocol, disconnect }: PastConnection,
+): KnownClient {
+  return {
+    identity: {
+      id: clientId ?? username,
+      clientId,
+      username,
+      protocol,
+      state: 'offline',
+      sinceMs: disconnect.atMs,
+    },
+    key: recipientOf(username, clientId),
+    subject: offlineSubject(needs, username, clientId),
+    view: () => noView,
+  }
+}
+
+/** The same for all connections of one session or device. */
+const ownerOf = ({
+  username,
+  clientId,
+  protocol,
+}: Pick<ClientIdentity, 'clientId' | 'protocol' | 'username'>): string =>
+  JSON.stringify([username, clientId, protocol === 'mqtt'])
+
+/** 0: it is not meant. */
+function rankOf({ connection, clientId, username, state }: ClientIdentity, lookup: Lookup): number {
+  if (lookup.username !== undefined && username !== lookup.username) return 0
+  if (connection === lookup.id) return 4
+  if (clientId === lookup.id.slice(0, maxShownId)) return 3
+  return username !== lookup.id ? 0 : state === 'offline' ? 1 : 2
+}
+
+function* bestOf(clients: Iterable<KnownClient>, lookup: Lookup): Job<KnownClient[]> {
+  let [best, found]: [number, KnownClient[]] = [1, []]
+  yield* forEach(clients, (known) => {
+    const rank = rankOf(known.identity, lookup)
+    if (rank > best) [best, found] = [rank, []]
+    if (rank === best && found.length < maxMatches) found.push(known)
+  })
+  return found
+}
+
+function* matchesOf(needs: QueryParts, clients: readonly KnownClient[], { topic }: Lookup): Job<Match[]> {
+  const summaries = yield* summariesOf(needs, clients)
+  return clients.map((known, k) => {
+    const view = known.view()
+    const { subscriptions, window, mqtt, will } = view
+    const filters = new Set(subscriptions.map(({ filter }) => filter))
+    const client: ClientDetail = {
+      ...summaries[k]!,
+      filters: subscriptions.slice(0, maxShownFilters),
+      refused: known.client?.refusedFilters?.filter(({ filter }) => !filters.has(filter)) ?? [],
+      window,
+      mqtt,
+      will: will && willReportOf(needs, will),
+    }
+    return { client, verdict: topic === undefined ? undefined : verdictFor(needs, known, view, topic) }
+  })
+}
+
+function willReportOf({ platform }: QueryParts, will: NonNullable<ClientView['will']>): WillReport {
+  const { topic, delayMs, retain } = will
+  const body = platform.encodeUtf8(will.body)
+  const { qos = 2 } = metaOf(body, platform)
+  return {
+    topic,
+    payload: previewOf(platform, { body, retain }, willBytes),
+    qos,
+    retain: retain !== undefined,
+    delayMs,
+  }
+}

@@ -1,0 +1,206 @@
+/** The clients that this server knows: its own connections, and the sessions and devices that the log has. */
+import {
+  anonymous,
+  broadcastFilter,
+  openEnd,
+  serverNameOf,
+  unixMsOfTimestamp,
+  userOfRecipient,
+  type LogIndex,
+  type PresenceRow,
+  type PublisherId,
+  type ServerId,
+  type SessionRule,
+} from '@jwp/protocol'
+import type { ClientIdentity, SubscriptionReport } from '@jwp/protocol/internal'
+import { hasOutsideUsers } from '../../accounts/outside-user.js'
+import type { Subject } from '../../acl/rule.js'
+import type { ClientState } from '../../common/client-state.js'
+import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../common/client-view.js'
+import { maxShownId } from '../../common/connection-change.js'
+import { backlogAfter } from '../../durable/backlog.js'
+import { deviceNameOf, deviceRowOf, durableCursors } from '../../durable/rows.js'
+import type { Interval } from '../../history/intervals.js'
+import { isShared, singledOut, type SessionRow } from '../../persistent/rows.js'
+import type { QueryParts } from '../parts.js'
+
+export interface KnownClient {
+  readonly identity: ClientIdentity
+  /** No other client has it. */
+  readonly key: string
+  readonly subject: Subject
+  /** Its connection to this server. */
+  readonly client?: ClientState
+  /** As of the call. */
+  view(): ClientView
+}
+
+export const noView: ClientView = { subscriptions: [], queued: 0, unsent: [], inFlight: 0 }
+
+/** Stands for the rules that the next login of an external user will bring. */
+const unknownRules: readonly SessionRule[] = [{ may: 'subscribe', filter: '#', verdict: 'allow' }]
+
+export const nameOfServer = (server: PublisherId): string => serverNameOf(server as string as ServerId)
+
+export function connectedClient(needs: QueryParts, client: ClientState): KnownClient {
+  const { id, member, holds, protocol = 'json', remoteHost: address, openedMs } = client
+  const connection = needs.connectionLog.connectionOf(id)
+  const clientId = member?.clientId?.slice(0, maxShownId)
+  const isConnected = protocol === 'mqtt' ? holds !== undefined : member !== undefined
+  return {
+    identity: {
+      id: clientId ?? connection,
+      clientId,
+      connection,
+      username: member?.username,
+      state: isConnected ? 'connected' : 'connecting',
+      protocol,
+      address,
+      server: needs.self.address.name,
+      sinceMs: Math.round(openedMs),
+    },
+    key: connection,
+    subject: member ?? { username: anonymous },
+    client,
+    view: () => needs.outbox.adapter?.viewOf(id) ?? viewOfStream(needs, client),
+  }
+}
+
+/** An MQTT session by its rows. One that they show as connected is `unreachable` until its server says otherwise. */
+export function storedSession(needs: QueryParts, key: string, row: SessionRow): KnownClient {
+  const { username, clientId, endedAt, home } = row
+  return {
+    identity: {
+      ...{ id: clientId, clientId, username, protocol: 'mqtt' },
+      ...(endedAt === undefined
+        ? { state: 'unreachable', server: nameOfServer(home) }
+        : { state: 'offline', sinceMs: unixMsOfTimestamp(endedAt) }),
+    },
+    key,
+    subject: offlineSubject(needs, username, clientId),
+    view: () => viewOfRows(needs, key, row),
+  }
+}
+
+/** The same for a device, or for a user's connections without one. */
+export function storedRecipient(needs: QueryParts, recipient: string, row: PresenceRow): KnownClient {
+  const [username, clientId] = [userOfRecipient(recipient), deviceNameOf(recipient)]
+  const owner = row.connections.at(-1)?.[0]
+  return {
+    identity: {
+      ...{ id: clientId ?? username, clientId, username, protocol: 'json' },
+      ...(owner === undefined
+        ? { state: 'offline', sinceMs: row.awaySince && unixMsOfTimestamp(row.awaySince) }
+        : { state: 'unreachable', server: nameOfServer(owner) }),
+    },
+    key: recipient,
+    subject: offlineSubject(needs, username, clientId),
+    view: () => viewOfRecipient(needs, recipient, row),
+  }
+}
+
+export const offlineSubject = ({ options }: QueryParts, username: string, clientId?: string): Subject => ({
+  username,
+  clientId,
+  rules: hasOutsideUsers(options) && username !== anonymous ? unknownRules : undefined,
+})
+
+/** For a client that reads a stream without an adapter's queue. */
+function viewOfStream(needs: QueryParts, client: ClientState): ClientView {
+  const { streams, topicReaders, commit, members, presence, tracker, clientWindows } = needs
+  const stream = streams.of(client.id)
+  if (stream === undefined) return noView
+  const { cursor, taken, durableBacklog, skippedRanges } = stream
+  const filters = [...topicReaders.filtersOf(client.id), ...(taken === 'topics' ? [] : [broadcastFilter])]
+  const row = deviceRowOf(presence, client)
+  const durable = new Map(row?.durable)
+  const held = new Set(client.features.tracksCursors ? row?.held : [])
+  const streamed = filters.filter((filter) => !held.has(filter))
+  const rangesIn = (after: LogIndex, upTo: LogIndex): FilterRange[] =>
+    (after < upTo ? streamed : []).flatMap((filter) => [
+      ...rangesBeside(durableBacklog?.awayRanges ?? skippedRanges, { filter, after, upTo }),
+      { filter, after: Math.max(after, durable.get(filter) ?? Infinity), upTo },
+    ])
+  const memberships = members.of(client.id)
+  // An anonymous client confirms only now and then.
+  const confirmed = client.features.confirmsDelivery ? tracker.confirmedBy(client.id) : undefined
+  return {
+    subscriptions: [
+      ...filters.map((filter): SubscriptionReport => ({ filter, isDurable: durable.has(filter) })),
+      ...memberships.map(({ request: { name, filter, lifetime } }) => ({
+        filter,
+        group: name,
+        isDurable: lifetime === 'durable',
+      })),
+    ],
+    queued: 0,
+    unsent: [
+      ...rangesIn(cursor, commit.applied),
+      ...Array.from(held, (filter) => ({ filter, after: durable.get(filter)!, upTo: commit.applied })),
+    ],
+    inFlight: memberships.reduce((sum, { jobs }) => sum + jobs.size, 0),
+    unconfirmed: rangesIn(confirmed ?? cursor, cursor),
+    window: clientWindows.sizeOf(client.id),
+    isWindowFull: clientWindows.roomOf(client.id) === 0,
+  }
+}
+
+function viewOfRows({ persistent, commit }: QueryParts, key: string, row: SessionRow): ClientView {
+  const progress = persistent.get(key, 'p') ?? { mark: commit.applied, acknowledged: [], assigned: [] }
+  const position = Math.max(persistent.markOf(key), progress.sentUpTo ?? 0)
+  const subscriptions = persistent.all(key, 's')
+  const current = subscriptions.map(([filter, options]) => ({ ...options, filter, until: commit.applied }))
+  const retained = progress.assigned.filter(
+    (each) => each.retained !== undefined && each.state !== 'received',
+  )
+  const received = progress.assigned.filter(({ state }) => state === 'received').map(({ index }) => index)
+  const done = [...progress.acknowledged, ...received].filter((index) => index > position)
+  return {
+    subscriptions: subscriptions.map(([name, options]) =>
+      mqttSubscriptionOf(name, options, row.expiryMs > 0),
+    ),
+    queued: singledOut(progress).length + retained.length - done.length,
+    unsent: [...current, ...persistent.formerOf(key)]
+      .filter(({ filter, qos }) => qos > 0 && !isShared(filter))
+      .map(({ filter, after, until }) => ({
+        filter,
+        after: Math.max(position, after),
+        upTo: until,
+        isReliableOnly: true,
+      })),
+    inFlight: 0,
+    mqtt: { expiryMs: row.expiryMs },
+    will: persistent.get(key, 'w', row.stamp),
+  }
+}
+
+/** Its other filters are not stored, so only its next login tells what they add. */
+function viewOfRecipient(
+  { presence, commit, options }: QueryParts,
+  recipient: string,
+  row: PresenceRow,
+): ClientView {
+  const [cursor, upTo] = [presence.deliveredTo(recipient), commit.applied]
+  const policy = row.windows.at(-1)?.[1] === openEnd ? 'missed' : options.limits.offline
+  const { after, skippedRanges } = backlogAfter(row, cursor, upTo, policy)
+  const durable = durableCursors({ ...row, cursor })
+  return {
+    subscriptions: durable.map(([filter]) => ({ filter, isDurable: true })),
+    queued: 0,
+    unsent: [
+      ...rangesBeside(skippedRanges, { filter: broadcastFilter, after, upTo }),
+      ...durable.map(([filter, its]) => ({ filter, after: its, upTo })),
+    ],
+    inFlight: 0,
+  }
+}
+
+/** @param holes ascending */
+function rangesBeside(holes: readonly Interval[], { filter, after, upTo }: FilterRange): FilterRange[] {
+  const starts = [after, ...holes.map(([, end]) => end)]
+  return starts.map((start, k) => ({
+    filter,
+    after: Math.max(after, start),
+    upTo: Math.min(upTo, holes[k]?.[0] ?? upTo),
+  }))
+}

@@ -1,0 +1,24 @@
+/**
+ * An operator's query may visit every client or topic, so it runs in small steps between turns. It changes nothing, and
+ * must cope with whatever has changed after each `yield`.
+ */
+export type Job<Result> = Generator<void, Result, void>
+
+/** Runs a job without a pause. */
+export function finish<Result>(job: Job<Result>): Result {
+  for (;;) {
+    const step = job.next()
+    if (step.done === true) return step.value
+  }
+}
+
+const itemsPerStep = 64
+
+/** For work that takes about a microsecond per item. */
+export function* forEach<Item>(items: Iterable<Item>, visit: (item: Item) => void): Job<void> {
+  let count = 0
+  for (const item of items) {
+    visit(item)
+    if (++count % itemsPerStep === 0) yield
+  }
+}

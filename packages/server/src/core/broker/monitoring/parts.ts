@@ -1,0 +1,7 @@
+/** What the operator's queries build on. */
+import type { Members } from '../groups/members.js'
+import type { GroupParts } from '../groups/parts.js'
+
+export interface QueryParts extends GroupParts {
+  readonly members: Pick<Members, 'of'>
+}

@@ -1,0 +1,74 @@
+/** The operator's queries about clients and topics, as jobs for the shell to run. */
+import type { LogIndex } from '@jwp/protocol'
+import type {
+  ClientSort,
+  ClientSummary,
+  MessagePage,
+  TopicNode,
+  TopicReport,
+  TopicSort,
+} from '@jwp/protocol/internal'
+import { connectedClients, listClients, offlineClients, type ClientSelection } from './clients/client-list.js'
+import { findHere, resolveClient, type Findings, type Lookup, type Match } from './clients/client-lookup.js'
+import type { Job } from './job.js'
+import { loadReportOf, type LoadReport } from './load-report.js'
+import type { Page, PageRequest } from './paging.js'
+import type { QueryParts } from './parts.js'
+import { recentMessages, type MessageRequest } from './topics/messages.js'
+import { subscribersOf } from './topics/subscribers.js'
+import { listLevel, listTopics } from './topics/topic-list.js'
+
+/** What each server is asked about its own connections. Queries and answers travel between servers as JSON. */
+export type ServerQuery =
+  | { readonly ask: 'clients'; readonly selection: ClientSelection; readonly page: PageRequest<ClientSort> }
+  | { readonly ask: 'client'; readonly lookup: Lookup }
+  | { readonly ask: 'subscribers'; readonly topics: readonly string[] }
+
+export interface ServerAnswers {
+  readonly clients: Page<ClientSummary>
+  readonly client: Findings
+  readonly subscribers: readonly number[]
+}
+
+export class Queries {
+  constructor(private readonly needs: QueryParts) {}
+
+  /** @throws Error for a query of a newer release */
+  answer(query: ServerQuery): Job<ServerAnswers[ServerQuery['ask']]> {
+    const { needs } = this
+    switch (query.ask) {
+      case 'clients':
+        return listClients(needs, connectedClients(needs), query.selection, query.page)
+      case 'client':
+        return findHere(needs, query.lookup)
+      case 'subscribers':
+        return subscribersOf(needs, query.topics)
+      default:
+        throw new Error('it does not know this query: upgrade it')
+    }
+  }
+
+  offlineClients(selection: ClientSelection, page: PageRequest<ClientSort>): Job<Page<ClientSummary>> {
+    return listClients(this.needs, offlineClients(this.needs), selection, page)
+  }
+
+  resolveClient(lookup: Lookup, findings: readonly Findings[], answered: ReadonlySet<string>): Job<Match[]> {
+    return resolveClient(this.needs, lookup, findings, answered)
+  }
+
+  topics(filter: string | undefined, page: PageRequest<TopicSort>): Job<Page<TopicReport>> {
+    return listTopics(this.needs, filter, page)
+  }
+
+  topicLevel(parent: string | undefined, page: PageRequest): Job<Page<TopicNode>> {
+    return listLevel(this.needs, parent, page)
+  }
+
+  load(after: LogIndex): Job<LoadReport> {
+    return loadReportOf(this.needs, after)
+  }
+
+  messages(request: MessageRequest): Job<MessagePage> {
+    return recentMessages(this.needs, request)
+  }
+}

@@ -1,0 +1,222 @@
+/** `jwp topics`, and the levels of the topic tree, from this server's log, archive and retained messages. */
+import {
+  broadcastFilter,
+  filterMatches,
+  isDeadLetterTopic,
+  isExactFilter,
+  type LogIndex,
+  type Timestamp,
+} from '@jwp/protocol'
+import { isMemberTopic, type TopicNode, type TopicReport, type TopicSort } from '@jwp/protocol/internal'
+import type { RetentionPolicy } from '../../retention/policies.js'
+import { forEach, type Job } from '../job.js'
+import { PageCollector, type Page, type PageRequest } from '../paging.js'
+import type { QueryParts } from '../parts.js'
+import { recentMessages, reportOf } from './messages.js'
+import { offlineSubscribersOf } from './subscribers.js'
+
+/** `subscribers` is 0: the servers are asked for that afterwards. */
+type Reports = Map<string, TopicReport>
+
+const previewBytes = 256
+
+/** @param filter undefined: all topics, apart from session inboxes and room members */
+export function* listTopics(
+  needs: QueryParts,
+  filter: string | undefined,
+  request: PageRequest<TopicSort>,
+): Job<Page<TopicReport>> {
+  const collector = new PageCollector<string>(request)
+  const add = (topic: string): void => collector.add([sortValueOf(needs, topic, request.sort), topic], topic)
+  // A topic that is asked for by name may have only subscribers.
+  if (filter !== undefined && isExactFilter(filter)) add(filter)
+  else
+    yield* eachTopic(
+      needs,
+      (topic) => (filter === undefined ? isListed(topic) : filterMatches(filter, topic)),
+      add,
+    )
+  const { entries, ...rest } = collector.page
+  const reports = yield* reportsOf(
+    needs,
+    entries.map(([, topic]) => topic),
+  )
+  return { ...rest, entries: entries.map(([key, topic]) => [key, reports.get(topic)!]) }
+}
+
+/** @param parent undefined: the first level */
+export function* listLevel(
+  needs: QueryParts,
+  parent: string | undefined,
+  request: PageRequest,
+): Job<Page<TopicNode>> {
+  const prefix = parent === undefined ? '' : `${parent}/`
+  const collector = new PageCollector<string>(request)
+  const nodes = new Map<string, { below: number; isTopic: boolean }>()
+  let total = 0
+  yield* eachTopic(
+    needs,
+    (topic) => topic.startsWith(prefix) && isListed(topic),
+    (topic) => {
+      const end = topic.indexOf('/', prefix.length)
+      const path = end === -1 ? topic : topic.slice(0, end)
+      total++
+      let node = nodes.get(path)
+      if (node === undefined) {
+        if (!collector.admits([path, path])) return
+        nodes.set(path, (node = { below: 0, isTopic: false }))
+        collector.add([path, path], path)
+      }
+      if (end === -1) node.isTopic = true
+      else node.below++
+    },
+  )
+  const { entries, hasMore } = collector.page
+  const reports = yield* reportsOf(
+    needs,
+    entries.flatMap(([, path]) => (nodes.get(path)!.isTopic ? [path] : [])),
+  )
+  const nodeAt = (path: string): TopicNode => ({
+    path,
+    below: nodes.get(path)!.below,
+    topic: reports.get(path),
+  })
+  return { total, hasMore, entries: entries.map(([key, path]) => [key, nodeAt(path)]) }
+}
+
+const isListed = (topic: string): boolean =>
+  !topic.startsWith('$') || !(topic.startsWith('$session/') || isMemberTopic(topic))
+
+/** The indexes have broadcasts under the empty topic. */
+const storedName = (topic: string): string => (topic === broadcastFilter ? '' : topic)
+
+/** Visits the topics that have a retained message, or messages that are neither purged nor past their age. */
+function* eachTopic(
+  needs: QueryParts,
+  matches: (topic: string) => boolean,
+  visit: (topic: string) => void,
+): Job<void> {
+  const { logTopics, archive, retained, policies, options } = needs
+  const { retentionMs, backlogMs } = options.limits
+  const expired = archive.ages.olderThan(retentionMs)
+  const mayHide = expired > 0 || policies.version > 0
+  const hasMessages = (name: string): boolean => {
+    const topic = name || undefined
+    const ageMs =
+      policies.of(topic)?.ageMs ?? (isDeadLetterTopic(name) ? Math.max(retentionMs, backlogMs) : undefined)
+    const floor = Math.max(
+      policies.purgedUpTo(topic),
+      ageMs === undefined ? expired : archive.ages.olderThan(ageMs),
+    )
+    return newestOf(needs, name) > floor
+  }
+  const consider = (name: string): void => {
+    const topic = name || broadcastFilter
+    if (matches(topic) && retained.of(name) === undefined && (!mayHide || hasMessages(name))) visit(topic)
+  }
+  yield* forEach(logTopics.all, ({ topic }) => consider(topic))
+  yield* forEach(archive.topics.all.values(), ({ topic, count }) => {
+    if (count > 0 && logTopics.named(topic) === undefined) consider(topic)
+  })
+  // An update moves a row to the end of its table, where it would be visited again.
+  yield* forEach(retained.topics(), (topic) => matches(topic) && visit(topic))
+}
+
+/** 0: it has no message. */
+function newestOf({ logTopics, archive, log, commit }: QueryParts, name: string): Timestamp {
+  const last = logTopics.named(name)?.last
+  if (last !== undefined) return log.at(Math.min(last, commit.applied))?.timestamp ?? 0
+  const row = archive.topics.all.get(name)
+  return row === undefined || row.count === 0 ? 0 : row.newestTimestamp
+}
+
+/** By the indexes' totals, which include hidden messages until those are dropped. */
+function sortValueOf(needs: QueryParts, topic: string, sort: TopicSort): string | number {
+  if (sort === 'topic') return topic
+  const name = storedName(topic)
+  if (sort === 'last') return Math.max(newestOf(needs, name), needs.retained.of(name)?.timestamp ?? 0)
+  const field = sort === 'messages' ? 'count' : 'bytes'
+  const stored =
+    (needs.logTopics.named(name)?.[field] ?? 0) + (needs.archive.topics.all.get(name)?.[field] ?? 0)
+  return sort === 'messages'
+    ? Math.min(stored, needs.policies.of(name || undefined)?.messages ?? stored)
+    : stored
+}
+
+interface Totals {
+  readonly floor: Timestamp
+  count: number
+  bytes: number
+  /** The index of its newest message in the log. */
+  last: LogIndex
+}
+
+function* reportsOf(needs: QueryParts, topics: readonly string[]): Job<Reports> {
+  const { retained, policies, groups } = needs
+  const totals = yield* totalsOf(needs, topics.map(storedName))
+  const offline = yield* offlineSubscribersOf(needs, topics)
+  const reports: Reports = new Map()
+  for (const topic of topics) {
+    const name = storedName(topic)
+    const { count, bytes, last } = totals.get(name)!
+    const entry = needs.log.at(last)
+    const row = retained.of(name)
+    const policy = policies.of(name || undefined)
+    const readers = [...groups.all.values()].filter((group) => filterMatches(group.row.filter, topic))
+    reports.set(topic, {
+      topic,
+      messages: count,
+      bytes: Math.round(bytes),
+      last:
+        entry?.kind === 'activity' && (entry.topic ?? '') === name
+          ? reportOf(needs, entry, previewBytes)
+          : count > 0
+            ? (yield* recentMessages(needs, { filter: topic, limit: 1, payloadBytes: previewBytes }))
+                .messages[0]
+            : undefined,
+      retained: row && reportOf(needs, { ...row, body: row.line, retain: 'keep' }, previewBytes),
+      policy: policy && shownPolicy(policy),
+      subscribers: 0,
+      offlineSubscribers: offline.get(topic) ?? 0,
+      groups: [...new Set(readers.map((group) => group.row.name))].sort(),
+    })
+    yield
+  }
+  return reports
+}
+
+/** Of the messages that a history request would return. */
+function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string, Totals>> {
+  const { history, archive, log, logTopics, commit } = needs
+  const floors = history.policyFloors()
+  // The history reads an archived message from the log for as long as that has it.
+  const { base } = log
+  const all = new Map<string, Totals>()
+  for (const name of names) {
+    const selection = history.select({ filters: name === '' ? [] : [name], broadcasts: name === '', floors })
+    const row = archive.topics.all.get(name)
+    const archived = row ? history.archivedTotals(row, [0, base], selection) : { count: 0, bytes: 0 }
+    all.set(name, { ...archived, floor: selection.floorOf(name), last: 0 })
+    yield
+  }
+  if (names.length === 0) return all
+  yield* logTopics.walk([base, commit.applied], (name) => {
+    const totals = all.get(name)
+    return (
+      totals &&
+      (({ index, timestamp, count, bytes }) => {
+        const shown = Math.min(count, timestamp + count - 1 - totals.floor)
+        if (shown <= 0) return
+        totals.count += shown
+        totals.bytes += (bytes * shown) / count
+        totals.last = index + count - 1
+      })
+    )
+  })
+  return all
+}
+
+function shownPolicy({ filter, ageMs, messages, bytes }: RetentionPolicy): TopicReport['policy'] {
+  const finite = (limit: number): number | undefined => (limit === Infinity ? undefined : limit)
+  return { filter, ageMs: finite(ageMs), messages: finite(messages), bytes: finite(bytes) }
+}

@@ -1,0 +1,172 @@
+/**
+ * Publishes connects and disconnects to `$sys/clients`, while an ACL rule allows reading them.
+ *
+ * Every server derives the same events from the log, and keeps them until it sees their messages. Only the root
+ * publishes them. So they are in log order, include the clients of a crashed server, and survive a failover.
+ */
+import {
+  anonymous,
+  jsonForOneLine,
+  metaOf,
+  payloadOfRecord,
+  recipientOf,
+  serverNameOf,
+  unixMsOfTimestamp,
+  type LogIndex,
+  type LogRun,
+  type ServerId,
+} from '@jwp/protocol'
+import { clientsTopic, topicAt, uniformEnd } from '@jwp/protocol/internal'
+import type { LogProjection } from '../../replication/services.js'
+import type { ConnectionChange } from '../common/connection-change.js'
+import type { TableParts } from '../persistent/parts.js'
+
+/** The payload of a message. */
+interface ClientEvent {
+  readonly event: 'connected' | 'disconnected'
+  readonly clientId: string | undefined
+  readonly username: string
+  readonly protocol: 'mqtt' | 'jwp'
+  readonly server: string
+  readonly reason: string | undefined
+  readonly online: boolean
+  readonly time: string
+  readonly id: string
+}
+
+interface Pending {
+  readonly index: LogIndex
+  readonly session: string | undefined
+  readonly event: ClientEvent
+}
+
+const maxPerTurn = 512
+
+export class ClientsTopic implements LogProjection {
+  /** By id, in log order. */
+  readonly #pending = new Map<string, Pending>()
+  /** Those of them that this server has not published. */
+  readonly #unsent = new Map<string, Pending>()
+  /** The last entry that made an event, and how many it has made. */
+  #source = { index: 0, epoch: '', prefix: '', count: 0 }
+
+  constructor(private readonly needs: TableParts) {}
+
+  changed({ index, username, clientId, session, server, reason, isOnline }: ConnectionChange): void {
+    const { permissions, log, platform } = this.needs
+    if (!permissions.now.opensClients) return
+    const { epoch, timestamp } = log.at(index)!
+    const event: ClientEvent = {
+      event: reason === undefined ? 'connected' : 'disconnected',
+      clientId,
+      username,
+      protocol: session === undefined ? 'jwp' : 'mqtt',
+      server: serverNameOf(server as string as ServerId),
+      reason,
+      online: isOnline,
+      time: platform.isoTime(unixMsOfTimestamp(timestamp)),
+      id: this.#nextId(epoch, index),
+    }
+    const pending = { index, session, event }
+    this.#pending.set(event.id, pending)
+    this.#unsent.set(event.id, pending)
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    if (this.#pending.size === 0 && !this.needs.permissions.now.opensClients) return
+    let newest: string | undefined
+    for (let k = 0; k < run.count;) {
+      const end = uniformEnd(run, k)
+      if (topicAt(run, k) === clientsTopic)
+        for (; k < end; k++) {
+          const event = this.#eventIn(run.bodyAt(k))
+          if (event !== undefined && this.#pending.has(event.id)) newest = event.id
+          else if (event !== undefined) this.#correct(event, run.bodyAt(k), first + k)
+        }
+      k = end
+    }
+    // A root publishes in order, so all earlier events are in the log too.
+    for (const id of newest === undefined ? [] : this.#pending.keys()) {
+      this.#forget(id)
+      if (id === newest) break
+    }
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (const [id, { index }] of this.#pending) if (index > end) this.#forget(id)
+    this.#source.index = 0
+  }
+
+  restart(): void {
+    this.truncateTo(0)
+  }
+
+  /** A new root first applies the earlier terms, which may have the messages. One that shuts down leaves them to the next. */
+  get hasMore(): boolean {
+    if (this.#unsent.size === 0) return false
+    const { role, log, commit } = this.needs
+    return role.isRoot && !role.isLeaving && log.epochAt(commit.applied) === log.lastEpoch
+  }
+
+  flush(): void {
+    if (!this.hasMore) return
+    const { codec, platform, ownEntries } = this.needs
+    let count = 0
+    for (const [id, { event, session }] of this.#unsent) {
+      if (count++ === maxPerTurn) return
+      this.#unsent.delete(id)
+      const payload = platform.encodeUtf8(jsonForOneLine(event).slice(1, -1))
+      const body = codec.buildWithMeta(author, payload, session === undefined ? undefined : { session })!
+      ownEntries.publishActivity({ body, topic: clientsTopic, retain: undefined })
+    }
+  }
+
+  /**
+   * A merge appends the events of the other side, and an old root may repeat its own. If one is out of date, an event
+   * with the client's current state follows, so that the last event about a client is always right.
+   */
+  #correct(
+    { username, clientId, online, server: named }: ClientEvent,
+    body: Uint8Array,
+    index: LogIndex,
+  ): void {
+    const { platform, persistent, presence } = this.needs
+    const { session } = metaOf(body, platform)
+    const row = session === undefined ? undefined : persistent.sessions.get(session)
+    const owner =
+      session === undefined
+        ? presence.row(recipientOf(username, clientId))?.connections[0]?.[0]
+        : row?.endedAt === undefined
+          ? row?.home
+          : undefined
+    const isOnline = owner !== undefined
+    if (online === isOnline) return
+    const server = owner ?? row?.home ?? (named as ConnectionChange['server'])
+    const reason = isOnline ? undefined : (row?.reason ?? 'unknown')
+    this.changed({ index, username, clientId, session, server, reason, isOnline })
+  }
+
+  /** Undefined: a purge has removed its payload. */
+  #eventIn(body: Uint8Array): ClientEvent | undefined {
+    const { platform } = this.needs
+    const event = JSON.parse(platform.decodeUtf8(payloadOfRecord(body, platform))) as Partial<ClientEvent>
+    return event.id === undefined ? undefined : (event as ClientEvent)
+  }
+
+  /** The same at every server, and different in the logs of two sides of a partition. */
+  #nextId(epoch: string, index: LogIndex): string {
+    const source = this.#source
+    if (source.epoch !== epoch) source.prefix = this.needs.platform.sha256Hex(epoch).slice(-8)
+    source.count = source.index === index && source.epoch === epoch ? source.count + 1 : 1
+    source.epoch = epoch
+    source.index = index
+    return `${source.prefix}-${index}-${source.count}`
+  }
+
+  #forget(id: string): void {
+    this.#pending.delete(id)
+    this.#unsent.delete(id)
+  }
+}
+
+const author = { username: anonymous }

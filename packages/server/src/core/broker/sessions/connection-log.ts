@@ -1,0 +1,144 @@
+/**
+ * Reports logins, disconnects and refused subscriptions to the operator, and remembers why each client last
+ * disconnected. None of this is replicated.
+ */
+import { anonymous, serverNameOf, unixMsOfTimestamp, type ClientId, type ServerId } from '@jwp/protocol'
+import {
+  describeDisconnect,
+  type ClientIdentity,
+  type Disconnection,
+  type RefusedSubscription,
+} from '@jwp/protocol/internal'
+import type { EventClient, ServerEvent } from '../../base/events.js'
+import type { ClientState } from '../common/client-state.js'
+import { maxShownId, type ConnectionChange } from '../common/connection-change.js'
+import type { CommonParts } from '../common/parts.js'
+import { reasonOf, type Departure, type SessionListener } from '../common/session-listener.js'
+
+export interface PastConnection extends Pick<ClientIdentity, 'clientId' | 'protocol'> {
+  readonly username: string
+  readonly disconnect: Disconnection
+}
+
+/** About 10,000 clients. The oldest records are dropped. */
+const maxRememberedCharacters = 3_000_000
+const maxInfoLength = 200
+const maxRefusedFilters = 4
+
+export class ConnectionLog implements SessionListener {
+  /** By id and user, oldest first. As JSON, a record is compact and keeps no longer string in memory. */
+  readonly #past = new Map<string, string>()
+  #characters = 0
+  #prefix: string | undefined
+
+  constructor(
+    private readonly needs: Pick<
+      CommonParts,
+      'log' | 'lostServers' | 'outbox' | 'platform' | 'role' | 'self' | 'time'
+    >,
+  ) {}
+
+  /** Differs between servers, and between the runs of one. */
+  connectionOf(client: ClientId): string {
+    this.#prefix ??= this.needs.platform.sha256Hex(this.needs.self.id).slice(-8)
+    return `${this.#prefix}-${client}`
+  }
+
+  describe({ id, member, protocol = 'json', remoteHost }: ClientState): EventClient {
+    return {
+      username: member?.username ?? anonymous,
+      clientId: member?.clientId?.slice(0, maxShownId),
+      connection: this.connectionOf(id),
+      protocol,
+      address: remoteHost,
+    }
+  }
+
+  /** For a client whose adapter completes its login. */
+  accepted(client: ClientState): void {
+    this.#report({ event: 'login', ...this.describe(client) })
+  }
+
+  refused(client: ClientState, filters: readonly string[], reason: RefusedSubscription['reason']): void {
+    if (filters.length === 0) return
+    const shown = filters.slice(0, maxRefusedFilters).map((filter) => copyOf(filter.slice(0, 512)))
+    const earlier = (client.refusedFilters ?? []).filter(({ filter }) => !shown.includes(filter))
+    client.refusedFilters = [...earlier, ...shown.map((filter) => ({ filter, reason }))].slice(
+      -maxRefusedFilters,
+    )
+    const about = { filter: shown[0]!, count: filters.length, reason }
+    this.#report({ event: 'subscription-refused', ...this.describe(client), ...about })
+  }
+
+  clientLeft(client: ClientState, departure: Departure): void {
+    const { member, capabilities, holds, protocol = 'json' } = client
+    if (member === undefined || !(capabilities.receivesMessages || holds)) return
+    const { time, self } = this.needs
+    const who = this.describe(client)
+    const reason = reasonOf(departure)
+    const info = departure.info?.slice(0, maxInfoLength) ?? describeDisconnect(reason)
+    this.#report({ event: 'disconnect', ...who, reason, info })
+    const { username, clientId, address } = who
+    const disconnect = { reason, info, atMs: Math.round(time.nowMs), server: self.address.name, address }
+    this.#remember({ username, clientId, protocol, disconnect })
+  }
+
+  /**
+   * A lost server reports nothing, so the others remember its clients.
+   * @returns the change, with a better reason if the client has returned before the log declared its server gone
+   */
+  changed(change: ConnectionChange): ConnectionChange {
+    const { log, role, self, lostServers } = this.needs
+    const { index, username, clientId, session, server: owner } = change
+    if (owner === self.publisher || (change.reason !== 'server-lost' && change.reason !== 'taken-over'))
+      return change
+    const server = serverNameOf(owner as string as ServerId)
+    if (change.reason === 'taken-over' && !(change.isOnline && lostServers.isLost(server))) return change
+    const [reason, info] = ['server-lost', `its server ${server} crashed or was partitioned`]
+    const protocol = session === undefined ? 'json' : 'mqtt'
+    const atMs = unixMsOfTimestamp(log.at(index)!.timestamp)
+    this.#remember({ username, clientId, protocol, disconnect: { reason, info, atMs, server } })
+    if (role.isRoot) this.#report({ event: 'disconnect', username, clientId, reason, info })
+    return { ...change, reason }
+  }
+
+  /** @param id a client id, or the name of a user that has logged in without one */
+  pastOf(id: string): PastConnection[] {
+    const prefix = JSON.stringify(id)
+    const found: PastConnection[] = []
+    for (const [key, record] of this.#past)
+      if (key.startsWith(prefix, 1)) found.push(JSON.parse(record) as PastConnection)
+    return found
+  }
+
+  #remember(past: PastConnection): void {
+    const { username, clientId, protocol } = past
+    if (clientId === undefined && username === anonymous) return
+    const key = JSON.stringify([clientId ?? username, username, protocol === 'mqtt', clientId === undefined])
+    const record = JSON.stringify(past)
+    this.#forget(key)
+    this.#past.set(key, record)
+    this.#characters += key.length + record.length
+    if (this.#characters <= maxRememberedCharacters) return
+    // In one step, since finding the oldest key of a map passes all that were deleted before it.
+    for (const oldest of this.#past.keys()) {
+      if (this.#characters < 0.9 * maxRememberedCharacters) return
+      this.#forget(oldest)
+    }
+  }
+
+  #forget(key: string): void {
+    const record = this.#past.get(key)
+    if (record === undefined) return
+    this.#past.delete(key)
+    this.#characters -= key.length + record.length
+  }
+
+  /** These events change no state, so they do not ask for a full turn as `outbox.report` does. */
+  #report(event: ServerEvent): void {
+    this.needs.outbox.push({ type: 'report', event })
+  }
+}
+
+/** A substring would keep the whole request in memory. */
+const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as string

@@ -1,0 +1,53 @@
+/** Runs the core's queries in short slices between turns, so that they do not delay live messages. */
+import type { Job } from '../../core/broker/monitoring/job.js'
+
+const sliceMs = 0.5
+const maxJobs = 64
+/** A job that takes longer is abandoned. */
+export const jobLimitMs = 20_000
+
+/** The request may succeed later, or with a narrower selection. */
+export class Busy extends Error {}
+
+interface Running {
+  readonly job: Job<unknown>
+  readonly untilMs: number
+  readonly resolve: (result: never) => void
+  readonly reject: (error: unknown) => void
+}
+
+export class JobRunner {
+  /** They take turns, so that a long one holds up no other. */
+  readonly #jobs: Running[] = []
+  #next: NodeJS.Immediate | undefined
+
+  /** @throws Busy */
+  run<Result>(job: Job<Result>): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      if (this.#jobs.length >= maxJobs) throw new Busy(`${maxJobs} queries are already running: try again`)
+      this.#jobs.push({ job, resolve, reject, untilMs: performance.now() + jobLimitMs })
+      this.#next ??= setImmediate(this.#slice)
+    })
+  }
+
+  close(): void {
+    clearImmediate(this.#next)
+    for (const { reject } of this.#jobs.splice(0)) reject(new Busy('the server is shutting down'))
+  }
+
+  readonly #slice = (): void => {
+    const running = this.#jobs.shift()!
+    const endMs = performance.now() + sliceMs
+    try {
+      if (endMs > running.untilMs)
+        throw new Busy(`the query took more than ${jobLimitMs / 1_000} s: narrow it`)
+      let step = running.job.next()
+      while (step.done !== true && performance.now() < endMs) step = running.job.next()
+      if (step.done === true) running.resolve(step.value as never)
+      else this.#jobs.push(running)
+    } catch (error) {
+      running.reject(error)
+    }
+    this.#next = this.#jobs.length === 0 ? undefined : setImmediate(this.#slice)
+  }
+}

@@ -1,0 +1,33 @@
+/**
+ * An operator's query on a link between servers. It follows a STATUS with the right secret, whose result says whether the
+ * server takes queries: those of earlier releases do not. The core never sees these messages.
+ */
+
+export interface QueryMessage {
+  readonly type: 'QUERY'
+  readonly id: number
+  /** As JSON. */
+  readonly query: string
+}
+
+/** With either the answer as JSON, or an error. */
+export interface QueryResult {
+  readonly type: 'QUERY_RESULT'
+  readonly id: number
+  readonly answer?: string
+  readonly error?: string
+}
+
+/** The field of STATUS_RESULT. */
+export const takesQueries = { takesQueries: true } as const
+
+const fieldOf = (raw: unknown, name: string): unknown => (raw as Record<string, unknown> | null)?.[name]
+
+export const isQuery = (raw: unknown): raw is QueryMessage =>
+  fieldOf(raw, 'type') === 'QUERY' &&
+  typeof fieldOf(raw, 'id') === 'number' &&
+  typeof fieldOf(raw, 'query') === 'string'
+
+export const isQueryResult = (raw: unknown): raw is QueryResult => fieldOf(raw, 'type') === 'QUERY_RESULT'
+
+export const offersQueries = (raw: unknown): boolean => fieldOf(raw, 'takesQueries') === true

@@ -1,0 +1,237 @@
+/** What `jwp clients` reports, compared with what the clients then receive. */
+import { Random } from '@jwp/protocol'
+import test from 'ava'
+import { mergePages, PageCollector, type SortKey } from '#dist/core/broker/monitoring/paging.js'
+import { HistoryCore, numbersOf, range } from './support/history-core.js'
+import { connect, disconnect, publish, scene, subscribe } from './support/mqtt-scene.js'
+import { operatorOf } from './support/operator-queries.js'
+
+const roomy = { retentionBytes: 64_000_000 }
+
+test('clients: an anonymous MQTT client is listed with its filters, window and will', (t) => {
+  const { s } = scene()
+  const will = { topic: 'last', payload: Buffer.of(0, 255), qos: 1, retain: true, delaySeconds: 5 } as const
+  connect(
+    s,
+    { receiveMaximum: 24, keepAliveSeconds: 600, will },
+    subscribe(1, { filter: 'a/+' }),
+    subscribe(1, { filter: '$share/g/jobs' }),
+  )
+  t.like(operatorOf(s).clients({ protocol: 'mqtt' }), [
+    { id: 'device', username: 'anonymous', state: 'connected', server: 'me', subscriptions: 2, lag: 0 },
+    { id: 'publisher', subscriptions: 0 },
+  ])
+  t.like(operatorOf(s).show('device'), {
+    filters: [
+      { filter: 'a/+', qos: 1, isDurable: true },
+      { filter: 'jobs', group: 'g' },
+    ],
+    window: 24,
+    mqtt: { version: '5.0', keepAliveSeconds: 600, expiryMs: 3_600_000 },
+    will: { topic: 'last', qos: 1, retain: true, delayMs: 5_000, payload: { encoding: 'hex', data: '00ff' } },
+  })
+  t.like(operatorOf(s).clients({ topic: 'a/b' }), [{ id: 'device' }, undefined])
+})
+
+for (const count of [1_000, 5_000])
+  test(`clients: lag counts exactly the unsent of ${count} messages, in the queue and in the log`, (t) => {
+    const { s } = scene(roomy)
+    connect(s, { receiveMaximum: 24 }, subscribe(1), subscribe(1, { filter: '+' }))
+    s.mqttPublisher()(
+      1,
+      range(0, 2 * count).map((k) => (k % 2 === 0 ? 't' : 'other/topic')),
+      'x',
+    )
+    const operator = operatorOf(s)
+    t.like(operator.clients({}, 'lag')[0], {
+      id: 'device',
+      inFlight: 24,
+      lag: count - 24,
+      isLagUpperBound: undefined,
+    })
+    t.is(operator.clients({ isLagging: true }).length, 1)
+    t.like(s.lone.core.loadReport(0).slowReaders, [{ device: 'device', behind: count - 24 }])
+    t.is(operator.why('device', 't').short, 'later window-full subscribed')
+  })
+
+for (let seed = 1; seed <= 12; seed++)
+  test(`clients: the lag of an offline session is what it gets on its return, seed ${seed}`, (t) => {
+    const random = new Random(seed)
+    const { s, say, pushOutOfLog } = scene(seed % 2 === 0 ? roomy : {})
+    const filters = ['a/+', 'a/1', '+/2', 'b/#'].filter((_, k) => k === 0 || random.below(2) === 0)
+    const first = connect(
+      s,
+      { receiveMaximum: 3 },
+      ...filters.map((filter) => subscribe(1, { filter })),
+      subscribe(0, { filter: 'c/1' }),
+    )
+    const traffic = (count: number, most: number): void => {
+      for (let k = 0; k < count; k++)
+        say(
+          publish('x', (1 - random.below(most)) as 0 | 1, {
+            topic: `${'abc'[random.below(3)]}/${random.below(3)}`,
+          }),
+        )
+    }
+    traffic(20, 1)
+    first.acknowledge()
+    first.send(disconnect)
+    traffic(40, 2)
+    pushOutOfLog()
+    traffic(40, 2)
+    const [{ lag, isLagUpperBound } = { lag: NaN }] = operatorOf(s).offline()
+    const second = connect(s)
+    s.lone.pass(2_000)
+    const received = second.send().filter((line) => line.includes('q1')).length
+    t.true(received > 0)
+    if (isLagUpperBound === true) t.true(lag >= received)
+    else t.is(lag, received)
+    t.false(isLagUpperBound === true && seed % 2 === 0)
+  })
+
+test('clients: an offline device waits only for its own messages, also in `jwp users`', (t) => {
+  const s = new HistoryCore()
+  const phone = s.logIn('ann')
+  phone({ command: 'SUBSCRIBE', filters: ['mine'], durable: true })
+  phone({ command: 'LOGOUT' })
+  s.publish('mine', 2)
+  s.publish('other', 200)
+  s.publish('mine', 1)
+  t.like(operatorOf(s).show('phone'), { state: 'offline', lag: 3, lastDisconnect: { reason: 'normal' } })
+  t.like(s.lone.core.users.find('ann')!.recipients, [{ device: 'phone', owed: 3 }])
+  t.is(operatorOf(s).why('phone', 'mine').short, 'later offline subscribed')
+  s.logIn('ann')
+  t.is(numbersOf([...s.lone.linesOfLast()]).length, 3)
+  t.like(operatorOf(s).show('ann'), { state: 'connected', lag: 0, inFlight: 3 })
+})
+
+test('clients: a library client with a full window lags by its own topics', (t) => {
+  const s = new HistoryCore(roomy)
+  s.logIn('ann', { subscribe: ['mine'], window: 10 })
+  s.publish((k) => (k % 3 === 0 ? 'mine' : 'other'), 300, 'x')
+  const received = numbersOf([...s.lone.linesOfLast()]).length
+  t.like(operatorOf(s).show('phone'), { lag: 100 - received, inFlight: received, window: 10 })
+  t.like([...s.lone.core.users.here()], [{ device: 'phone', behind: 100 - received }])
+  t.is(operatorOf(s).why('phone', 'mine').short, 'later window-full subscribed')
+})
+
+test('clients: why names the nearest filter, the denying rule and a refused subscription', (t) => {
+  const { s } = scene()
+  s.setReadRule('deny', 'secret/#')
+  s.setReadRule('deny', 'dev/{client}/key')
+  const filters = ['x', 'Home/+/temp', 'home/kitchen/door/state', 'dev/#', 'secret/plans', '$share/g/jobs']
+  connect(s, {}, ...filters.map((filter) => subscribe(1, { filter })))
+  const why = (topic: string) => operatorOf(s).why('device', topic)
+  t.is(why('dev/device/state').short, 'yes subscribed')
+  t.is(why('jobs').short, 'maybe shared')
+  t.like(why('home/kitchen/temp'), { short: 'no no-filter', reasons: [{ filter: 'Home/+/temp' }] })
+  t.like(why('dev/device/key'), {
+    short: 'no acl',
+    reasons: [{ rule: { who: 'everyone', filter: 'dev/{client}/key' } }],
+  })
+  t.like(why('secret/plans').reasons, [{ rule: { filter: 'secret/#' } }, { filter: 'secret/plans' }])
+  t.is(why('$user/ann').reasons[0]!.code, 'acl')
+  t.like(s.events.at(-1), {
+    event: 'subscription-refused',
+    clientId: 'device',
+    filter: 'secret/plans',
+    reason: 'acl',
+  })
+  s.setReadRule('default', 'secret/#')
+  t.regex(why('secret/plans').reasons[0]!.info, /must subscribe again/)
+})
+
+test('clients: why tells what is kept for an offline session', (t) => {
+  const { s } = scene()
+  connect(s, {}, subscribe(1), subscribe(0, { filter: 'live' })).send(disconnect)
+  connect(s, { clientId: 'clean', sessionExpirySeconds: 0 }, subscribe(1)).close()
+  const { why } = operatorOf(s)
+  t.deepEqual(
+    [why('device', 't'), why('device', 'live'), why('device', 'u'), why('clean', 't')].map(
+      ({ short }) => short,
+    ),
+    ['later offline subscribed', 'no offline subscribed', 'no offline no-filter', 'no offline'],
+  )
+})
+
+test('clients: each way to disconnect has its reason, and that of a session survives a restart', (t) => {
+  const { s } = scene()
+  const as = (clientId: string, keepAliveSeconds = 0) => connect(s, { clientId, keepAliveSeconds })
+  as('normal').send(disconnect)
+  as('connection-closed').close()
+  as('keep-alive-timeout', 1)
+  as('protocol-error').send({ type: 'violation', reason: 0x81, info: 'a bad packet' })
+  as('kicked')
+  const { connection } = operatorOf(s).show('kicked')
+  const action = { does: 'kick', connection: connection!, id: 'kicked', why: 'a test', by: 'ops' } as const
+  s.lone.turn({ type: 'client-action', request: 1, action })
+  as('taken-over')
+  as('taken-over')
+  s.lone.pass(3_000)
+  const reasons = ['normal', 'connection-closed', 'keep-alive-timeout', 'protocol-error', 'kicked']
+  for (const reason of [...reasons, 'taken-over']) {
+    t.is(operatorOf(s).show(reason).lastDisconnect?.reason, reason)
+    t.true(
+      s.events.some(
+        (event) => event.event === 'disconnect' && event.clientId === reason && event.reason === reason,
+      ),
+    )
+  }
+  t.like(s.lone.core.auditTrail().at(-1), { by: 'ops', says: 'clients kick kicked: a test' })
+  const restarted = operatorOf(s.restarted())
+  for (const reason of reasons)
+    t.like(restarted.show(reason), { state: 'offline', lastDisconnect: { reason } })
+})
+
+test('clients: an id that two users have is ambiguous, until a user or connection is named', (t) => {
+  const s = new HistoryCore()
+  s.logIn('ann')
+  s.logIn('bob')
+  const { find } = operatorOf(s)
+  const both = find({ id: 'phone' }).map(({ client }) => client)
+  t.deepEqual(
+    both.map(({ username }) => username),
+    ['ann', 'bob'],
+  )
+  for (const lookup of [{ id: 'phone', username: 'bob' }, { id: both[1]!.connection! }, { id: 'bob' }])
+    t.deepEqual(
+      find(lookup).map(({ client }) => client.username),
+      ['bob'],
+    )
+  t.deepEqual(find({ id: 'phon' }), [])
+})
+
+test('clients: the memory of past connections is bounded, and keeps the newest', (t) => {
+  const s = new HistoryCore(roomy)
+  const idOf = (k: number): string => String(k).padEnd(256, 'x')
+  for (let k = 0; k < 5_000; k++) connect(s, { clientId: idOf(k), sessionExpirySeconds: 0 }).close()
+  t.deepEqual(
+    [0, 4_999].map((k) => operatorOf(s).find({ id: idOf(k) }).length),
+    [0, 1],
+  )
+})
+
+test('paging: merged pages of several servers give each item once, in order', (t) => {
+  const random = new Random(1)
+  const keys = range(0, 500).map((k): SortKey => [random.below(20), `n${k}`])
+  for (const isDescending of [false, true]) {
+    const seen: SortKey[] = []
+    for (let hasMore = true; hasMore;) {
+      const request = { sort: 'n', isDescending, limit: 7, after: seen.at(-1) }
+      const pages = [0, 1, 2].map((server) => {
+        const collector = new PageCollector<number>(request)
+        for (const [k, key] of keys.entries()) if (k % 3 === server) collector.add(key, k)
+        return collector.page
+      })
+      const page = mergePages(request, pages)
+      t.is(page.total, 500)
+      seen.push(...page.entries.map(([key]) => key))
+      hasMore = page.hasMore
+    }
+    const sign = isDescending ? -1 : 1
+    t.deepEqual(
+      seen,
+      keys.toSorted((a, b) => sign * (Number(a[0]) - Number(b[0])) || (a[1] < b[1] ? -1 : 1)),
+    )
+  }
+})

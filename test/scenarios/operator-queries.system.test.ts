@@ -1,0 +1,183 @@
+/** The operator API for clients and topics, across real servers. */
+import { register } from '@jwp/client'
+import type { ClientAnswer, ClientPage, MessagePage, TopicPage, WhyAnswer } from '@jwp/protocol/internal'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { callApi, operatorFlags } from '../support/operator-api.js'
+import { RawMqtt } from '../support/raw-mqtt.js'
+import { RealNetwork } from '../support/real-network.js'
+import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
+
+/** Only a has a token that the test knows. */
+async function setUp(t: ExecutionContext, flags: string[] = []) {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  const { port: a } = await network.startServer('a', undefined, ['--name', 'a', ...operatorFlags, ...flags])
+  const { port: b } = await network.startServer('b', 'a', ['--name', 'b', ...flags])
+  const { port: c } = await network.startServer('c', 'b', ['--name', 'c', ...flags])
+  return { network, a, b, c }
+}
+
+test.serial('one server lists, pages and kicks the clients of every protocol in the cluster', async (t) => {
+  const { network, a, b, c } = await setUp(t)
+  const account = { username: 'ann', secret: 'a long password' }
+  await register({ servers: [`localhost:${b}`], ...account })
+  await readerOf(await libraryAt(t, b, { ...account, device: 'phone', broadcasts: false }), 'dev/#')
+  const devices = await Promise.all(
+    [a, b, c, c, c].map((port, k) => mqttAt(t, port, `dev/${k}`, { clientId: `lamp-${k}` })),
+  )
+  const stop = new AbortController()
+  t.teardown(() => stop.abort())
+  await fetch(`http://127.0.0.1:${c}/events?subscribe=dev/3`, { signal: stop.signal })
+
+  const pages = [await callApi<ClientPage>(a, '/clients?limit=3&sort=server')]
+  while (pages.at(-1)!.next !== undefined)
+    pages.push(await callApi(a, `/clients?limit=3&sort=server&cursor=${pages.at(-1)!.next}`))
+  t.like(pages, Array(3).fill({ total: 7, unanswered: [] }))
+  t.deepEqual(
+    pages
+      .flatMap(({ clients }) => clients.map((it) => `${it.server} ${it.protocol} ${it.clientId ?? ''}`))
+      .sort(),
+    [
+      'a mqtt lamp-0',
+      'b json phone',
+      'b mqtt lamp-1',
+      'c mqtt lamp-2',
+      'c mqtt lamp-3',
+      'c mqtt lamp-4',
+      'c sse ',
+    ],
+  )
+  t.like(await callApi<ClientAnswer>(a, '/clients/show?id=lamp-3'), {
+    client: { address: '127.0.0.1', filters: [{ filter: 'dev/3' }] },
+  })
+  t.like(await callApi<WhyAnswer>(a, '/clients/why?id=lamp-3&topic=dev/4'), {
+    verdict: 'no',
+    reasons: [{ filter: 'dev/3' }],
+  })
+
+  t.is(
+    (await callApi(a, '/messages', { topic: 'dev/3', payload: 'on', retain: true, by: 'ops' })).status,
+    200,
+  )
+  t.is((await devices[3]!.next()).payload.toString(), 'on')
+  t.like(await callApi<TopicPage>(a, '/topics'), {
+    topics: [{ topic: 'dev/3', messages: 1, subscribers: 3, retained: { payload: { data: 'on' } } }],
+  })
+  t.like(await callApi<MessagePage>(a, '/messages?filter=dev/%23'), {
+    messages: [{ topic: 'dev/3', retain: true }],
+  })
+
+  t.is((await callApi(a, '/clients/kick', { id: 'lamp-3', why: 'a test', by: 'ops' })).status, 200)
+  t.like(await callApi(a, '/clients/show?id=lamp-3'), {
+    client: { state: 'offline', lastDisconnect: { reason: 'kicked', server: 'c' } },
+  })
+  t.like(await callApi(a, '/clients/kick', { id: 'lamp-3' }), {
+    status: 409,
+    error: '"lamp-3" is not connected',
+  })
+  t.like(await callApi(a, '/clients'), { total: 6 })
+  const { changes } = await callApi<{ changes: { by: string; says: string }[] }>(a, '/log?admin')
+  t.deepEqual(
+    changes.flatMap(({ by, says }) => (by === 'ops' ? [says] : [])),
+    ['publish dev/3 --retain: 2 bytes', 'clients kick lamp-3: a test'],
+  )
+  await eventually('the log shows the kick', () =>
+    /client id "lamp-3" \(mqtt from 127.0.0.1\): kicked/.test(network.server('c').printed()),
+  )
+})
+
+test.serial(
+  'a stopped server is named, and the clients of a killed one are reported as disconnected',
+  async (t) => {
+    const { network, a, b, c } = await setUp(t, ['--mqtt-will-grace', '500ms'])
+    await callApi(a, '/access', {
+      who: 'everyone',
+      may: 'subscribe',
+      filter: '$sys/clients',
+      verdict: 'allow',
+    })
+    const backEnd = await mqttAt(t, b, '$sys/clients', { clientId: 'back-end' })
+    const nextEvent = await readerOf(await libraryAt(t, a), '$sys/clients')
+    await new RawMqtt(t, c, 4).connect({ clientId: 'lamp', clean: false })
+
+    network.server('c').child.kill('SIGSTOP')
+    const page = await callApi<ClientPage>(a, '/clients?protocol=mqtt')
+    t.like(page, { total: 1, unanswered: [{ server: 'c' }] })
+    t.like(await callApi(a, '/clients/why?id=lamp&topic=t'), {
+      verdict: 'maybe',
+      client: { state: 'unreachable', server: 'c' },
+    })
+    t.is((await callApi(a, '/clients/kick', { id: 'lamp' })).status, 503)
+
+    await network.kill('c')
+    const readers = [
+      async () => JSON.parse((await backEnd.next()).payload.toString()) as Record<string, unknown>,
+      async () => (await nextEvent()).activity,
+    ]
+    for (const read of readers) {
+      const events = []
+      while (events.length < 2) events.push(...[await read()].filter(({ clientId }) => clientId === 'lamp'))
+      t.like(events, [
+        { event: 'connected', server: 'c', online: true },
+        { event: 'disconnected', reason: 'server-lost', online: false },
+      ])
+    }
+    t.like(await callApi(a, '/clients/show?id=lamp'), {
+      client: { state: 'offline', lastDisconnect: { reason: 'server-lost' } },
+      unanswered: [{ server: 'c' }],
+    })
+  },
+)
+
+test.serial(
+  'only the operator token or an operator pass opens the routes, and bad input gets a clear error',
+  async (t) => {
+    const network = new RealNetwork(t)
+    await network.startClock()
+    const statusToken = 'a-token-that-shows-only-status'
+    const { port } = await network.startServer('a', undefined, operatorFlags)
+    await network.startServer('b', 'a', [...operatorFlags, '--http-token', statusToken])
+    const passFor = async (body: object): Promise<string> => {
+      const { code } = await callApi<{ code: string }>(port, '/tree/code', body)
+      return (await callApi<{ pass: string }>(port, '/tree/pass', { code })).pass
+    }
+    const [statusPass, operatorPass] = [await passFor({}), await passFor({ operator: true })]
+    for (const path of [
+      '/clients',
+      '/clients/show?id=a',
+      '/clients/why?id=a&topic=t',
+      '/topics',
+      '/topics/tree',
+      '/messages',
+      '/groups',
+    ]) {
+      t.is((await callApi(port, path, undefined, statusPass)).status, 403, path)
+      t.is((await callApi(network.server('b').port, path, undefined, statusToken)).status, 403, path)
+      t.not((await callApi(port, path, undefined, operatorPass)).status, 403, path)
+    }
+    for (const path of ['/clients/kick', '/messages'])
+      t.is((await callApi(port, path, {}, statusPass)).status, 403, path)
+    for (const path of ['/backup', '/users', '/access'])
+      t.is((await callApi(port, path, undefined, operatorPass)).status, 403, path)
+    t.is((await callApi(port, '/tree/code', { operator: true }, operatorPass)).status, 403)
+
+    for (const [path, status, error] of [
+      ['/clients?cursor=abc', 400, /^invalid cursor/],
+      ['/clients?sort=size', 400, /^sort must be one of id, /],
+      ['/clients?limit=0', 400, /^limit must be/],
+      ['/clients?usr=ann', 400, /^unknown parameter "usr"/],
+      ['/clients?server=z', 404, /^there is no server "z"/],
+      ['/clients/show', 400, /^an id is required/],
+      ['/clients/show?id=nobody', 404, /^there is no client "nobody"$/],
+      ['/clients/why?id=a&topic=a/%2B', 400, /^a topic must not contain/],
+      ['/topics?filter=a/%23/b', 400, /# must be the last level/],
+      ['/messages?before=1', 400, /^invalid cursor/],
+    ] as const) {
+      const answer = await callApi(port, path)
+      t.is(answer.status, status, path)
+      t.regex(answer.error!, error)
+    }
+    t.like(await callApi(port, '/messages', { topic: '$sys/clients', payload: '' }), { status: 400 })
+  },
+)
