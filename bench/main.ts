@@ -13,6 +13,7 @@ import { runHistory } from './history/index.js'
 import { runScaling } from './history/scaling.js'
 import { peersUsage, runPeers } from './peers/index.js'
 import { measureLivePage } from './live-page.js'
+import { measureOperatorQueries } from './operator-queries.js'
 import { measurePlayground } from './playground.js'
 import { runQuotas } from './quotas.js'
 import { measureReconnect } from './reconnect.js'
@@ -26,6 +27,7 @@ const benches: Readonly<Record<string, (rounds: number) => Promise<Spread[]>>> =
   'silent-cut': measureSilentCut,
   clock: measureFailover,
   'live-page': measureLivePage,
+  'operator-queries': measureOperatorQueries,
   playground: measurePlayground,
 }
 

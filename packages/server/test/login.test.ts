@@ -102,6 +102,7 @@ class Bench extends Ground {
       durableSubscriptions: { of: () => [] },
       forgottenDevices: { missedBy: () => 0 },
       clientWindows: { begin: () => undefined },
+      connectionLog: { describe: ({ member }: ClientState) => ({ username: member!.username }) },
       ownRules: { begin: () => undefined },
       presenceRights: { begin: () => true },
       loginEnds: { begin: () => undefined, expiryOf: () => ({}) },

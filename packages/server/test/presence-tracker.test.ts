@@ -150,7 +150,9 @@ test("a confirming client's position is its last confirmation, capped at the las
   bench.tracker.confirmed(client, 90)
   bench.said = []
   bench.tracker.leave(client)
-  t.deepEqual(bench.said, [['logout', { connection: 1, at: at(40), recipient: 'user1' }]])
+  t.deepEqual(bench.said, [
+    ['logout', { connection: 1, at: at(40), recipient: 'user1', reason: 'connection-closed' }],
+  ])
 })
 
 test('a truncation lowers the confirmed position', (t) => {
@@ -321,7 +323,10 @@ test('a connection that the server closes is logged out once it has ended, at a 
     t.true(bench.tracker.isAnyEnding)
     bench.tracker.ended(asClientId(1), isReset)
     t.deepEqual(bench.said, [
-      ['logout', { connection: 1, at: at(position), moving: true, recipient: 'user1' }],
+      [
+        'logout',
+        { connection: 1, at: at(position), moving: true, recipient: 'user1', reason: 'connection-closed' },
+      ],
     ])
     t.false(bench.tracker.isAnyEnding)
     bench.tracker.ended(asClientId(1), isReset)
@@ -339,18 +344,24 @@ test('a closing connection that does not end within a second counts as fully del
   t.deepEqual(bench.said, [])
   bench.nowMs = dueMs
   bench.tracker.tick()
-  t.deepEqual(bench.said, [['logout', { connection: 1, at: at(10), recipient: 'user1' }]])
+  t.deepEqual(bench.said, [
+    ['logout', { connection: 1, at: at(10), recipient: 'user1', reason: 'connection-closed' }],
+  ])
   t.is(bench.tracker.nextDeadlineMs(), undefined)
 })
 
 test('a closing connection is logged out at once if its client confirms or has no unsettled writes', (t) => {
   const bench = twoThatEnd()
   bench.tracker.leave(asClientId(2), { isEnding: true })
-  t.deepEqual(bench.said, [['logout', { connection: 2, at: at(9), recipient: 'user2' }]])
+  t.deepEqual(bench.said, [
+    ['logout', { connection: 2, at: at(9), recipient: 'user2', reason: 'connection-closed' }],
+  ])
   bench.settled = 10
   bench.said = []
   bench.tracker.leave(asClientId(1), { isEnding: true })
-  t.deepEqual(bench.said, [['logout', { connection: 1, at: at(10), recipient: 'user1' }]])
+  t.deepEqual(bench.said, [
+    ['logout', { connection: 1, at: at(10), recipient: 'user1', reason: 'connection-closed' }],
+  ])
 })
 
 test('the mark of a closing connection covers only settled writes, and a truncation lowers it', (t) => {
@@ -364,7 +375,9 @@ test('the mark of a closing connection covers only settled writes, and a truncat
   bench.said = []
   bench.tracker.truncateTo(5)
   bench.tracker.ended(asClientId(1), false)
-  t.deepEqual(bench.said, [['logout', { connection: 1, at: at(5), recipient: 'user1' }]])
+  t.deepEqual(bench.said, [
+    ['logout', { connection: 1, at: at(5), recipient: 'user1', reason: 'connection-closed' }],
+  ])
 })
 
 test('confirmations do not carry over to a restarted log', (t) => {

@@ -57,6 +57,8 @@ const programs = {
   visitor: VisitorClient,
 } as const
 
+const watchRule = { who: 'everyone', may: 'subscribe', filter: '$sys/clients', verdict: 'allow' } as const
+
 export class World implements FaultScene {
   readonly plan: WorldPlan
   readonly queue = new EventQueue(worldStartMs)
@@ -147,6 +149,10 @@ export class World implements FaultScene {
         alive[server % Math.max(1, alive.length)]?.receive({ type: 'change-access', request: 0, change })
       })
     }
+    if (plan.isWatched === true)
+      this.queue.after(1_000, () =>
+        this.alive()[0]?.receive({ type: 'change-access', request: 0, change: watchRule }),
+      )
     this.#startEventSource(plan.rooms?.eventSource)
     this.#startMembers(plan.members)
     for (let k = 0; k < (plan.counters ?? 0); k++)

@@ -11,6 +11,7 @@ import { mqttMutants } from './mutants/mqtt.js'
 import type { Mutant } from './mutants/mutant.js'
 import { placementMutants } from './mutants/placement.js'
 import { presenceMutants } from './mutants/presence.js'
+import { connectionEventsMutants } from './mutants/connection-events.js'
 import { quotaMutants } from './mutants/quotas.js'
 import { roomsMutants } from './mutants/rooms.js'
 import { strictMutants } from './mutants/strict.js'
@@ -50,6 +51,7 @@ export const mutants: readonly Mutant[] = [
   ...mqttMutants,
   ...placementMutants,
   ...presenceMutants,
+  ...connectionEventsMutants,
   ...quotaMutants,
   ...roomsMutants,
   ...strictMutants,

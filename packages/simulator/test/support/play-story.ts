@@ -34,6 +34,10 @@ function planFor(commands: readonly Command[]): WorldPlan {
     ...quietPlan,
     // MQTT sessions expire with the backlog.
     ...(commands.some(({ verb }) => verb === 'mqtt') && { limits: { backlogMs: 3_600_000 } }),
+    ...(commands.some(({ verb }) => verb === 'watch') && {
+      isWatched: true,
+      timing: { lostForMs: 3_600_000 },
+    }),
     seed,
     faults: [],
   }
@@ -69,7 +73,7 @@ export function playStory(commands: readonly Command[]): PlayedStory {
   }
 }
 
-const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'show', 'seed'])
+const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'watch', 'show', 'seed'])
 
 class Stage {
   readonly #world: World
@@ -135,6 +139,9 @@ class Stage {
         return this.#ask(third, first, 'REGISTER', 'right')
       case 'login':
         return this.#ask(third, first, 'LOGIN', /"(.*)"/.exec(rest)?.[1] ?? '')
+      case 'watch':
+        // The world adds the rule after its first second.
+        return world.advance(1_200)
       case 'purge': {
         const change = { does: 'purge', filter: first, by: 'operator' } as const
         return this.#server(third).receive({ type: 'change-retention', request: 0, change })

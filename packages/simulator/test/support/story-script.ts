@@ -13,6 +13,7 @@
  *   publish  m team/red "hello"       it publishes at QoS 2
  *   worker   w at b for jobs/#        a member of the group "g": a job takes 100 ms, and every third fails both attempts
  *   member   x at a dies after 9ms    joins the room "lobby" and watches it; without "dies", it lives on
+ *   watch                             an operator opens $sys/clients to everyone
  *   register ann at b                 as a user of that name would, and hangs up; the secret is "right"
  *   login    ann at e with "right"    so does this
  *   purge    team/# at b              an operator purges these topics

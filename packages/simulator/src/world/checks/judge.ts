@@ -13,6 +13,7 @@ import { isOneHistory, type CheckedRun } from './checker.js'
 import { ClockHonesty } from './clock-honesty.js'
 import { CompareAndSet } from './compare-and-set.js'
 import { Completeness } from './completeness.js'
+import { ConnectionEvents } from './connection-events.js'
 import type { GuaranteeCoverage } from './coverage.js'
 import { Credentials } from './credentials.js'
 import { NoCrash } from './no-crash.js'
@@ -43,6 +44,7 @@ import { MqttAcknowledgements } from './mqtt-acknowledgements.js'
 import { MqttDelivery } from './mqtt-delivery.js'
 import { MqttMerges } from './mqtt-merges.js'
 import { MqttWills } from './mqtt-wills.js'
+import { OperatorQueries } from './operator-queries.js'
 import type { OrderPromise } from './order-precondition.js'
 import { PlainDelivery } from './plain-delivery.js'
 import { PresenceTables } from './presence-tables.js'
@@ -186,6 +188,7 @@ export class Judge {
   readonly #quotas = new Quotas(this.#run)
   readonly #jobs = new GroupJobs(this.#run)
   readonly #compareAndSet = new CompareAndSet(this.#run)
+  readonly #queries = new OperatorQueries(this.#run)
   readonly #roomPresence = new RoomPresence(this.#run)
   readonly #liveness = new Liveness(this.#run)
   readonly #founders = new Founders(this.#run)
@@ -227,6 +230,7 @@ export class Judge {
     this.#jobs,
     this.#founders,
     this.#roomPresence,
+    this.#queries,
     this.#liveness,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
@@ -286,6 +290,8 @@ export class Judge {
     this.#founders.judge(log)
     this.#compareAndSet.judge(log)
     this.#roomPresence.judge()
+    this.#queries.judge()
+    new ConnectionEvents(this.#run).judge(log)
     new ExpiredSessions(this.#run).judge(log)
     this.#presence.judge()
     this.#backlog.judge(log)

@@ -56,8 +56,15 @@ const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
   if (families.includes('outages')) return drawOutages(seed, families.includes('strict'))
-  const plan = drawInAnyMode(seed, families)
+  const plan = withWatcher(drawInAnyMode(seed, families))
   return families.includes('strict') ? withStrict(plan) : plan
+}
+
+/** Connection events need feature level 6. */
+function withWatcher(plan: WorldPlan): WorldPlan {
+  const hasClients = plan.mqttClients !== undefined || plan.users !== undefined
+  const isCurrent = plan.servers.every(({ speaks }) => speaks === undefined)
+  return hasClients && isCurrent && plan.seed % 3 === 0 ? { ...plan, isWatched: true } : plan
 }
 
 function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPlan {

@@ -178,6 +178,8 @@ export interface WorldPlan {
   readonly mqttClients?: readonly MqttClientPlan[]
   /** Members of consumer groups. Default: none. */
   readonly workers?: readonly WorkerPlan[]
+  /** An operator opens `$sys/clients` at the start, and keeps querying clients and topics. Default false. */
+  readonly isWatched?: boolean
   /** Members of rooms. Default: none. */
   readonly occupants?: readonly OccupantPlan[]
   /** Servers use external authentication, and named library clients have tokens. Default false. */

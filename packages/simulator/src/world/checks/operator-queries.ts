@@ -1,0 +1,62 @@
+/**
+ * An operator's queries survive whatever happens between their steps. At rest, the servers together list exactly the
+ * living MQTT clients, and one that acknowledges everything has no lag.
+ */
+import type { ClientSummary } from '@jwp/protocol/internal'
+import type { ServerCore } from '@jwp/server/core'
+import type { Observer } from '../observers.js'
+import type { ServerProcess } from '../processes/server-process.js'
+import { Checker } from './checker.js'
+
+const page = { isDescending: true, limit: 100 }
+/** A server starts its next round of queries after so many turns. */
+const restTurns = 200
+
+function* rounds({ queries }: ServerCore): Generator<void> {
+  for (;;) {
+    yield* queries.answer({ ask: 'clients', selection: {}, page: { ...page, sort: 'lag' } })
+    yield* queries.offlineClients({}, { ...page, sort: 'lag' })
+    yield* queries.resolveClient({ id: 'm0', topic: 'data/m1' }, [], new Set())
+    yield* queries.topics(undefined, { ...page, sort: 'last' })
+    yield* queries.messages({ filter: '#', limit: 20, payloadBytes: 16 })
+    for (let turn = 0; turn < restTurns; turn++) yield
+  }
+}
+
+export class OperatorQueries extends Checker implements Observer {
+  readonly #rounds = new Map<ServerProcess, Generator<void>>()
+
+  serverTurnEnded(server: ServerProcess): void {
+    if (this.world.plan.isWatched !== true) return
+    if (!this.#rounds.has(server)) this.#rounds.set(server, rounds(server.core))
+    try {
+      this.#rounds.get(server)!.next()
+    } catch (error) {
+      this.accuse("an operator's query does not fail", `${server.id}: ${(error as Error).stack}`)
+    }
+  }
+
+  judge(): void {
+    if (this.world.plan.isWatched !== true) return
+    const guarantee = 'the list of clients is true'
+    const listed = this.world.alive().flatMap(({ core }) => clientsOf(core))
+    for (const { plan, isAlive, server } of this.world.mqttClients) {
+      if (!isAlive || server === undefined) continue
+      this.run.coverage.of(guarantee, 'clients').check()
+      const own = listed.filter(({ clientId }) => clientId === plan.name)
+      if (!own.some((each) => server.id.startsWith(`${each.server}#`)))
+        this.accuse(guarantee, `${plan.name} is not listed at ${server.id}`)
+      else if (plan.withholds !== true && own.some(({ lag }) => lag > 0))
+        this.accuse(guarantee, `${plan.name} has a lag at rest`)
+    }
+  }
+}
+
+function clientsOf({ queries }: ServerCore): ClientSummary[] {
+  const job = queries.answer({ ask: 'clients', selection: {}, page: { ...page, sort: 'id' } })
+  let step = job.next()
+  while (step.done !== true) step = job.next()
+  return 'entries' in step.value && 'total' in step.value
+    ? step.value.entries.map(([, client]) => client)
+    : []
+}
