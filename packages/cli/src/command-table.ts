@@ -7,6 +7,7 @@ import AccessCommand from './commands/access.js'
 import BackupCommand from './commands/backup.js'
 import ChaosCommand from './commands/chaos.js'
 import ClientCommand from './commands/client.js'
+import ClientsCommand from './commands/clients.js'
 import ClockCommand from './commands/clock.js'
 import CompletionCommand from './commands/completion.js'
 import DashboardCommand from './commands/dashboard.js'
@@ -28,6 +29,7 @@ import SessionsCommand from './commands/sessions.js'
 import SimCommand from './commands/sim.js'
 import SubCommand from './commands/sub.js'
 import TopCommand from './commands/top.js'
+import TopicsCommand from './commands/topics.js'
 import TraceCommand from './commands/trace.js'
 import TreeCommand from './commands/tree.js'
 import UpCommand from './commands/up.js'
@@ -49,6 +51,8 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     tree: TreeCommand,
     dashboard: DashboardCommand,
     doctor: DoctorCommand,
+    clients: ClientsCommand,
+    topics: TopicsCommand,
     events: EventsCommand,
     top: TopCommand,
     trace: TraceCommand,

@@ -58,20 +58,32 @@ export async function operatorStream(
   throw refusal(await saidIn(response), command, advice)
 }
 
+/** An error from a server that accepted the token. Its answer may hold more than the message. */
+export class RequestRejected extends CliFailure {
+  constructor(
+    readonly status: number,
+    readonly answer: Readonly<Record<string, unknown>>,
+    advice: string,
+  ) {
+    super(String(answer['error']), { advice, exitCode: exitCodes.failed })
+  }
+}
+
 class TokenRefused extends CliFailure {}
 
 /** The server itself has said no: to ask again is of no use. */
 export const isRefusal = (failure: unknown): failure is CliFailure => failure instanceof TokenRefused
 
 function refusal({ code, text }: Said, command: string, advice = `${command} --help`): CliFailure {
-  const error = objectIn(text)?.['error']
+  const answer = objectIn(text) ?? {}
+  const { error } = answer
   if (typeof error === 'string')
     return code === 403
       ? new TokenRefused(error, {
           advice: "pass the server's current token with --operator-token-file",
           exitCode: exitCodes.refused,
         })
-      : CliFailure.failed(error, advice)
+      : new RequestRejected(code, answer, advice)
   // Released servers send no error code, so this matches the text, which all versions share.
   if (text.includes('speaks TLS only'))
     return CliFailure.refused('this server requires TLS', 'pass --tls-cert, --tls-key and --tls-ca')

@@ -28,6 +28,7 @@ export default operatorCommand({
     'Stop anonymous clients from publishing news': "jwp access deny publish 'news/#' --who anonymous",
     'Hide a topic from one user': 'jwp access deny subscribe team/secret --who user:aaron',
     'Give every user its own topics': "jwp access allow publish 'dev/{user}/#' --who users",
+    'Let a user follow connects and disconnects': "jwp access allow subscribe '$sys/clients' --who user:ops",
     'Reserve a group name': 'jwp access allow group mailer --who user:backend',
   },
   args: {

@@ -8,19 +8,34 @@ import { print, printJson } from '../terminal/print.js'
 export default operatorCommand({
   summary: 'Print a login URL for the live dashboard.',
   description:
-    "Every server serves a live view of the tree. A browser on the same host can open it directly at the server's address. For\nremote or proxied access, this command prints a single-use URL that expires after 30 seconds. Access lasts while the tab\nstays open.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 printed; 1 cannot open a browser; 2 usage; 4 wrong token; 5 server unreachable.",
-  usage: 'dashboard [-rh <host>] [-rp <port>] [--open] [flags]',
+    "Every server serves a live view of the tree. A browser on the same host can open it directly at the server's address. For\nremote or proxied access, this command prints a single-use URL that expires after 30 seconds. Access lasts while the tab\nstays open.\n\nWithout --operator, the URL shows only the tree. With it, the URL also opens the Clients, Topics and Groups views, with\nmessage payloads and actions such as kicking and publishing, so share it only with operators.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 printed; 1 cannot open a browser; 2 usage; 4 wrong token; 5 server unreachable.",
+  usage: 'dashboard [-rh <host>] [-rp <port>] [--open] [--operator] [flags]',
   examples: {
     "Open the local cluster's dashboard": 'jwp dashboard --open',
+    'Include clients, topics and groups': 'jwp dashboard --operator --open',
     'Use a specific server': 'jwp dashboard -rp 3782',
   },
   options: {
     port: { ...operatorOptions.port, help: 'Port of the server that serves the dashboard' },
     open: { flag: 'open', kind: toggle, help: 'Also open the URL in a browser' },
+    operator: {
+      flag: 'operator',
+      kind: toggle,
+      help: 'Also grant the Clients, Topics and Groups views, with payloads and actions',
+    },
     json: { flag: 'json', kind: toggle, help: 'Print the URL as a JSON object' },
   },
-  async run({ open, json }, server) {
-    const { code } = await server.ask<{ code: unknown }>('/tree/code', {})
+  async run({ open, operator, json }, server) {
+    const { code, scope } = await server.ask<{ code: unknown; scope?: unknown }>(
+      '/tree/code',
+      operator ? { operator } : {},
+    )
+    // An older server ignores the field, and issues a code for the tree alone.
+    if (operator && scope !== 'operator')
+      throw CliFailure.unreachable(
+        'the server does not support "jwp dashboard --operator"',
+        'upgrade the server, or omit --operator to see the tree',
+      )
     const { host, port, tls } = server.place
     const origin = `${tls === undefined ? 'http' : 'https'}://${host.includes(':') ? `[${host}]` : host}:${port}`
     const address = `${origin}/tree#code=${visibleText(String(code))}`

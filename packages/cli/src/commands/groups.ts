@@ -1,8 +1,10 @@
 import { whyNoGroupName, type GroupReport } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
+import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
+import { operatorOptions } from '../options/operator-options.js'
 import { isConfirmed } from '../terminal/confirm.js'
 import { print, printJson } from '../terminal/print.js'
 
@@ -24,9 +26,10 @@ export default operatorCommand({
   options: {
     yes: { flag: 'yes', kind: toggle, help: 'Do not ask for confirmation' },
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
+    as: operatorOptions.as,
   },
   advice: 'jwp groups',
-  async run({ action = 'list', name, yes, json }, server) {
+  async run({ action = 'list', name, yes, json, as }, server) {
     if (!['list', 'show', 'retry', 'delete'].includes(action))
       throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, retry, delete`)
     if (action === 'list') {
@@ -35,11 +38,9 @@ export default operatorCommand({
       const whyNot = name === undefined ? `"${action}" requires a group name` : whyNoGroupName(name)
       if (whyNot !== undefined) throw wrong(whyNot)
     }
+    const change = { does: action, name, by: operatorName(as) }
     if (action === 'retry') {
-      const { index, count } = await server.ask<{ index: number; count: number }>('/groups', {
-        does: action,
-        name,
-      })
+      const { index, count } = await server.ask<{ index: number; count: number }>('/groups', change)
       if (json) return printJson({ index, count })
       return print(
         `done: ${count} dead ${count === 1 ? 'letter' : 'letters'} queued again at log index ${index}`,
@@ -49,7 +50,7 @@ export default operatorCommand({
       const question = `Delete the group ${JSON.stringify(name)} and drop its waiting jobs?`
       if (!yes && process.stdin.isTTY && !(await isConfirmed(question)))
         throw CliFailure.usage('not confirmed: nothing was deleted', 'jwp groups --help')
-      const { index } = await server.ask('/groups', { does: action, name })
+      const { index } = await server.ask('/groups', change)
       return json ? printJson({ index }) : print(`done: deleted at log index ${index}`)
     }
     const all = await server.ask<{ groups: readonly GroupReport[] }>('/groups')

@@ -14,7 +14,7 @@ type Reports = ReturnType<ServerCore['mqttSessions']>
 export default operatorCommand({
   summary: 'List MQTT sessions, or delete them.',
   description:
-    '"list" shows the sessions of the cluster, the largest first. "show" adds the subscriptions. "delete" drops sessions with\ntheir pending messages and wills, and disconnects their clients. It asks for confirmation on a terminal. Several users may\nhave the same client id; deleting it then needs --user.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    '"list" shows the sessions of the cluster, the largest first. "show" adds the subscriptions. "delete" drops sessions with\ntheir pending messages and wills, and disconnects their clients. It asks for confirmation on a terminal. Several users may\nhave the same client id; deleting it then needs --user.\n\nFor lag, wills and the reason of the last disconnection, see "jwp clients show". "jwp clients kick" ends a connection and\nkeeps a persistent session. "jwp events" shows each MQTT login, disconnect and refused subscription.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'sessions [list] | sessions show <client id> | sessions delete [client id] [flags]',
   examples: {
     'List all sessions': 'jwp sessions',

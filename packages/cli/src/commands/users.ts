@@ -6,7 +6,7 @@ import { operatorOptions } from '../options/operator-options.js'
 export default operatorCommand({
   summary: 'List online users; add, kick, ban or delete them; reset passwords.',
   description:
-    '"list" shows each connection\'s user, server, login time and address. "show" prints one user\'s details and backlog. Changes\ncan be made on any server and apply cluster-wide after their log index. "ban", "delete" and "passwd" log the user out with a\nreason. "kick" ends current sessions but allows new logins. A deleted name can be registered again, unless it is\nbanned: only "unban" lifts a ban.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    '"list" shows each connection\'s user, server, login time and address; for anonymous connections, see "jwp clients".\n"show" prints one user\'s details and backlog. Changes\ncan be made on any server and apply cluster-wide after their log index. "ban", "delete" and "passwd" log the user out with a\nreason. "kick" ends current sessions but allows new logins. A deleted name can be registered again, unless it is\nbanned: only "unban" lifts a ban.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'users [list] | users show|add|kick|ban|unban|passwd|delete <name> [flags]',
   examples: {
     'List online users': 'jwp users',

@@ -1,3 +1,5 @@
+import { visibleText } from '@jwp/protocol'
+
 /** A valid filter that was probably mistyped matches nothing, while the command reports success. */
 export function warnIfLiteral(filter: string): void {
   const why = /\*|(?:^|[/.])>$/.test(filter)
@@ -8,5 +10,5 @@ export function warnIfLiteral(filter: string): void {
         ? 'add # for the topics below it'
         : undefined
   if (why !== undefined)
-    process.stderr.write(`warning: ${JSON.stringify(filter)} is taken literally: ${why}\n`)
+    process.stderr.write(`warning: ${visibleText(JSON.stringify(filter))} is taken literally: ${why}\n`)
 }

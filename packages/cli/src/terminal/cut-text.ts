@@ -13,3 +13,15 @@ export function cutText(text: string, columns: number): string {
   }
   return `${cut}…`
 }
+
+/** Keeps both ends, since ids and topics often differ only in their last characters. */
+export function cutMiddle(text: string, columns: number): string {
+  if (stringWidth(text) <= columns) return text
+  const head = cutText(text, Math.ceil((columns + 1) / 2))
+  let tail = ''
+  for (const character of [...text].reverse()) {
+    if (stringWidth(head + character + tail) > columns) break
+    tail = character + tail
+  }
+  return head + tail
+}

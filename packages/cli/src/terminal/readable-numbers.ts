@@ -33,3 +33,11 @@ export function amountOf(amount: number, unit: 'bytes' | 'count'): string {
   const power = Math.min(3, Math.floor(Math.log2(Math.max(1, amount)) / 10))
   return `${Number((amount / 1_024 ** power).toFixed(1))} ${['B', 'KiB', 'MiB', 'GiB'][power]}`
 }
+
+/** Rounded down: `45s`, `12m`, `3h`, `20d`. A server's clock may be ahead of ours, so a negative age is `0s`. */
+export function ageOf(ms: number): string {
+  const seconds = Math.max(0, Math.floor(ms / 1_000))
+  if (seconds < 120) return `${seconds}s`
+  if (seconds < 7_200) return `${Math.floor(seconds / 60)}m`
+  return seconds < 172_800 ? `${Math.floor(seconds / 3_600)}h` : `${Math.floor(seconds / 86_400)}d`
+}

@@ -9,7 +9,7 @@ export interface Cell {
   readonly align?: 'left' | 'right'
 }
 
-const columnGap = '  '
+export const columnGap = '  '
 
 /** One line per row. Columns as wide as their widest cell; nothing is padded at the end of a line. */
 export function textColumns(asTold: readonly (readonly Cell[])[], palette: Palette): string[] {

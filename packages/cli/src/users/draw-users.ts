@@ -49,7 +49,7 @@ export function knownUserLines(
       servers.length > 0
         ? `at ${servers.join(', ')}`
         : `away${awaySince === undefined ? '' : ` since ${timeIn(unixMsOfTimestamp(awaySince))}`}`,
-      owed === 0 ? '' : `up to ${counted(owed, 'message')} pending`,
+      owed === 0 ? '' : `${counted(owed, 'message')} pending`,
     ),
   )
   return drawn([cells(username, state.join(', ')), ...rows])

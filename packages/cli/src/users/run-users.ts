@@ -1,6 +1,7 @@
 /** `jwp users`: who is online and what is known of whom, and changes of accounts. */
 import { randomBytes } from 'node:crypto'
-import { visibleLines, visibleText } from '@jwp/protocol'
+import { anonymous, visibleLines, visibleText } from '@jwp/protocol'
+import type { ClientPage } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
 import type { AskedPlace } from '../access/ask-as-operator.js'
 import type { OperatorClient } from '../access/operator-answer.js'
@@ -9,6 +10,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { knownUserLines, sessionLines, type KnownUser } from './draw-users.js'
 import { networkSessions } from './network-sessions.js'
 import { print, printJson, printDrawn } from '../terminal/print.js'
+import { counted } from '../terminal/readable-numbers.js'
 
 export interface UsersRequest extends AskedPlace {
   readonly server: OperatorClient
@@ -46,12 +48,25 @@ export async function runUsers(asked: UsersRequest): Promise<void> {
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp users ban aaron --reason 'spam'")
 
 async function listOnline(asked: UsersRequest): Promise<void> {
-  const { sessions, silent } = await networkSessions(asked)
+  const [{ sessions, silent }, unlisted] = await Promise.all([
+    networkSessions(asked),
+    countAnonymous(asked.server),
+  ])
   if (asked.json) printJson({ sessions, silent })
   else printDrawn(sessions.length === 0 ? ['no users online'] : sessionLines(sessions))
   for (const { endpoint, reason } of silent)
     process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
+  // On stderr, since scripts read the list.
+  if (unlisted > 0)
+    process.stderr.write(`${counted(unlisted, 'anonymous connection')} not shown: see "jwp clients"\n`)
 }
+
+/** An older server cannot count them, which must not fail the command. */
+const countAnonymous = (server: OperatorClient): Promise<number> =>
+  server.ask<ClientPage>(`/clients?user=${anonymous}&limit=1`).then(
+    ({ total }) => total,
+    () => 0,
+  )
 
 async function listAll(asked: UsersRequest): Promise<void> {
   const { users, more } = await asked.server.ask<{ users: readonly KnownUser[]; more: number }>('/users?all')

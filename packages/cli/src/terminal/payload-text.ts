@@ -1,0 +1,16 @@
+import { visibleText } from '@jwp/protocol'
+import type { PayloadPreview } from '@jwp/protocol/internal'
+import { cutText } from './cut-text.js'
+import { amountOf } from './readable-numbers.js'
+
+const minShownColumns = 8
+
+/** One line of at most `columns`. A binary or abbreviated payload is followed by its size, if that fits. */
+export function payloadText({ bytes, encoding, data, isTruncated }: PayloadPreview, columns: number): string {
+  if (bytes === 0) return '(empty)'
+  const text = encoding === 'hex' ? `0x${data}` : visibleText(data)
+  if (encoding === 'text' && !isTruncated && cutText(text, columns) === text) return text
+  const size = ` (${amountOf(bytes, 'bytes')})`
+  const suffix = columns - size.length < minShownColumns ? '' : size
+  return cutText(isTruncated ? `${text}…` : text, columns - suffix.length) + suffix
+}
