@@ -3,6 +3,9 @@ import { posix } from 'node:path'
 
 const isPicture = (source: string): boolean => /\.(png|svg|jpg)$/.test(source)
 
+/** Tools read it as it is, so the site also has the file itself, beside the page that shows it. */
+export const isApiDescription = (source: string): boolean => source.endsWith('-api.yaml')
+
 /** A folder ends in a slash. What is no text for readers, such as a unit for systemd, gets a page that shows it. */
 export function addressOf(source: string): string {
   if (source === '' || source.endsWith('/')) return `${source}index.html`

@@ -1,7 +1,7 @@
 /** The whole site, as texts and pictures by their address. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { addressOf, isPicture, linkFrom, wayTo } from './addresses.js'
+import { addressOf, isApiDescription, isPicture, linkFrom, wayTo } from './addresses.js'
 import { ArticleWriter, type Article } from './article.js'
 import { chaptersWith, referenceFolder, sourceOf } from './chapters.js'
 import { Checkout } from './checkout.js'
@@ -24,6 +24,7 @@ export async function buildSite(root: string): Promise<Map<string, string | Buff
       files.set(addressOf(source), readFileSync(join(root, source)))
       continue
     }
+    if (isApiDescription(source)) files.set(source, readFileSync(join(root, source)))
     const follow = (href: string): string => {
       const link = linkFrom(source, href)
       if (link === undefined) return href

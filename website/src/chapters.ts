@@ -69,6 +69,7 @@ export const chapters: readonly Chapter[] = [
       'docs/reference/cli.md',
       ['packages/client/README.md', 'Client options'],
       [`${referenceFolder}/README.md`, 'API of @jwp/client'],
+      ['docs/reference/operator-api.yaml', 'Operator HTTP API'],
       'docs/reference/limits.md',
       'docs/reference/client-protocol.md',
       'docs/reference/cluster-protocol.md',

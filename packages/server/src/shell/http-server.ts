@@ -22,7 +22,6 @@ import { statusRoutes } from './http-routes.js'
 import { OpenFeeds } from './open-feeds.js'
 import { ClusterQueries } from './operator/cluster-queries.js'
 import { EventFeed } from './operator/event-feed.js'
-import { eventsRoute } from './operator/events-route.js'
 import { OperatorApi, whyNoOperator, type OperatorServer } from './operator/operator-api.js'
 import { OperatorRequests } from './operator/operator-requests.js'
 import { operatorRoutes } from './operator/routes.js'
@@ -128,11 +127,11 @@ export class HttpServer {
     const operators = new OperatorApi(
       () => this.#operatorToken,
       this.#openFeeds,
-      [
-        ...operatorRoutes.map((route) => route(operatorServer)),
-        eventsRoute(this.#feed, (response) => server.port().admitAsClient(response.req, response, true)),
-        this.traces,
-      ],
+      operatorRoutes(operatorServer, {
+        feed: this.#feed,
+        traces: this.traces,
+        whyFull: (response) => server.port().admitAsClient(response.req, response, true),
+      }),
       (request, info) => onRefused(request, { code: 'bad-token', info }),
       (pass) => this.#passes.isOperator(pass),
     )

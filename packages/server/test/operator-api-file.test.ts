@@ -1,0 +1,96 @@
+/** The OpenAPI file agrees with the server's routes, and has all that the command line and the page request. */
+import { readdirSync, readFileSync } from 'node:fs'
+import { clientProtocols, clientSorts, topicSorts } from '@jwp/protocol/internal'
+import test from 'ava'
+import { parse } from 'yaml'
+import { statusRoutes } from '#dist/shell/http-routes.js'
+import { operatorRoutes } from '#dist/shell/operator/routes.js'
+import { TraceRoute } from '#dist/shell/operator/trace-route.js'
+
+interface Operation {
+  readonly security?: readonly object[]
+  readonly parameters?: readonly { readonly name?: string; readonly schema?: object }[]
+}
+
+const root = new URL('../../../../', import.meta.url)
+const textOf = (path: string): string => readFileSync(new URL(path, root), 'utf8')
+const api = parse(textOf('docs/reference/operator-api.yaml')) as {
+  paths: Record<string, Record<string, Operation>>
+  components: { schemas: Record<string, object> }
+}
+const operations = Object.entries(api.paths).flatMap(([path, methods]) =>
+  Object.entries(methods).map(([method, operation]) => ({ ...operation, path, name: `${method} ${path}` })),
+)
+
+// Routes use their server only when they answer.
+const unused = {} as never
+const routes = operatorRoutes(unused, { feed: unused, traces: new TraceRoute(unused), whyFull: unused })
+const operationsOf = ({ path, read, stream, change }: (typeof routes)[number]): string[] => [
+  ...((read ?? stream) ? [`get ${path}`] : []),
+  ...(change ? [`post ${path}`] : []),
+]
+
+const matchesIn = (text: string, pattern: RegExp): string[] => [
+  ...new Set([...text.matchAll(pattern)].map(([, found]) => found!)),
+]
+
+test('the OpenAPI file has exactly the paths and methods that the server routes', (t) => {
+  // These have no route table.
+  const treePaths = matchesIn(textOf('packages/server/src/shell/watch/watch-api.ts'), /'(\/tree\/[\w-]+)'/g)
+  const served = [
+    ...routes.flatMap(operationsOf),
+    ...statusRoutes(unused, unused, unused).map(({ path }) => `get ${path}`),
+    ...treePaths.map((path) => `${path === '/tree/events' ? 'get' : 'post'} ${path}`),
+  ]
+  t.deepEqual(operations.map(({ name }) => name).sort(), served.sort())
+})
+
+test('the OpenAPI file allows an operator pass on exactly the routes for pages', (t) => {
+  const opened = operations.filter(
+    ({ path, security }) => !path.startsWith('/tree/') && security?.some((each) => 'operatorPass' in each),
+  )
+  t.deepEqual(
+    opened.map(({ name }) => name).sort(),
+    routes
+      .filter(({ isForPages }) => isForPages)
+      .flatMap(operationsOf)
+      .sort(),
+  )
+})
+
+test('the OpenAPI file lists the sorts and protocols that the server accepts', (t) => {
+  const sortsOf = (path: string) =>
+    api.paths[path]!['get']!.parameters!.find(({ name }) => name === 'sort')!.schema
+  t.deepEqual(sortsOf('/clients'), { enum: clientSorts, default: clientSorts[0] })
+  t.deepEqual(sortsOf('/topics'), { enum: topicSorts, default: topicSorts[0] })
+  t.deepEqual(api.components.schemas['Protocol'], { enum: clientProtocols })
+})
+
+/** Without comments. `jwp chaos` is left out, since it acts as a client of the messaging API. */
+const codeIn = (folder: string): string =>
+  readdirSync(new URL(folder, root), { recursive: true, encoding: 'utf8' })
+    .filter((name) => /\.tsx?$/.test(name) && !name.startsWith('chaos/'))
+    .map((name) => textOf(folder + name).replace(/^\s*(\/\*[^]*?\*\/|\/\/.*)/gm, ''))
+    .join('\n')
+
+test('the OpenAPI file has every path that the command line requests', (t) => {
+  const requested = matchesIn(codeIn('packages/cli/src/'), /['`](\/[a-z][a-z/-]*)(?:['`?]|\$\{query)/g)
+  const files = /^\/(bin|proc|nonexistent)\b/
+  t.true(['/clients/why', '/topics', '/usage', '/trace'].every((path) => requested.includes(path)))
+  t.deepEqual(
+    requested.filter((path) => !(path in api.paths) && !files.test(path)),
+    [],
+  )
+})
+
+test('the OpenAPI file has every path that the live page requests', (t) => {
+  // Its paths are relative, so they are recognised by the functions that take them.
+  const call =
+    /(?<![.\w])(?:fetch|post|get|change|withQuery|usePolled)(?:<[^()]*>)?\(\s*['`]([a-z][a-z/-]*)['`?]/g
+  const requested = matchesIn(codeIn('packages/pages/src/live/'), call)
+  t.true(requested.includes('tree/pass'))
+  t.deepEqual(
+    requested.filter((path) => !(`/${path}` in api.paths)),
+    [],
+  )
+})
