@@ -59,6 +59,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/user'
+        - $ref: '#/components/parameters/protocol'
       responses:
         '200':
           description: OK
@@ -75,6 +76,7 @@ paths:
       parameters:
         - $ref: '#/components/parameters/id'
         - $ref: '#/components/parameters/user'
+        - $ref: '#/components/parameters/protocol'
         - { name: topic, in: query, required: true, schema: { type: string } }
       responses:
         '200':
@@ -99,6 +101,7 @@ paths:
               properties:
                 id: { type: string, description: As for `/clients/show`. }
                 username: { type: string }
+                protocol: { enum: [mqtt, json, sse, http] }
                 why: { $ref: '#/components/schemas/Line' }
                 by: { $ref: '#/components/schemas/By' }
       responses:
@@ -709,6 +712,11 @@ components:
       required: true
       description: A connection, an MQTT client id or device name, or a user name, in this order of preference.
       schema: { type: string }
+    protocol:
+      name: protocol
+      in: query
+      description: Chooses between an MQTT session and a device of the same name.
+      schema: { enum: [mqtt, json, sse, http] }
     user:
       { name: user, in: query, description: Chooses among several users' clients., schema: { type: string } }
     filter: { name: filter, in: query, description: A topic filter., schema: { type: string } }

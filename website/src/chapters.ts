@@ -56,6 +56,7 @@ export const chapters: readonly Chapter[] = [
       'docs/operate/backup.md',
       'docs/operate/upgrades.md',
       'docs/operate/monitoring.md',
+      'docs/operate/clients.md',
       'docs/operate/troubleshooting.md',
       'docs/operate/security.md',
       'docs/operate/authentication.md',

@@ -201,6 +201,23 @@ test('clients: an id that two users have is ambiguous, until a user or connectio
   t.deepEqual(find({ id: 'phon' }), [])
 })
 
+test('clients: neither an ended clean session nor, for a kick, an offline one makes an id ambiguous', (t) => {
+  const s = new HistoryCore()
+  connect(s, { clientId: 'phone', sessionExpirySeconds: 0 }).close()
+  s.logIn('ann')
+  const protocolsOf = (more: object) =>
+    operatorOf(s)
+      .find({ id: 'phone', ...more })
+      .map(({ client }) => client.protocol)
+  t.deepEqual(protocolsOf({}), ['json'])
+  connect(s, { clientId: 'phone' }).close()
+  t.deepEqual([{}, { protocol: 'mqtt' }, { prefersConnected: true }].map(protocolsOf), [
+    ['json', 'mqtt'],
+    ['mqtt'],
+    ['json'],
+  ])
+})
+
 test('clients: the memory of past connections is bounded, and keeps the newest', (t) => {
   const s = new HistoryCore(roomy)
   const idOf = (k: number): string => String(k).padEnd(256, 'x')

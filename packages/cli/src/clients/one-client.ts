@@ -11,11 +11,14 @@ import { drawCandidates } from './draw-clients.js'
 interface Target {
   readonly id: string
   readonly user: string | undefined
+  readonly protocol: string | undefined
   readonly json: boolean
 }
 
-export async function showClient(api: OperatorClient, { id, user, json }: Target): Promise<void> {
-  const answer = await api.ask<ClientAnswer>(withQuery('/clients/show', { id, user })).catch(explain(json))
+export async function showClient(api: OperatorClient, { id, user, protocol, json }: Target): Promise<void> {
+  const answer = await api
+    .ask<ClientAnswer>(withQuery('/clients/show', { id, user, protocol }))
+    .catch(explain(json))
   if (json) printJson(answer)
   else print(drawClient(answer.client, Date.now()))
   warnOfUnanswered(answer)
@@ -23,10 +26,12 @@ export async function showClient(api: OperatorClient, { id, user, json }: Target
 
 export async function explainDelivery(
   api: OperatorClient,
-  { id, user, json }: Target,
+  { id, user, protocol, json }: Target,
   topic: string,
 ): Promise<void> {
-  const answer = await api.ask<WhyAnswer>(withQuery('/clients/why', { id, user, topic })).catch(explain(json))
+  const answer = await api
+    .ask<WhyAnswer>(withQuery('/clients/why', { id, user, protocol, topic }))
+    .catch(explain(json))
   if (json) printJson(answer)
   else print(drawVerdict(answer))
   warnOfUnanswered(answer)
@@ -34,11 +39,11 @@ export async function explainDelivery(
 
 export async function kickClient(
   api: OperatorClient,
-  { id, user, json }: Target,
+  { id, user, protocol, json }: Target,
   audit: { readonly why: string | undefined; readonly by: string },
 ): Promise<void> {
   const { index, client } = await api
-    .ask<{ index: number; client: ClientDetail }>('/clients/kick', { id, username: user, ...audit })
+    .ask<{ index: number; client: ClientDetail }>('/clients/kick', { id, username: user, protocol, ...audit })
     .catch(explain(json))
   if (json) printJson({ index, client })
   else
@@ -59,6 +64,6 @@ const explain =
     else process.stderr.write(`${drawCandidates(failure.answer['candidates'] as ClientIdentity[])}\n`)
     throw CliFailure.usage(
       failure.message,
-      "repeat the command with a candidate's CONNECTION or ID, or with --user USER",
+      "repeat the command with a candidate's CONNECTION or ID, or with --user USER or --protocol",
     )
   }

@@ -17,12 +17,6 @@ const onlyForList = defineOptions({
     help: 'Only clients with this text in their id, connection, user or address',
   },
   server: { flag: 'server', kind: text('<name>'), otherwise: 'all', help: 'Only the clients of this server' },
-  protocol: {
-    flag: 'protocol',
-    kind: choice(...clientProtocols),
-    otherwise: 'all',
-    help: 'Only the clients of this protocol; the client library speaks JSON',
-  },
   subscribedTo: {
     flag: 'topic',
     kind: text('<topic>'),
@@ -75,6 +69,12 @@ export default operatorCommand({
   },
   options: {
     user: { flag: 'user', kind: text('<name>'), otherwise: 'all', help: 'Only the clients of this user' },
+    protocol: {
+      flag: 'protocol',
+      kind: choice(...clientProtocols),
+      otherwise: 'all',
+      help: 'Only the clients of this protocol; the client library speaks JSON',
+    },
     ...onlyForList,
     ...onlyForKick,
     json,

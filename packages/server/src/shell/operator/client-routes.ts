@@ -5,6 +5,7 @@ import {
   clientSorts,
   type ClientAnswer,
   type ClientPage,
+  type ClientProtocol,
   type ClusterAnswer,
   type WhyAnswer,
 } from '@jwp/protocol/internal'
@@ -37,6 +38,8 @@ const listRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
     )
     const state = oneOf(['connected', 'offline', 'all'], query.get('state') ?? 'connected', 'state')
     const selection = selectionIn(query)
+    if (state === 'offline' && selection.server !== undefined)
+      throw new Error('an offline client has no server')
     const page = pageIn(query, clientSorts, ['id', 'user', 'address', 'server'])
     const [connected, offline] = await Promise.all([
       state === 'offline' ? undefined : cluster.askAll({ ask: 'clients', selection, page }),
@@ -56,12 +59,11 @@ const listRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
 })
 
 function selectionIn(query: URLSearchParams): ClientSelection {
-  const protocol = query.get('protocol')
   return {
     search: textIn(query.get('search'), 'search'),
     username: textIn(query.get('user'), 'user'),
     server: textIn(query.get('server'), 'server'),
-    protocol: protocol === null ? undefined : oneOf(clientProtocols, protocol, 'protocol'),
+    protocol: protocolIn(query.get('protocol')),
     topic: filterIn(query.get('topic'), 'topic'),
     isLagging: oneOf(['true', 'false', ''], query.get('lagging') ?? 'false', 'lagging') !== 'false',
   }
@@ -71,11 +73,12 @@ const showRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/clients/show',
   isForPages: true,
   read: (query) => {
-    onlyParameters(query, 'id', 'user')
-    return withClient(server, lookupOf(query.get('id'), query.get('user')), ({ client }, { unanswered }) => [
-      200,
-      { client, unanswered } satisfies ClientAnswer,
-    ])
+    onlyParameters(query, 'id', 'user', 'protocol')
+    return withClient(
+      server,
+      lookupOf(query.get('id'), query.get('user'), query.get('protocol')),
+      ({ client }, { unanswered }) => [200, { client, unanswered } satisfies ClientAnswer],
+    )
   },
 })
 
@@ -83,10 +86,10 @@ const whyRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/clients/why',
   isForPages: true,
   read: (query) => {
-    onlyParameters(query, 'id', 'user', 'topic')
+    onlyParameters(query, 'id', 'user', 'protocol', 'topic')
     const topic = filterIn(query.get('topic'), 'topic')
     if (topic === undefined) throw new Error('a topic is required')
-    const lookup = { ...lookupOf(query.get('id'), query.get('user')), topic }
+    const lookup = { ...lookupOf(query.get('id'), query.get('user'), query.get('protocol')), topic }
     return withClient(server, lookup, ({ client, verdict }, { unanswered }) => [
       200,
       { topic, ...verdict!, client, unanswered } satisfies WhyAnswer,
@@ -99,23 +102,27 @@ const kickRoute = (server: OperatorServer): OperatorRoute => ({
   isForPages: true,
   change: (body) => {
     const [why, by] = [lineIn(body['why'], 'a reason'), operatorNameIn(body['by'])]
-    return withClient(server, lookupOf(body['id'], body['username']), async ({ client }) => {
-      const { id, connection, server: owner = '' } = client
-      if (client.state === 'unreachable')
+    return withClient(
+      server,
+      { ...lookupOf(body['id'], body['username'], body['protocol']), prefersConnected: true },
+      async ({ client }) => {
+        const { id, connection, server: owner = '' } = client
+        if (client.state === 'unreachable')
+          return [
+            503,
+            { error: `the server ${owner} of ${JSON.stringify(id)} did not answer: nothing was done` },
+          ]
+        if (connection === undefined) return [409, { error: `${JSON.stringify(id)} is not connected` }]
+        const action = { does: 'kick', connection, id, why, by } as const
+        const [code, answer] = await server.requests.ask({ type: 'client-action', action })
+        if (code !== 200) return [code, answer]
+        if (await hasEnded(server, connection, owner)) return [200, { ...answer, client }]
         return [
           503,
-          { error: `the server ${owner} of ${JSON.stringify(id)} did not answer: nothing was done` },
+          { error: `the kick is logged, but ${owner} has not applied it yet: it may still take effect` },
         ]
-      if (connection === undefined) return [409, { error: `${JSON.stringify(id)} is not connected` }]
-      const action = { does: 'kick', connection, id, why, by } as const
-      const [code, answer] = await server.requests.ask({ type: 'client-action', action })
-      if (code !== 200) return [code, answer]
-      if (await hasEnded(server, connection, owner)) return [200, { ...answer, client }]
-      return [
-        503,
-        { error: `the kick is logged, but ${owner} has not applied it yet: it may still take effect` },
-      ]
-    })
+      },
+    )
   },
 })
 
@@ -128,11 +135,14 @@ async function hasEnded({ cluster }: OperatorServer, connection: string, owner: 
   return false
 }
 
-function lookupOf(given: unknown, username: unknown): Lookup {
+const protocolIn = (value: unknown): ClientProtocol | undefined =>
+  value === undefined || value === null ? undefined : oneOf(clientProtocols, value, 'protocol')
+
+function lookupOf(given: unknown, username: unknown, protocol: unknown): Lookup {
   // MQTT allows longer ids, of which reports have only the beginning.
   const id = textIn(typeof given === 'string' ? given.slice(0, 1_024) : given, 'id')
   if (id === undefined) throw new Error('an id is required')
-  return { id, username: textIn(username, 'a user name') }
+  return { id, username: textIn(username, 'a user name'), protocol: protocolIn(protocol) }
 }
 
 /** Answers with an error unless exactly one client is meant. */
@@ -148,7 +158,7 @@ async function withClient(
   if (matches.length === 1) return answer(matches[0]!, { unanswered })
   const id = JSON.stringify(lookup.id)
   if (matches.length > 1) {
-    const error = `${id} is ambiguous: name one of its clients by its connection or client id, or add its user`
+    const error = `${id} is ambiguous: name one of its clients by its connection or client id, or add its user or protocol`
     return [409, { error, candidates: matches.map(({ client }) => ({ ...client, filters: [] })), unanswered }]
   }
   const of = lookup.username === undefined ? '' : ` of the user ${JSON.stringify(lookup.username)}`

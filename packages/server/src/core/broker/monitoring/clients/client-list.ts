@@ -3,7 +3,7 @@ import { filterMatches, isDevice } from '@jwp/protocol'
 import type { ClientIdentity, ClientProtocol, ClientSort, ClientSummary } from '@jwp/protocol/internal'
 import type { ClientView } from '../../common/client-view.js'
 import { forEach, type Job } from '../job.js'
-import { PageCollector, type Page, type PageRequest } from '../paging.js'
+import { PageCollector, type Page, type PageRequest, type SortKey } from '../paging.js'
 import type { QueryParts } from '../parts.js'
 import { connectedClient, storedRecipient, storedSession, type KnownClient } from './known-clients.js'
 import { countRanges, tallyOf, type Tally } from './range-counts.js'
@@ -46,22 +46,18 @@ export function* listClients(
   request: PageRequest<ClientSort>,
 ): Job<Page<ClientSummary>> {
   const { sort } = request
-  const matches = matcherOf(selection)
+  const selected = select(clients, selection)
   if (selection.isLagging === true || sort === 'subscriptions' || sort === 'in-flight' || sort === 'lag') {
-    const selected: KnownClient[] = []
-    yield* forEach(clients, (known) => known !== undefined && matches(known) && void selected.push(known))
     const collector = new PageCollector<ClientSummary>(request)
-    yield* forEach((yield* summariesOf(needs, selected)).entries(), ([k, summary]) => {
-      if (selection.isLagging !== true || summary.lag > 0)
-        collector.add([sortValueOf(summary, sort), `${summary.id}\n${selected[k]!.key}`], summary)
+    yield* summarise(needs, selected, (summary, key) => {
+      if (selection.isLagging !== true || summary.lag > 0) collector.add(keyOf(summary, key, sort), summary)
     })
     return collector.page
   }
   // Only the clients on the page need to be counted.
   const collector = new PageCollector<KnownClient>(request)
-  yield* forEach(clients, (known) => {
-    if (known !== undefined && matches(known))
-      collector.add([sortValueOf(known.identity, sort), `${known.identity.id}\n${known.key}`], known)
+  yield* forEach(selected, (known) => {
+    if (known !== undefined) collector.add(keyOf(known.identity, known.key, sort), known)
   })
   const { entries, ...rest } = collector.page
   const summaries = yield* summariesOf(
@@ -72,42 +68,70 @@ export function* listClients(
 }
 
 /** In the same order. */
-export function* summariesOf(needs: QueryParts, clients: Iterable<KnownClient>): Job<ClientSummary[]> {
-  const summaries: ClientSummary[] = []
-  const open: (readonly [position: number, unsent: Tally, unconfirmed: Tally, hasNoLocal: boolean])[] = []
+export function* summariesOf(needs: QueryParts, clients: readonly KnownClient[]): Job<ClientSummary[]> {
+  const summaries = new Map<string, ClientSummary>()
+  yield* summarise(needs, clients, (summary, key) => summaries.set(key, summary))
+  return clients.map(({ key }) => summaries.get(key)!)
+}
+
+/** A client that is up to date is visited at once. Objects that lived until the end would lengthen garbage collections. */
+function* summarise(
+  needs: QueryParts,
+  clients: Iterable<KnownClient | undefined>,
+  visit: (summary: ClientSummary, key: string) => void,
+): Job<void> {
+  const open: { key: string; summary: ClientSummary; tallies: [Tally, Tally]; isNoLocal: boolean }[] = []
+  let work = 0
   for (const known of clients) {
+    if (work++ > 64) {
+      work = 0
+      yield
+    }
+    if (known === undefined) continue
     const view = known.view()
-    const { subscriptions, inFlight, queued } = view
-    const count = summaries.push({
-      ...known.identity,
+    const { subscriptions, inFlight, queued, unsent, unconfirmed = [] } = view
+    const { identity, key, subject } = known
+    const summary = Object.assign({}, identity, {
       subscriptions: subscriptions.length,
       inFlight,
       lag: queued,
     })
-    if (view.unsent.length > 0 || (view.unconfirmed?.length ?? 0) > 0 || queued < 0)
-      open.push([
-        count - 1,
-        tallyOf(known.subject, view.unsent),
-        tallyOf(known.subject, view.unconfirmed),
-        hasNoLocal(view),
-      ])
-    if (count % 16 === 0 || subscriptions.length > 16) yield
+    work += 1 + subscriptions.length
+    if (unsent.length + unconfirmed.length === 0 && queued >= 0) visit(summary, key)
+    else
+      open.push({
+        key,
+        summary,
+        tallies: [tallyOf(subject, unsent), tallyOf(subject, unconfirmed)],
+        isNoLocal: hasNoLocal(view),
+      })
   }
   yield* countRanges(
     needs,
-    open.flatMap(([, unsent, unconfirmed]) => [unsent, unconfirmed]),
+    open.flatMap(({ tallies }) => tallies),
   )
-  yield* forEach(open, ([k, unsent, unconfirmed, isNoLocal]) => {
-    const summary = summaries[k]!
-    summaries[k] = {
-      ...summary,
+  yield* forEach(open, ({ key, summary, tallies: [unsent, unconfirmed], isNoLocal }) => {
+    const counts = {
       inFlight: summary.inFlight + unconfirmed.count,
       lag: Math.max(0, summary.lag + unsent.count),
       isLagUpperBound: unsent.isUpperBound || (isNoLocal && unsent.count > 0) || undefined,
     }
+    visit(Object.assign(summary, counts), key)
   })
-  return summaries
 }
+
+function* select(
+  clients: Iterable<KnownClient | undefined>,
+  selection: ClientSelection,
+): Generator<KnownClient | undefined> {
+  const matches = matcherOf(selection)
+  for (const known of clients) yield known !== undefined && matches(known) ? known : undefined
+}
+
+const keyOf = (client: ClientIdentity & Partial<ClientSummary>, key: string, sort: ClientSort): SortKey => [
+  sortValueOf(client, sort),
+  `${client.id}\n${key}`,
+]
 
 const hasNoLocal = ({ subscriptions }: ClientView): boolean =>
   subscriptions.some(({ noLocal }) => noLocal === true)

@@ -1,9 +1,10 @@
 /** Finds the client that an operator names, from what each server knows of that id. */
-import { metaOf, recipientOf, unixMsOfTimestamp, userOfRecipient } from '@jwp/protocol'
+import { metaOf, unixMsOfTimestamp, userOfRecipient } from '@jwp/protocol'
 import {
   describeDisconnect,
   type ClientDetail,
   type ClientIdentity,
+  type ClientProtocol,
   type DeliveryVerdict,
   type Disconnection,
   type WillReport,
@@ -31,6 +32,9 @@ export interface Lookup {
   /** A connection, a client id, or the name of a user. */
   readonly id: string
   readonly username?: string | undefined
+  readonly protocol?: ClientProtocol | undefined
+  /** Offline clients count only if no connected one is meant equally well. */
+  readonly prefersConnected?: boolean
   /** Also tell whether the client would get a message of this topic. */
   readonly topic?: string | undefined
 }
@@ -88,12 +92,16 @@ export function* resolveClient(
     offline.push(hasLeft ? { ...each, identity: { ...identity, state: 'offline', server: undefined } } : each)
   }
   yield* findStored(needs, lookup.id.slice(0, maxShownId), addIfNew, past)
-  for (const each of past.toSorted((a, b) => b.disconnect.atMs - a.disconnect.atMs))
-    addIfNew(goneClient(needs, each))
+  // A client of which nothing is left must not make the id of an existing one ambiguous.
+  const existing = [...connected.map(({ client }) => client), ...offline.map(({ identity }) => identity)]
+  if (existing.every((identity) => rankOf(identity, lookup) < 3))
+    for (const each of past.toSorted((a, b) => b.disconnect.atMs - a.disconnect.atMs))
+      addIfNew(goneClient(needs, each))
   const matches = [...connected, ...(yield* matchesOf(needs, yield* bestOf(offline, lookup), lookup))]
   const best = Math.max(...matches.map(({ client }) => rankOf(client, lookup)))
-  return matches
-    .filter(({ client }) => rankOf(client, lookup) === best)
+  const meant = matches.filter(({ client }) => rankOf(client, lookup) === best)
+  const online = meant.filter(({ client }) => client.state !== 'offline')
+  return (lookup.prefersConnected === true && online.length > 0 ? online : meant)
     .slice(0, maxMatches)
     .map(({ client, verdict }) => {
       const lastDisconnect = lastOf(past.filter((each) => ownerOf(each) === ownerOf(client)))
@@ -149,7 +157,7 @@ function goneClient(
       state: 'offline',
       sinceMs: disconnect.atMs,
     },
-    key: recipientOf(username, clientId),
+    key: ownerOf({ username, clientId, protocol }),
     subject: offlineSubject(needs, username, clientId),
     view: () => noView,
   }
@@ -164,8 +172,9 @@ const ownerOf = ({
   JSON.stringify([username, clientId, protocol === 'mqtt'])
 
 /** 0: it is not meant. */
-function rankOf({ connection, clientId, username, state }: ClientIdentity, lookup: Lookup): number {
+function rankOf({ connection, clientId, username, state, protocol }: ClientIdentity, lookup: Lookup): number {
   if (lookup.username !== undefined && username !== lookup.username) return 0
+  if (lookup.protocol !== undefined && protocol !== lookup.protocol) return 0
   if (connection === lookup.id) return 4
   if (clientId === lookup.id.slice(0, maxShownId)) return 3
   return username !== lookup.id ? 0 : state === 'offline' ? 1 : 2

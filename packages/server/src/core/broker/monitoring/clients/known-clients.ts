@@ -93,7 +93,7 @@ export function storedRecipient(needs: QueryParts, recipient: string, row: Prese
         ? { state: 'offline', sinceMs: row.awaySince && unixMsOfTimestamp(row.awaySince) }
         : { state: 'unreachable', server: nameOfServer(owner) }),
     },
-    key: recipient,
+    key: `user ${recipient}`,
     subject: offlineSubject(needs, username, clientId),
     view: () => viewOfRecipient(needs, recipient, row),
   }
