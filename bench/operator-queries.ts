@@ -24,12 +24,13 @@ const firstPages = [
 /** The requests of each view, with their intervals. */
 const views: Readonly<Record<string, readonly (readonly [path: string, everyMs: number])[]>> = {
   Clients: [
-    ['/clients?sort=lag', 5_000],
+    ['/clients?limit=50&sort=lag', 5_000],
     ['/clients/show?id=device-7', 5_000],
   ],
   Topics: [
-    ['/topics/tree', 5_000],
-    ['/topics/tree?parent=dev', 5_000],
+    ['/topics/tree?limit=50', 10_000],
+    ['/topics/tree?limit=50&parent=dev', 10_000],
+    ['/topics/tree?limit=50&parent=dev/7', 10_000],
     ['/topics?filter=dev/7/0', 5_000],
     ['/messages?filter=dev/7/0&limit=50', 1_000],
   ],

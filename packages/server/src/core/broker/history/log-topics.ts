@@ -167,6 +167,14 @@ export class LogTopics implements LogProjection {
     }
   }
 
+  /** Of the topic's newest message. */
+  newestOf({ last }: LoggedTopic): Timestamp {
+    const page = this.#pages[this.#pageOf(last)]
+    if (page === undefined) return 0
+    const k = page.placeOf(last)
+    return page.timestamps[k]! + Math.min(page.counts[k]! - 1, last - page.indexes[k]!)
+  }
+
   /** -1: all pages begin later. */
   #pageOf(index: LogIndex): number {
     return firstWhere(this.#pages, ({ indexes, start }) => indexes[start]! > index) - 1

@@ -71,10 +71,13 @@ export function storedSession(needs: QueryParts, key: string, row: SessionRow): 
   const { username, clientId, endedAt, home } = row
   return {
     identity: {
-      ...{ id: clientId, clientId, username, protocol: 'mqtt' },
-      ...(endedAt === undefined
-        ? { state: 'unreachable', server: nameOfServer(home) }
-        : { state: 'offline', sinceMs: unixMsOfTimestamp(endedAt) }),
+      id: clientId,
+      clientId,
+      username,
+      state: endedAt === undefined ? 'unreachable' : 'offline',
+      protocol: 'mqtt',
+      server: endedAt === undefined ? nameOfServer(home) : undefined,
+      sinceMs: endedAt && unixMsOfTimestamp(endedAt),
     },
     key,
     subject: offlineSubject(needs, username, clientId),
@@ -88,10 +91,13 @@ export function storedRecipient(needs: QueryParts, recipient: string, row: Prese
   const owner = row.connections.at(-1)?.[0]
   return {
     identity: {
-      ...{ id: clientId ?? username, clientId, username, protocol: 'json' },
-      ...(owner === undefined
-        ? { state: 'offline', sinceMs: row.awaySince && unixMsOfTimestamp(row.awaySince) }
-        : { state: 'unreachable', server: nameOfServer(owner) }),
+      id: clientId ?? username,
+      clientId,
+      username,
+      state: owner === undefined ? 'offline' : 'unreachable',
+      protocol: 'json',
+      server: owner && nameOfServer(owner),
+      sinceMs: row.awaySince && unixMsOfTimestamp(row.awaySince),
     },
     key: `user ${recipient}`,
     subject: offlineSubject(needs, username, clientId),
@@ -149,7 +155,12 @@ function viewOfRows({ persistent, commit }: QueryParts, key: string, row: Sessio
   const progress = persistent.get(key, 'p') ?? { mark: commit.applied, acknowledged: [], assigned: [] }
   const position = Math.max(persistent.markOf(key), progress.sentUpTo ?? 0)
   const subscriptions = persistent.all(key, 's')
-  const current = subscriptions.map(([filter, options]) => ({ ...options, filter, until: commit.applied }))
+  const current = subscriptions.map(([filter, { qos, after }]) => ({
+    qos,
+    after,
+    filter,
+    until: commit.applied,
+  }))
   const retained = progress.assigned.filter(
     (each) => each.retained !== undefined && each.state !== 'received',
   )

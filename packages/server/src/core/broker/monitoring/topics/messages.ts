@@ -23,7 +23,7 @@ export interface MessageRequest {
 }
 
 const maxHexBytes = 64
-const stepBudgetBytes = 65_536
+const stepBudgetBytes = 16_384
 /** Invalid UTF-8, or a control character other than a tab or a line break. */
 const unprintable = /[\uFFFD]|[^\P{Cc}\t\n\r]/u
 

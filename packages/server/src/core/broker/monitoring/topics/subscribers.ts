@@ -1,7 +1,9 @@
 /** Counts the subscribers of the topics on a page. */
-import { broadcastFilter, type ClientId } from '@jwp/protocol'
+import { broadcastFilter, userOfRecipient, type ClientId } from '@jwp/protocol'
 import { TopicTree } from '../../common/topic-tree.js'
-import { offlineClients } from '../clients/client-list.js'
+import { deviceNameOf } from '../../durable/rows.js'
+import { isShared } from '../../persistent/rows.js'
+import { offlineSubject } from '../clients/known-clients.js'
 import { forEach, type Job } from '../job.js'
 import type { QueryParts } from '../parts.js'
 
@@ -34,18 +36,33 @@ export function* offlineSubscribersOf(
   needs: QueryParts,
   topics: readonly string[],
 ): Job<Map<string, number>> {
+  const { persistent, presence, permissions } = needs
   const counts = new Map<string, number>()
   const tree = new TopicTree<string>()
   for (const topic of topics) tree.set(topic, topic)
-  let visited = 0
-  for (const known of topics.length === 0 ? [] : offlineClients(needs)) {
-    const matched = new Set<string>()
-    for (const { filter, isDurable, group } of known?.view().subscriptions ?? [])
-      if (isDurable && group === undefined) for (const topic of tree.matching(filter)) matched.add(topic)
-    for (const topic of matched)
-      if (needs.permissions.now.allows(known!.subject, 'subscribe', topic))
+  const count = (filters: readonly string[], username: string, clientId: string | undefined): void => {
+    const matched = filters.flatMap((filter) => [...tree.matching(filter)])
+    for (const topic of matched.length < 2 ? matched : new Set(matched))
+      if (permissions.now.allows(offlineSubject(needs, username, clientId), 'subscribe', topic))
         counts.set(topic, (counts.get(topic) ?? 0) + 1)
-    if (known !== undefined || ++visited % 256 === 0) yield
   }
+  if (topics.length === 0) return counts
+  yield* forEach(persistent.sessions, ([key, { endedAt, username, clientId }]) => {
+    if (endedAt === undefined) return
+    const durable = persistent.all(key, 's').filter(([filter, { qos }]) => qos > 0 && !isShared(filter))
+    count(
+      durable.map(([filter]) => filter),
+      username,
+      clientId,
+    )
+  })
+  yield* forEach(presence.rows(), ([recipient, { connections, durable = [] }]) => {
+    if (connections.length === 0)
+      count(
+        durable.map(([filter]) => filter),
+        userOfRecipient(recipient),
+        deviceNameOf(recipient),
+      )
+  })
   return counts
 }

@@ -18,7 +18,8 @@ import { offlineSubscribersOf } from './subscribers.js'
 /** `subscribers` is 0: the servers are asked for that afterwards. */
 type Reports = Map<string, TopicReport>
 
-const previewBytes = 256
+/** How much of a payload is shown in a list, and for a single topic. */
+const [listedBytes, singleBytes] = [256, 4_096]
 
 /** @param filter undefined: all topics, apart from session inboxes and room members */
 export function* listTopics(
@@ -123,9 +124,9 @@ function* eachTopic(
 }
 
 /** 0: it has no message. */
-function newestOf({ logTopics, archive, log, commit }: QueryParts, name: string): Timestamp {
-  const last = logTopics.named(name)?.last
-  if (last !== undefined) return log.at(Math.min(last, commit.applied))?.timestamp ?? 0
+function newestOf({ logTopics, archive }: QueryParts, name: string): Timestamp {
+  const logged = logTopics.named(name)
+  if (logged !== undefined) return logTopics.newestOf(logged)
   const row = archive.topics.all.get(name)
   return row === undefined || row.count === 0 ? 0 : row.newestTimestamp
 }
@@ -155,6 +156,7 @@ function* reportsOf(needs: QueryParts, topics: readonly string[]): Job<Reports> 
   const { retained, policies, groups } = needs
   const totals = yield* totalsOf(needs, topics.map(storedName))
   const offline = yield* offlineSubscribersOf(needs, topics)
+  const previewBytes = topics.length === 1 ? singleBytes : listedBytes
   const reports: Reports = new Map()
   for (const topic of topics) {
     const name = storedName(topic)
