@@ -5,6 +5,7 @@ import type { LocalNetwork } from '../network/local-network.js'
 import type { ServerPlan } from '../network/network-plan.js'
 import type { NetworkWatch } from '../network/network-watch.js'
 import { builtSite } from '../server/built-files.js'
+import { askRunningServer } from './ask-running-server.js'
 import { openBrowser } from './open-browser.js'
 
 const deeds: Readonly<Record<string, (network: LocalNetwork, name: string) => void | Promise<void>>> = {
@@ -27,6 +28,7 @@ export async function openNetworkPage(options: NetworkPageOptions): Promise<Loca
   const { network, watch, whyNoDeed, say } = options
   const page = await openLocalPage({
     site: builtSite(),
+    askOperatorApi: askRunningServer(network),
     look: async () => {
       const atMs = Date.now()
       return withOurs(sampleOf(await watch.look(), atMs), network)

@@ -5,8 +5,9 @@
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { TreeSample } from '@jwp/protocol'
-import { HttpRouter, whyForeign } from '@jwp/transport'
+import { bearerOf, HttpRouter, whyForeign } from '@jwp/transport'
 import { siteRoutes } from '../site-routes.js'
+import { OperatorRelay, type AskOperatorApi } from './operator-relay.js'
 import { Passes } from './passes.js'
 import { TreeWatch } from './tree-watch.js'
 import { WatchApi, type WatchApiNeeds } from './watch-api.js'
@@ -16,6 +17,8 @@ export interface LocalPageOptions {
   readonly site: string
   readonly look: () => Promise<TreeSample>
   readonly act: NonNullable<WatchApiNeeds['act']>
+  /** Serves the Clients, Topics and Groups views to holders of a pass. Without it, the page has only the tree. */
+  readonly askOperatorApi?: AskOperatorApi | undefined
 }
 
 export interface LocalPage {
@@ -29,7 +32,12 @@ const codeLifeMs = 600_000
 const everyMs = 200
 const mostPages = 50
 
-export async function openLocalPage({ site, look, act }: LocalPageOptions): Promise<LocalPage> {
+export async function openLocalPage({
+  site,
+  look,
+  act,
+  askOperatorApi,
+}: LocalPageOptions): Promise<LocalPage> {
   const watch = new TreeWatch({ look, everyMs })
   const passes = new Passes(codeLifeMs)
   const closed = (): string => 'open this page with the URL that jwp printed'
@@ -39,9 +47,13 @@ export async function openLocalPage({ site, look, act }: LocalPageOptions): Prom
     whyNoCode: closed,
     whyFull: () => (watch.count < mostPages ? undefined : `${mostPages} pages are open already`),
   })
+  const relay = new OperatorRelay(
+    askOperatorApi ?? (() => Promise.reject(new Error('this page shows only the servers'))),
+    (request) => whyForeignHere(request) ?? (passes.has(bearerOf(request)) ? undefined : closed()),
+  )
   const router = new HttpRouter(siteRoutes(site, whyForeignHere, true))
   const local = await listenLocally((request, response) => {
-    if (!api.answer(request, response)) router.answer(request, response)
+    if (!api.answer(request, response) && !relay.answer(request, response)) router.answer(request, response)
   })
   return {
     address: `${local.address}#code=${passes.newCode()}`,

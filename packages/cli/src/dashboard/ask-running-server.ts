@@ -1,0 +1,77 @@
+/** Answers the local page's operator requests from whichever server of the local cluster is running. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import type { TlsIdentity } from '@jwp/lines'
+import type { LocalServer } from '@jwp/server'
+import { askAsOperator, findLocalServer, type Said } from '../access/ask-as-operator.js'
+import { settingsOf, type FlagValues } from '../flags/flags-from.js'
+import type { LocalNetwork } from '../network/local-network.js'
+import type { NetworkPlan, ServerPlan } from '../network/network-plan.js'
+import { operatorOptions } from '../options/operator-options.js'
+import { tlsOptions } from '../options/tls-options.js'
+import { givenSecret } from '../secrets/given-secret.js'
+import { tlsIdentityFrom } from '../secrets/tls-files.js'
+
+export function askRunningServer(
+  network: LocalNetwork,
+): (url: string, body: object | undefined) => Promise<Said> {
+  const { plan } = network
+  const tls = tlsOf(plan)
+  // A restarted server may still be catching up, so the one that answered last stays the first choice.
+  let preferred: ServerPlan | undefined
+  return async (url, body) => {
+    const servers = network
+      .runningServers()
+      .filter(({ name }) => !network.isPaused(name))
+      .sort((a, b) => Number(b === preferred) - Number(a === preferred))
+    let failure = new Error('no server is running')
+    for (const server of servers) {
+      const token = tokenOf(plan, server)
+      if (token === undefined) continue
+      try {
+        const said = await askAsOperator({ host: plan.host, port: server.port, token, tls }, url, body)
+        // The page would take a 403 for a refusal of its own pass.
+        if (said.code === 403) failure = new Error(`${server.name} refused its operator token`)
+        else {
+          preferred = server
+          return said
+        }
+      } catch (error) {
+        failure = error as Error
+        // An action that may have arrived must not be repeated.
+        if (
+          body !== undefined &&
+          (failure.cause as NodeJS.ErrnoException | undefined)?.code !== 'ECONNREFUSED'
+        )
+          break
+      }
+    }
+    throw failure
+  }
+}
+
+/** Read for each request, since a restarted server has a new one. Undefined: it does not listen yet. */
+function tokenOf({ host, runtimeFolder }: NetworkPlan, { port }: ServerPlan): string | undefined {
+  const entry = runtimeFolder === undefined ? findLocalServer(host, port) : entryIn(runtimeFolder, port)
+  // A token from the environment, which the servers inherit, is not in the keyring.
+  return entry && (entry.operatorToken ?? givenSecret(operatorOptions.operatorToken, {}))
+}
+
+/** The demo's servers have a keyring of their own. */
+function entryIn(folder: string, port: number): LocalServer | undefined {
+  try {
+    return JSON.parse(readFileSync(join(folder, `server-${port}.json`), 'utf8')) as LocalServer
+  } catch {
+    return undefined
+  }
+}
+
+/** The certificate that the servers were started with. */
+function tlsOf({ serverFlags = [] }: NetworkPlan): TlsIdentity | undefined {
+  const options = Object.fromEntries(
+    Object.values(tlsOptions).map(({ flag }) => [flag, { type: 'string' } as const]),
+  )
+  const { values } = parseArgs({ args: [...serverFlags], options, strict: false })
+  return tlsIdentityFrom(settingsOf(tlsOptions, values as FlagValues<typeof tlsOptions>))
+}

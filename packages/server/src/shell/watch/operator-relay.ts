@@ -1,0 +1,73 @@
+/** Relays the live page's operator requests from the local page, which is not a server, to one that is. */
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { failRequest } from '@jwp/transport'
+import { readBody } from '../read-body.js'
+
+/**
+ * Sends a request to a running server with that server's operator token, and resolves with its JSON answer.
+ * @param url the path and query
+ * @param body undefined: GET
+ */
+export type AskOperatorApi = (
+  url: string,
+  body: object | undefined,
+) => Promise<{ readonly code: number; readonly text: string }>
+
+/** What a server allows an operator pass. The token behind the relay could do much more, such as take a backup. */
+const methodsByPath = new Map([
+  ['/clients', ['GET']],
+  ['/clients/show', ['GET']],
+  ['/clients/why', ['GET']],
+  ['/clients/kick', ['POST']],
+  ['/topics', ['GET']],
+  ['/topics/tree', ['GET']],
+  ['/messages', ['GET', 'POST']],
+  ['/groups', ['GET', 'POST']],
+])
+
+/** As on a server. */
+const maxBodyBytes = 16_384
+
+type Answer = Awaited<ReturnType<AskOperatorApi>>
+
+export class OperatorRelay {
+  constructor(
+    private readonly ask: AskOperatorApi,
+    private readonly whyNoAccess: (request: IncomingMessage) => string | undefined,
+  ) {}
+
+  /** False: not one of these routes. */
+  answer(request: IncomingMessage, response: ServerResponse): boolean {
+    const methods = methodsByPath.get(request.url?.split('?', 1)[0] ?? '')
+    if (methods === undefined) return false
+    this.#relay(request, methods)
+      .then(({ code, text }) => {
+        request.resume()
+        response.writeHead(code, {
+          'content-type': 'application/json',
+          'cache-control': 'no-store',
+          'x-content-type-options': 'nosniff',
+          ...(code === 405 && { allow: methods.join(', ') }),
+        })
+        response.end(text)
+      })
+      .catch((error: unknown) => failRequest(response, error))
+    return true
+  }
+
+  async #relay(request: IncomingMessage, methods: readonly string[]): Promise<Answer> {
+    const whyNot = this.whyNoAccess(request)
+    if (whyNot !== undefined) return refusal(403, whyNot)
+    if (!methods.includes(request.method!)) return refusal(405, `use ${methods.join(' or ')}`)
+    let body: object | undefined
+    try {
+      if (request.method === 'POST')
+        body = (JSON.parse(await readBody(request, maxBodyBytes)) ?? {}) as object
+    } catch (error) {
+      return refusal(400, (error as Error).message)
+    }
+    return this.ask(request.url!, body).catch((error: Error) => refusal(502, error.message))
+  }
+}
+
+const refusal = (code: number, error: string): Answer => ({ code, text: `${JSON.stringify({ error })}\n` })
