@@ -1,5 +1,5 @@
 /** Shown instead of the tree to who may not see it yet. */
-import { keepPass } from './tree-source.js'
+import { keepPass } from './http.js'
 
 interface TokenFormProps {
   readonly refusal: string
@@ -16,7 +16,7 @@ export function TokenForm({ refusal, again }: TokenFormProps) {
   }
   return (
     <form class="card token" onSubmit={show}>
-      <h1>This dashboard requires authentication</h1>
+      <h2>This dashboard requires authentication</h2>
       <p role="alert">Server response: {refusal}.</p>
       <p>
         On the server's host, <code>jwp dashboard</code> prints a login URL for this page. For remote access,

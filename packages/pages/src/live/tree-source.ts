@@ -1,5 +1,6 @@
 /** Where the page hears of the tree: server-sent events, over `fetch`, because it may have to show a pass. */
 import type { TreeChange } from '@jwp/protocol'
+import { errorOf, headers, post } from './http.js'
 
 export interface Listener {
   readonly onChange: (change: TreeChange) => void
@@ -10,11 +11,9 @@ export interface Listener {
 }
 
 const againAfterMs = 1_000
-const passKey = 'jwp-pass'
 
 /** Asks until the page is closed, or refused. */
 export async function followTree(listener: Listener): Promise<void> {
-  await tradeCode()
   for (;;) {
     try {
       const response = await fetch('tree/events', { headers: headers(), cache: 'no-store' })
@@ -35,32 +34,6 @@ export async function act(does: string, name: string): Promise<string | undefine
   } catch {
     return 'no response'
   }
-}
-
-export function keepPass(pass: string): void {
-  sessionStorage.setItem(passKey, pass)
-}
-
-/** What `jwp` prints has a code behind the `#`, which is good once: it must not stay in the address. */
-async function tradeCode(): Promise<void> {
-  const code = /^#code=([\w-]+)$/.exec(location.hash)?.[1]
-  if (code === undefined) return
-  history.replaceState(null, '', location.pathname)
-  const response = await post('tree/pass', { code }).catch(() => undefined)
-  if (response?.ok === true) keepPass(((await response.json()) as { pass: string }).pass)
-}
-
-const post = (path: string, value: object): Promise<Response> =>
-  fetch(path, { method: 'POST', headers: headers(), body: JSON.stringify(value) })
-
-function headers(): Record<string, string> {
-  const pass = sessionStorage.getItem(passKey)
-  return pass === null ? {} : { authorization: `Bearer ${pass}` }
-}
-
-async function errorOf(response: Response): Promise<string> {
-  const { error } = (await response.json().catch(() => ({}))) as { error?: string }
-  return error ?? `HTTP status ${response.status}`
 }
 
 async function read(body: ReadableStream<Uint8Array>, listener: Listener): Promise<void> {

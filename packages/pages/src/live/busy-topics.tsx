@@ -1,5 +1,7 @@
-/** On which topics the last messages were. */
-export function Topics({ topics }: { readonly topics: readonly (readonly [string, number])[] }) {
+/** The topics of the last messages. */
+import { visibleText } from '@jwp/protocol'
+
+export function BusyTopics({ topics }: { readonly topics: readonly (readonly [string, number])[] }) {
   const most = topics[0]?.[1] ?? 1
   return (
     <section class="card" aria-labelledby="topics">
@@ -7,7 +9,8 @@ export function Topics({ topics }: { readonly topics: readonly (readonly [string
       <ul class="topics">
         {topics.map(([topic, count]) => (
           <li key={topic}>
-            <span>{topic}</span> <meter min={0} max={most} value={count} aria-label={`${topic}: ${count}`} />{' '}
+            <span>{visibleText(topic)}</span>{' '}
+            <meter min={0} max={most} value={count} aria-label={`${visibleText(topic)}: ${count}`} />{' '}
             <span>{count}</span>
           </li>
         ))}

@@ -1,0 +1,82 @@
+/** The navigation, and the cluster's health and totals. */
+import { useEffect, useState } from 'preact/hooks'
+import { counted } from './format.js'
+import { standingAndFallen, troubleIn, type Past } from './past.js'
+import { hashOf, views, type View } from './route.js'
+import { shortName } from './short-name.js'
+
+export const titles = { servers: 'Servers', clients: 'Clients', topics: 'Topics', groups: 'Groups' }
+
+/** A sample older than this is marked as stale. */
+const oldMs = 3_500
+
+interface HeaderProps {
+  readonly view: View
+  readonly past: Past | undefined
+  readonly seenMs: number
+}
+
+export function Header({ view, past, seenMs }: HeaderProps) {
+  const ageMs = Math.max(0, useSeconds() - seenMs)
+  return (
+    <header>
+      <h1>JWP</h1>
+      <nav aria-label="Views">
+        {views.map((each) => (
+          <a key={each} href={hashOf(each)} aria-current={each === view ? 'page' : undefined}>
+            {titles[each]}
+          </a>
+        ))}
+      </nav>
+      {past !== undefined && <Health past={past} ageMs={ageMs} />}
+    </header>
+  )
+}
+
+function Health({ past, ageMs }: { readonly past: Past; readonly ageMs: number }) {
+  const tree = { ...past.tree, servers: standingAndFallen(past)[0] }
+  const trouble = troubleIn(tree)
+  const clients = tree.servers.reduce((sum, server) => sum + server.clients, 0)
+  return (
+    <>
+      <p class={`state ${trouble === undefined ? 'good' : 'open'}`} role="status">
+        {trouble ?? 'Healthy: all servers are in one tree'}
+      </p>
+      <p class={`age ${ageMs > oldMs ? 'old' : ''}`}>seen {Math.round(ageMs / 1_000)} s ago</p>
+      <ul class="totals">
+        <li>{counted(tree.servers.length, 'server')}</li>
+        <li>{counted(clients, 'client')}</li>
+        <li>{counted(tree.online, 'user')} online</li>
+        <li>{counted(Math.round(past.messagesPerSecond), 'message')} per second</li>
+        <li>{tree.clock === undefined ? 'no clock' : `clock ${tree.clock}`}</li>
+        {tree.members && <li>strict, members {tree.members.join(', ')}</li>}
+      </ul>
+      {ageMs > 2 * oldMs && <Elsewhere servers={tree.servers} />}
+    </>
+  )
+}
+
+/** The server of this page may be dead, and others alive. */
+function Elsewhere({ servers }: { readonly servers: Past['tree']['servers'] }) {
+  const others = servers.filter(({ place, role }) => role !== 'silent' && place !== location.host)
+  return (
+    <p class="card elsewhere" role="alert">
+      The server that served this page is unreachable. Try another:{' '}
+      {others.slice(0, 5).map(({ id, name, place }) => (
+        <a key={id} href={`${location.protocol}//${place}/tree${location.hash}`}>
+          {shortName(name)}
+        </a>
+      ))}
+    </p>
+  )
+}
+
+/** `performance.now()`, once a second. */
+function useSeconds(): number {
+  const [nowMs, setNowMs] = useState(performance.now())
+  useEffect(() => {
+    const timer = setInterval(() => setNowMs(performance.now()), 1_000)
+    return () => clearInterval(timer)
+  }, [])
+  return nowMs
+}
