@@ -7,7 +7,7 @@ export const counted = (count: number, what: string): string =>
 export function size(bytes: number): string {
   const power = [3, 2, 1].find((each) => bytes >= 1_024 ** each)
   if (power === undefined) return `${bytes} B`
-  return `${Number((bytes / 1_024 ** power).toFixed(1))} ${'KMG'[power - 1]}iB`
+  return `${Number((bytes / 1_024 ** power).toFixed(1))}\u00a0${'KMG'[power - 1]}iB`
 }
 
 const units = [
