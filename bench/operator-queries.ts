@@ -56,7 +56,6 @@ export async function measureOperatorQueries(rounds: number): Promise<Spread[]> 
       if (figures.get(what)?.values.push(value) === undefined) figures.set(what, { unit, values: [value] })
     }
     for (let round = 0; round < rounds; round++) {
-      for (const path of firstPages) note(`GET ${path}`, 'ms', await get(path))
       const names = ['none', ...Object.keys(views)]
       const p99 = new Map<string, number>()
       for (const k of names.keys()) {
@@ -68,6 +67,8 @@ export async function measureOperatorQueries(rounds: number): Promise<Spread[]> 
       for (const name of Object.keys(views))
         note(`p99 with ${name} open, ÷ without`, 'ratio in a round', p99.get(name)! / p99.get('none')!)
     }
+    for (let round = 0; round < rounds; round++)
+      for (const path of firstPages) note(`GET ${path}`, 'ms', await get(path))
     await load.stop()
     return Array.from(figures, ([what, { unit, values }]) => spreadOf(what, unit, values))
   } finally {

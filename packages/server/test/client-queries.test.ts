@@ -1,7 +1,8 @@
 /** What `jwp clients` reports, compared with what the clients then receive. */
 import { Random } from '@jwp/protocol'
 import test from 'ava'
-import { mergePages, PageCollector, type SortKey } from '#dist/core/broker/monitoring/paging.js'
+import { finish } from '#dist/core/broker/monitoring/job.js'
+import { mergePages, PageCollector, type Page, type SortKey } from '#dist/core/broker/monitoring/paging.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
 import { connect, disconnect, publish, scene, subscribe } from './support/mqtt-scene.js'
 import { operatorOf } from './support/operator-queries.js'
@@ -226,6 +227,39 @@ test('clients: the memory of past connections is bounded, and keeps the newest',
     [0, 4_999].map((k) => operatorOf(s).find({ id: idOf(k) }).length),
     [0, 1],
   )
+})
+
+test('clients: small pages by id and by lag together equal the whole list', (t) => {
+  const { s, say } = scene(roomy)
+  for (const k of range(0, 60))
+    connect(
+      s,
+      { clientId: `d${(k * 37) % 60}`, receiveMaximum: 1 },
+      subscribe(1, { filter: k % 9 === 0 ? 't' : 'u' }),
+    )
+  say(publish('x'), publish('x'))
+  for (const [sort, isDescending] of [
+    ['id', false],
+    ['id', true],
+    ['lag', true],
+    ['lag', false],
+  ] as const) {
+    const read = (limit: number, after?: SortKey) =>
+      finish(
+        s.lone.core.queries.answer({
+          ask: 'clients',
+          selection: {},
+          page: { sort, isDescending, limit, after },
+        }),
+      ) as Page<unknown>
+    const pages = [read(4)]
+    while (pages.at(-1)!.hasMore) pages.push(read(4, pages.at(-1)!.entries.at(-1)![0]))
+    t.deepEqual(
+      pages.flatMap(({ entries }) => entries),
+      read(100).entries,
+    )
+    t.deepEqual([...new Set(pages.map(({ total }) => total))], [62])
+  }
 })
 
 test('paging: merged pages of several servers give each item once, in order', (t) => {

@@ -29,7 +29,7 @@ for (const medium of ['disk', 'memory'] as const)
     t.is(operatorOf(s).topics('+', 'last')[0]!.topic, 'plain')
     // Now only the archive has them.
     s.publish('other', 100)
-    t.like(operatorOf(s).topics('kept/a'), [{ messages: 30, last: reports[1]!.last }])
+    t.like(operatorOf(s).topics('kept/a'), [{ messages: 30, last: { cursor: reports[1]!.last!.cursor } }])
   })
 
 test('topics: after the default retention only those with a retained value remain', (t) => {

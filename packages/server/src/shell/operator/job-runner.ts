@@ -1,7 +1,8 @@
 /** Runs the core's queries in short slices between turns, so that they do not delay live messages. */
 import type { Job } from '../../core/broker/monitoring/job.js'
 
-const sliceMs = 0.5
+/** With a rest after each slice, queries take under a third of a core, and leave the others to live traffic. */
+const [sliceMs, restMs] = [0.4, 1]
 const maxJobs = 64
 /** A job that takes longer is abandoned. */
 export const jobLimitMs = 20_000
@@ -19,19 +20,19 @@ interface Running {
 export class JobRunner {
   /** They take turns, so that a long one holds up no other. */
   readonly #jobs: Running[] = []
-  #next: NodeJS.Immediate | undefined
+  #next: NodeJS.Timeout | undefined
 
   /** @throws Busy */
   run<Result>(job: Job<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       if (this.#jobs.length >= maxJobs) throw new Busy(`${maxJobs} queries are already running: try again`)
       this.#jobs.push({ job, resolve, reject, untilMs: performance.now() + jobLimitMs })
-      this.#next ??= setImmediate(this.#slice)
+      this.#next ??= setTimeout(this.#slice, restMs)
     })
   }
 
   close(): void {
-    clearImmediate(this.#next)
+    clearTimeout(this.#next)
     for (const { reject } of this.#jobs.splice(0)) reject(new Busy('the server is shutting down'))
   }
 
@@ -48,6 +49,6 @@ export class JobRunner {
     } catch (error) {
       running.reject(error)
     }
-    this.#next = this.#jobs.length === 0 ? undefined : setImmediate(this.#slice)
+    this.#next = this.#jobs.length === 0 ? undefined : setTimeout(this.#slice, restMs)
   }
 }

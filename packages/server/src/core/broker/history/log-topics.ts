@@ -31,6 +31,8 @@ export interface TopicRun {
   readonly bytes: number
 }
 
+export type RunVisitor = (run: TopicRun) => void
+
 /** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
 class Page {
   start = 0
@@ -141,23 +143,20 @@ export class LogTopics implements LogProjection {
   /**
    * Visits the runs of the wanted topics in (`after`, `upTo`], in log order, without reading the log. It yields after
    * each page, and the log may change meanwhile.
-   * @param wanted gives the visitor of a topic; it is asked once per topic
+   * @param visitorOf undefined: the topic is not wanted
    */
   *walk(
     [after, upTo]: readonly [LogIndex, LogIndex],
-    wanted: (topic: string) => ((run: TopicRun) => void) | undefined,
+    visitorOf: (topic: LoggedTopic) => RunVisitor | undefined,
   ): Generator<void> {
-    const visitors = new Map<LoggedTopic, ((run: TopicRun) => void) | false>()
     for (let position = after; position < upTo; yield) {
       const p = firstWhere(this.#pages, (page) => page.last > position)
       const page = this.#pages[p]
       if (page === undefined) return
       const { topics, indexes, timestamps, counts, sizes } = page
       for (let k = page.placeOf(position + 1); k < topics.length; k++) {
-        const topic = topics[k]!
-        let visit = visitors.get(topic)
-        if (visit === undefined) visitors.set(topic, (visit = wanted(topic.topic) ?? false))
-        if (visit === false) continue
+        const visit = visitorOf(topics[k]!)
+        if (visit === undefined) continue
         const skipped = Math.max(0, position + 1 - indexes[k]!)
         const count = Math.min(counts[k]!, upTo + 1 - indexes[k]!) - skipped
         const [index, timestamp] = [indexes[k]! + skipped, timestamps[k]! + skipped]

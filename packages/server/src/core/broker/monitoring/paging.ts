@@ -33,6 +33,13 @@ export class PageCollector<Item> {
     return this.#last === undefined || this.#compare(key, this.#last) <= 0
   }
 
+  /** True: no item with this value and a name that begins like this can be on the page. It allocates nothing. */
+  isBeyond(value: SortKey[0], name: string): boolean {
+    const last = this.#last
+    if (last === undefined) return false
+    return value === last[0] ? name > last[1] : value < last[0] === this.request.isDescending
+  }
+
   add(key: SortKey, item: Item): void {
     this.#total++
     if (this.admits(key) && this.#entries.push([key, item]) > 2 * this.request.limit) this.#trim()

@@ -8,7 +8,7 @@ import type {
   TopicReport,
   TopicSort,
 } from '@jwp/protocol/internal'
-import { connectedClients, listClients, offlineClients, type ClientSelection } from './clients/client-list.js'
+import { listClients, type ClientSelection } from './clients/client-list.js'
 import { findHere, resolveClient, type Findings, type Lookup, type Match } from './clients/client-lookup.js'
 import type { Job } from './job.js'
 import { loadReportOf, type LoadReport } from './load-report.js'
@@ -38,7 +38,7 @@ export class Queries {
     const { needs } = this
     switch (query.ask) {
       case 'clients':
-        return listClients(needs, connectedClients(needs), query.selection, query.page)
+        return listClients(needs, 'connected', query.selection, query.page)
       case 'client':
         return findHere(needs, query.lookup)
       case 'subscribers':
@@ -49,7 +49,7 @@ export class Queries {
   }
 
   offlineClients(selection: ClientSelection, page: PageRequest<ClientSort>): Job<Page<ClientSummary>> {
-    return listClients(this.needs, offlineClients(this.needs), selection, page)
+    return listClients(this.needs, 'offline', selection, page)
   }
 
   resolveClient(lookup: Lookup, findings: readonly Findings[], answered: ReadonlySet<string>): Job<Match[]> {

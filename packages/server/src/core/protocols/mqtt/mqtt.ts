@@ -171,7 +171,7 @@ export class Mqtt implements Adapter {
 
   *backlogged(): Generator<ClientId> {
     for (const [client, { session }] of this.#connections)
-      if ((session?.sending.queued ?? 0) > 0) yield client
+      if (session?.queueing.isIdle === false) yield client
   }
 
   reliableAfter(client: ClientId, index: LogIndex): Reliable | undefined {

@@ -1,7 +1,10 @@
 /** One server's part of `jwp clients`. */
 import { filterMatches, isDevice } from '@jwp/protocol'
 import type { ClientIdentity, ClientProtocol, ClientSort, ClientSummary } from '@jwp/protocol/internal'
+import type { ClientState } from '../../common/client-state.js'
 import type { ClientView } from '../../common/client-view.js'
+import { maxShownId } from '../../common/connection-change.js'
+import { deviceRowOf } from '../../durable/rows.js'
 import { forEach, type Job } from '../job.js'
 import { PageCollector, type Page, type PageRequest, type SortKey } from '../paging.js'
 import type { QueryParts } from '../parts.js'
@@ -20,17 +23,27 @@ export interface ClientSelection {
   readonly isLagging?: boolean | undefined
 }
 
-export function* connectedClients(needs: QueryParts): Generator<KnownClient> {
-  for (const client of [...needs.sessions.all()]) {
+/**
+ * Undefined stands for a batch of clients that are left out.
+ * @param isWanted a first test, which saves the allocations for each of thousands of clients
+ */
+export function* connectedClients(
+  needs: QueryParts,
+  isWanted: (client: ClientState) => boolean = () => true,
+): Generator<KnownClient | undefined> {
+  const all = [...needs.sessions.all()]
+  for (let k = 0; k < all.length; k++) {
+    const client = all[k]!
     // One that has only registered, and has closed its side, lingers for a moment.
     const isOver =
       needs.sessions.get(client.id) !== client || (client.hasEnded && client.member === undefined)
-    if (!isOver) yield connectedClient(needs, client)
+    if (!isOver && isWanted(client)) yield connectedClient(needs, client)
+    else if (k % 16 === 0) yield undefined
   }
 }
 
 /** Every server has the same. Undefined stands for a row that is left out, so that a job can pause there too. */
-export function* offlineClients(needs: QueryParts): Generator<KnownClient | undefined> {
+function* offlineClients(needs: QueryParts): Generator<KnownClient | undefined> {
   for (const [key, row] of needs.persistent.sessions)
     yield row.endedAt === undefined ? undefined : storedSession(needs, key, row)
   for (const [recipient, row] of needs.presence.rows())
@@ -41,30 +54,62 @@ export function* offlineClients(needs: QueryParts): Generator<KnownClient | unde
 
 export function* listClients(
   needs: QueryParts,
-  clients: Iterable<KnownClient | undefined>,
+  which: 'connected' | 'offline',
   selection: ClientSelection,
   request: PageRequest<ClientSort>,
 ): Job<Page<ClientSummary>> {
   const { sort } = request
-  const selected = select(clients, selection)
-  if (selection.isLagging === true || sort === 'subscriptions' || sort === 'in-flight' || sort === 'lag') {
-    const collector = new PageCollector<ClientSummary>(request)
-    yield* summarise(needs, selected, (summary, key) => {
-      if (selection.isLagging !== true || summary.lag > 0) collector.add(keyOf(summary, key, sort), summary)
-    })
-    return collector.page
+  const { isLagging = false } = selection
+  const needsCounts = isLagging || sort === 'subscriptions' || sort === 'in-flight' || sort === 'lag'
+  const hasNoLag = isLagging || sort === 'lag' ? noLagTest(needs) : () => false
+  // Clients that can be sorted without counts get theirs only if they are on the page.
+  const collector = new PageCollector<KnownClient | ClientSummary>(request)
+  const matches = matcherOf(selection)
+  let skipped = 0
+  /** The usual lists, by id or by lag, pass over most clients by their client id alone. */
+  const isWanted = (client: ClientState): boolean => {
+    const id = client.member?.clientId
+    if (
+      id === undefined ||
+      id.length > maxShownId ||
+      !(sort === 'id' || (sort === 'lag' && hasNoLag(client)))
+    )
+      return true
+    const isSkipped = collector.isBeyond(sort === 'id' ? id : 0, id)
+    skipped += Number(isSkipped)
+    return !isSkipped
   }
-  // Only the clients on the page need to be counted.
-  const collector = new PageCollector<KnownClient>(request)
-  yield* forEach(selected, (known) => {
-    if (known !== undefined) collector.add(keyOf(known.identity, known.key, sort), known)
+  const selectsAll = Object.values(selection).every((value) => value === undefined || value === false)
+  const clients =
+    which === 'offline' ? offlineClients(needs) : connectedClients(needs, selectsAll ? isWanted : undefined)
+  function* toCount(): Generator<KnownClient | undefined> {
+    for (const known of clients) {
+      const isSelected = known !== undefined && matches(known)
+      const isCounted = isSelected && needsCounts && !(known.client && hasNoLag(known.client))
+      if (isSelected && !isCounted && !isLagging) collector.add(keyOf(known.identity, known.key, sort), known)
+      yield isCounted ? known : undefined
+    }
+  }
+  yield* summarise(needs, toCount(), (summary, key) => {
+    if (!isLagging || summary.lag > 0) collector.add(keyOf(summary, key, sort), summary)
   })
-  const { entries, ...rest } = collector.page
-  const summaries = yield* summariesOf(
-    needs,
-    entries.map(([, known]) => known),
-  )
-  return { ...rest, entries: entries.map(([key], k) => [key, summaries[k]!]) }
+  const { entries, total, hasMore } = collector.page
+  const uncounted = entries.flatMap(([, item]) => ('view' in item ? [item] : []))
+  const summaries = (yield* summariesOf(needs, uncounted)).values()
+  return {
+    total: total + skipped,
+    hasMore,
+    entries: entries.map(([key, item]) => [key, 'view' in item ? summaries.next().value! : item]),
+  }
+}
+
+/** A quick test, which nearly all connections pass. */
+function noLagTest({ outbox, streams, commit, presence }: QueryParts): (client: ClientState) => boolean {
+  const backlogged = new Set(outbox.adapter?.backlogged())
+  return (client) =>
+    !backlogged.has(client.id) &&
+    (streams.position(client.id) ?? Infinity) >= commit.applied &&
+    deviceRowOf(presence, client)?.held === undefined
 }
 
 /** In the same order. */
@@ -120,14 +165,6 @@ function* summarise(
   })
 }
 
-function* select(
-  clients: Iterable<KnownClient | undefined>,
-  selection: ClientSelection,
-): Generator<KnownClient | undefined> {
-  const matches = matcherOf(selection)
-  for (const known of clients) yield known !== undefined && matches(known) ? known : undefined
-}
-
 const keyOf = (client: ClientIdentity & Partial<ClientSummary>, key: string, sort: ClientSort): SortKey => [
   sortValueOf(client, sort),
   `${client.id}\n${key}`,
@@ -174,6 +211,6 @@ function sortValueOf(client: ClientIdentity & Partial<ClientSummary>, sort: Clie
     case 'in-flight':
       return client.inFlight!
     case 'lag':
-      return client.lag!
+      return client.lag ?? 0
   }
 }

@@ -9,6 +9,7 @@ import {
   type Disconnection,
   type WillReport,
 } from '@jwp/protocol/internal'
+import type { ClientState } from '../../common/client-state.js'
 import type { ClientView } from '../../common/client-view.js'
 import { maxShownId } from '../../common/connection-change.js'
 import { deviceNameOf } from '../../durable/rows.js'
@@ -56,7 +57,10 @@ const maxShownFilters = 1_000
 const willBytes = 1_024
 
 export function* findHere(needs: QueryParts, lookup: Lookup): Job<Findings> {
-  const found = yield* bestOf(connectedClients(needs), lookup)
+  const [shownId, number] = [lookup.id.slice(0, maxShownId), Number(lookup.id.split('-').at(-1))]
+  const mayBeMeant = ({ id, member }: ClientState): boolean =>
+    id === number || member?.username === lookup.id || member?.clientId?.startsWith(shownId) === true
+  const found = yield* bestOf(connectedClients(needs, mayBeMeant), lookup)
   // A connection may be named by its own id, and has the past of its client.
   const ids = new Set([
     lookup.id,
@@ -180,9 +184,10 @@ function rankOf({ connection, clientId, username, state, protocol }: ClientIdent
   return username !== lookup.id ? 0 : state === 'offline' ? 1 : 2
 }
 
-function* bestOf(clients: Iterable<KnownClient>, lookup: Lookup): Job<KnownClient[]> {
+function* bestOf(clients: Iterable<KnownClient | undefined>, lookup: Lookup): Job<KnownClient[]> {
   let [best, found]: [number, KnownClient[]] = [1, []]
   yield* forEach(clients, (known) => {
+    if (known === undefined) return
     const rank = rankOf(known.identity, lookup)
     if (rank > best) [best, found] = [rank, []]
     if (rank === best && found.length < maxMatches) found.push(known)

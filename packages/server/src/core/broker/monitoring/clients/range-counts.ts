@@ -5,7 +5,7 @@ import type { FilterRange } from '../../common/client-view.js'
 import { firstWhere } from '../../common/first-where.js'
 import { TopicTree } from '../../common/topic-tree.js'
 import { united, type Interval } from '../../history/intervals.js'
-import type { TopicRun } from '../../history/log-topics.js'
+import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
 import { isPastExpiry } from '../../history/message-expiry.js'
 import type { HistoryParts } from '../../history/parts.js'
 import { forEach, type Job } from '../job.js'
@@ -77,9 +77,12 @@ export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<vo
     yield
   }
   const { base } = needs.log
-  yield* needs.logTopics.walk([Math.max(after, base), upTo], (topic) => {
-    const filters = tree.matchedBy(topic || broadcastFilter)
-    return filters.length === 0 ? undefined : collectorOf(needs, topic, filters)
+  const visitors = new Map<LoggedTopic, RunVisitor>()
+  yield* needs.logTopics.walk([Math.max(after, base), upTo], (logged) => {
+    if (visitors.has(logged)) return visitors.get(logged)
+    const filters = tree.matchedBy(logged.topic || broadcastFilter)
+    if (filters.length > 0) visitors.set(logged, collectorOf(needs, logged.topic, filters))
+    return filters.length > 0 ? visitors.get(logged) : undefined
   })
   for (const tally of tallies) {
     yield* countInLog(needs, tally, byFilter)
@@ -88,11 +91,7 @@ export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<vo
   }
 }
 
-function collectorOf(
-  needs: HistoryParts,
-  topic: string,
-  filters: readonly FilterMessages[],
-): (run: TopicRun) => void {
+function collectorOf(needs: HistoryParts, topic: string, filters: readonly FilterMessages[]): RunVisitor {
   const messages = { topic, all: new IndexSet(), reliable: new IndexSet() }
   for (const { topics } of filters) topics.push(messages)
   const needsReliable = filters.some((each) => each.needsReliable)

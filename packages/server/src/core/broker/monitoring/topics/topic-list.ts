@@ -8,6 +8,7 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { isMemberTopic, type TopicNode, type TopicReport, type TopicSort } from '@jwp/protocol/internal'
+import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import { forEach, type Job } from '../job.js'
 import { PageCollector, type Page, type PageRequest } from '../paging.js'
@@ -201,20 +202,16 @@ function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string,
     all.set(name, { ...archived, floor: selection.floorOf(name), last: 0 })
     yield
   }
-  if (names.length === 0) return all
-  yield* logTopics.walk([base, commit.applied], (name) => {
-    const totals = all.get(name)
-    return (
-      totals &&
-      (({ index, timestamp, count, bytes }) => {
-        const shown = Math.min(count, timestamp + count - 1 - totals.floor)
-        if (shown <= 0) return
-        totals.count += shown
-        totals.bytes += (bytes * shown) / count
-        totals.last = index + count - 1
-      })
-    )
-  })
+  const visitors = new Map<LoggedTopic | undefined, RunVisitor>()
+  for (const [name, totals] of all)
+    visitors.set(logTopics.named(name), ({ index, timestamp, count, bytes }) => {
+      const shown = Math.min(count, timestamp + count - 1 - totals.floor)
+      if (shown <= 0) return
+      totals.count += shown
+      totals.bytes += (bytes * shown) / count
+      totals.last = index + count - 1
+    })
+  if (names.length > 0) yield* logTopics.walk([base, commit.applied], (logged) => visitors.get(logged))
   return all
 }
 
