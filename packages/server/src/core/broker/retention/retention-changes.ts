@@ -11,6 +11,7 @@ import {
   type PurgeBody,
   type Tombstone,
 } from '@jwp/protocol'
+import { clientsTopic, levelSix } from '@jwp/protocol/internal'
 import type { WhenApplied } from '../../replication/services.js'
 import type { Policies } from './policies.js'
 import { limitsOf } from './policy-index.js'
@@ -40,12 +41,13 @@ export class RetentionChanges {
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: RetentionChange): void {
     const { levelGate } = this.needs
-    const kind = change.does === 'purge' ? 'purge' : 'policy'
-    const refusal = levelGate.whyNot(kind)
+    // Servers below level 6 would drop an entry with that filter as malformed.
+    const feature = change.filter === clientsTopic ? levelSix : change.does === 'purge' ? 'purge' : 'policy'
+    const refusal = levelGate.whyNot(feature)
     if (refusal !== undefined) return this.#refuse(request, refusal)
     // The barrier brings the tables up to date, and its timestamp bounds a purge.
     this.#afterBarrier((index) => {
-      const whyNot = this.#whyNot(change) ?? levelGate.open(kind)
+      const whyNot = this.#whyNot(change) ?? levelGate.open(feature)
       if (whyNot !== undefined) this.#refuse(request, whyNot)
       else if (change.does === 'purge') this.#purge(request, change, index)
       else this.#setPolicy(request, change, change.does === 'set' ? change.limits : {}, index)
