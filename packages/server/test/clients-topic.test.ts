@@ -93,11 +93,22 @@ test('$sys/clients: a rule, policy or purge for it needs level 6, which older se
   })
   lone.turn({ type: 'raise-level', request: 1, level: 5 })
   lone.turn(
-    { type: 'change-access', request: 2, change: { who: 'users', may: 'subscribe', filter, verdict: 'allow' } },
-    { type: 'change-retention', request: 3, change: { does: 'set', filter, limits: { messages: 9 }, by: '' } },
+    {
+      type: 'change-access',
+      request: 2,
+      change: { who: 'users', may: 'subscribe', filter, verdict: 'allow' },
+    },
+    {
+      type: 'change-retention',
+      request: 3,
+      change: { does: 'set', filter, limits: { messages: 9 }, by: '' },
+    },
     { type: 'change-retention', request: 4, change: { does: 'purge', filter, by: '' } },
   )
-  t.deepEqual(errors.map((info) => info.includes('needs level 6')), [true, true, true])
+  t.deepEqual(
+    errors.map((info) => info.includes('needs level 6')),
+    [true, true, true],
+  )
 })
 
 test('client events are limited per kind, and the rest are summed', (t) => {

@@ -157,11 +157,13 @@ export class MqttDelivery extends MqttExcuses {
   #judgeOrder(client: MqttClient, published: readonly Published[]): void {
     const places = new Map(published.map(({ text }, k) => [text, k]))
     let last = -1
-    for (const { text, qos } of client.inbound.arrived) {
+    for (const { text, qos, atMs } of client.inbound.arrived) {
       const place = places.get(text)
       // A subscriber may miss the first copy of a message that is older than its subscription, or sent at QoS 0.
       if (place === undefined || qos === 0 || published[place]!.atMs <= (client.subscribedAtMs ?? Infinity))
         continue
+      // So it may if the message is older than the subscription of a new session, which then gets the sender's resend.
+      if (this.#whyUnsubscribed(client, published[place]!, atMs) !== undefined) continue
       places.delete(text)
       if (place < last)
         this.accuse(
