@@ -820,6 +820,7 @@ components:
         inFlight: { type: integer, description: Sent and not acknowledged. }
         lag: { type: integer, description: Messages that match its subscriptions and have not been sent. }
         isLagUpperBound: { type: boolean }
+        hasMissed: { type: boolean, description: The server has dropped messages that it waits for. }
     ClientDetail:
       allOf: [{ $ref: '#/components/schemas/Client' }]
       required: [filters, refused]
@@ -844,6 +845,7 @@ components:
             expiryMs: { type: number, description: A duration. 0 for a clean session. }
             version: { enum: ['3.1.1', '5.0'] }
             keepAliveSeconds: { type: number }
+            maximumPacketSize: { type: integer }
         will:
           type: object
           required: [topic, payload, qos, retain, delayMs]
@@ -915,6 +917,7 @@ components:
                 quota,
                 window-full,
                 socket-full,
+                messages-missed,
               ],
           }
         info: { type: string }

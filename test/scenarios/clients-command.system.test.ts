@@ -59,7 +59,9 @@ test.serial('anonymous clients, unsent messages and pending messages are counted
     /^0 ID +USER +PROTO +ADDRESS +SERVER +AGE +SUBS +IN FLIGHT +LAG\nlamp +anonymous +mqtt +127.0.0.1 +b +\d+[sm] +1 +0 +0\n$/,
   )
 
-  await (await libraryAt(t, b, { ...ann, device: 'phone' })).close()
+  const phone = await libraryAt(t, b, { ...ann, device: 'phone' })
+  await phone.subscribe('notes', { durable: true }).ready
+  await phone.close()
   const slow = new RawMqtt(t, b, 5)
   const login = { username: ann.username, password: Buffer.from(ann.secret) }
   await slow.connect({ clientId: 'slow', ...login, properties: { receiveMaximum: 24 } })
@@ -67,9 +69,9 @@ test.serial('anonymous clients, unsent messages and pending messages are counted
   const sender = await libraryAt(t, a)
   for (const topic of ['load', 'unrelated'])
     await Promise.all(Array.from({ length: 1_000 }, (_, k) => sender.send({ k }, { topic })))
-  for (let k = 0; k < 3; k++) await sender.send({ k })
+  for (let k = 0; k < 3; k++) await sender.send({ k }, { topic: 'notes' })
   await eventually('b has all messages', async () => {
-    const { topics } = await callApi<TopicPage>(b, '/topics?filter=$broadcast')
+    const { topics } = await callApi<TopicPage>(b, '/topics?filter=notes')
     return topics[0]?.messages === 3
   })
   t.regex(await jwp('clients --lagging'), /LAG\nslow +ann +mqtt .* 1 +24 +976\n$/)

@@ -131,6 +131,28 @@ test.serial(
 )
 
 test.serial(
+  'a shutdown and a crash have their own reasons, also for a client that returns at once',
+  async (t) => {
+    const { network, a, b, c } = await setUp(t)
+    await new RawMqtt(t, c, 5).connect({ clientId: 'stopped' })
+    await new RawMqtt(t, b, 4).connect({ clientId: 'crashed', clean: false })
+    await callApi(a, '/access', {
+      who: 'everyone',
+      may: 'subscribe',
+      filter: '$sys/clients',
+      verdict: 'allow',
+    })
+    const next = await readerOf(await libraryAt(t, a), '$sys/clients')
+    network.server('c').child.kill('SIGTERM')
+    t.like((await next()).activity, { clientId: 'stopped', reason: 'server-shutdown' })
+    await network.kill('b')
+    await network.untilShape('a')
+    await new RawMqtt(t, a, 4).connect({ clientId: 'crashed', clean: false })
+    t.like((await next()).activity, { clientId: 'crashed', reason: 'server-lost', online: true })
+  },
+)
+
+test.serial(
   'only the operator token or an operator pass opens the routes, and bad input gets a clear error',
   async (t) => {
     const network = new RealNetwork(t)

@@ -26,6 +26,7 @@ export const pageLimits = { default: 100, max: 1_000 } as const
 export const disconnectReasons = {
   normal: 'the client disconnected normally',
   'connection-closed': 'the connection closed without a DISCONNECT or logout',
+  'client-error': 'the client disconnected with an error code',
   'keep-alive-timeout': 'the client was silent for longer than its keep-alive allows',
   'taken-over': 'another connection took over its session',
   kicked: 'an operator kicked it',
@@ -62,7 +63,7 @@ export interface Paged {
 export interface ClientIdentity {
   /** Names this client in requests: its client id, or else its connection, or else its user. */
   readonly id: string
-  /** The MQTT client id or the device name, truncated to 256 characters. */
+  /** The MQTT client id or the device name, abbreviated to 256 characters. */
   readonly clientId?: string | undefined
   /** Unique in the cluster. Absent without a connection. */
   readonly connection?: string | undefined
@@ -83,8 +84,10 @@ export interface ClientSummary extends ClientIdentity {
   readonly inFlight: number
   /** Messages that match its subscriptions and have not been sent to it. */
   readonly lag: number
-  /** `lag` may include messages that it will not get: its own under No Local, or archived ones of QoS 0. */
+  /** `lag` may include messages that it will not get. */
   readonly isLagUpperBound?: boolean | undefined
+  /** This server has dropped messages that it waits for. Unless another has them, an MQTT session ends over that. */
+  readonly hasMissed?: boolean | undefined
 }
 
 export interface ClientPage extends Paged, ClusterAnswer {
@@ -142,6 +145,8 @@ export interface MqttReport {
   /** The other fields are absent without a connection. */
   readonly version?: '3.1.1' | '5.0' | undefined
   readonly keepAliveSeconds?: number | undefined
+  /** Absent: no limit. */
+  readonly maximumPacketSize?: number | undefined
 }
 
 export interface ClientDetail extends ClientSummary {
@@ -168,6 +173,7 @@ export interface DeliveryReason {
     | 'quota'
     | 'window-full'
     | 'socket-full'
+    | 'messages-missed'
   readonly info: string
   /** The subscription that matches or was refused; with `no-filter`, the nearest one. */
   readonly filter?: string | undefined

@@ -4,7 +4,7 @@ import test from 'ava'
 import { finish } from '#dist/core/broker/monitoring/job.js'
 import { mergePages, PageCollector, type Page, type SortKey } from '#dist/core/broker/monitoring/paging.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
-import { connect, disconnect, publish, scene, subscribe } from './support/mqtt-scene.js'
+import { connect, disconnect, publish, scene, subscribe, unsubscribe } from './support/mqtt-scene.js'
 import { operatorOf } from './support/operator-queries.js'
 
 const roomy = { retentionBytes: 64_000_000 }
@@ -101,10 +101,29 @@ test('clients: an offline device waits only for its own messages, also in `jwp u
   t.like(operatorOf(s).show('phone'), { state: 'offline', lag: 3, lastDisconnect: { reason: 'normal' } })
   t.like(s.lone.core.users.find('ann')!.recipients, [{ device: 'phone', owed: 3 }])
   t.is(operatorOf(s).why('phone', 'mine').short, 'later offline subscribed')
+  t.is(operatorOf(s).show('ann').lastDisconnect?.reason, 'normal')
   s.logIn('ann')
   t.is(numbersOf([...s.lone.linesOfLast()]).length, 3)
   t.like(operatorOf(s).show('ann'), { state: 'connected', lag: 0, inFlight: 3 })
 })
+
+for (const [offline, lag] of [
+  ['none', 0],
+  ['missed', 2],
+  ['all', 5],
+] as const)
+  test(`clients: an offline device waits for the broadcasts that the policy ${offline} keeps`, (t) => {
+    const s = new HistoryCore({ ...roomy, offline })
+    const say = s.lone.connect()
+    const broadcast = (n: number) => say({ command: 'ACTIVITY_MESSAGE', activity: { n } })
+    const phone = s.logIn('ann', { broadcasts: true })
+    range(0, 2).forEach(broadcast)
+    phone({ command: 'LOGOUT' })
+    range(2, 5).forEach(broadcast)
+    t.is(operatorOf(s).show('phone').lag, lag)
+    s.logIn('ann', { broadcasts: true })
+    t.is(numbersOf([...s.lone.linesOfLast()]).length, lag)
+  })
 
 test('clients: a library client with a full window lags by its own topics', (t) => {
   const s = new HistoryCore(roomy)
@@ -116,12 +135,90 @@ test('clients: a library client with a full window lags by its own topics', (t) 
   t.is(operatorOf(s).why('phone', 'mine').short, 'later window-full subscribed')
 })
 
+const withdrawals = {
+  purged: (s: HistoryCore) => s.purge('t'),
+  expired: (s: HistoryCore) => s.lone.pass(61_000),
+  denied: (s: HistoryCore) => s.setReadRule('deny', 't'),
+}
+
+for (const [how, withdraw] of Object.entries(withdrawals))
+  test(`clients: ${how} messages do not count as lag, whether a client is connected or not`, (t) => {
+    const s = new HistoryCore(roomy)
+    connect(s, { receiveMaximum: 5 }, subscribe(1))
+    connect(s, { clientId: 'offline' }, subscribe(1)).send(disconnect)
+    s.logIn('ann')({ command: 'SUBSCRIBE', filters: ['t'], durable: true }, { command: 'LOGOUT' })
+    s.mqttPublisher()(1, Array<string>(100).fill('t'), 'x', { expirySeconds: 60 })
+    const lags = () => ['device', 'offline', 'phone'].map((id) => operatorOf(s).show(id).lag)
+    t.deepEqual(lags(), [95, 100, 100])
+    withdraw(s)
+    t.deepEqual(lags(), [0, 0, 0])
+    t.is(operatorOf(s).topics('t')[0]!.messages, how === 'denied' ? 100 : 0)
+  })
+
+test('clients: messages that were denied when they were published do not count as lag', (t) => {
+  const { s, say } = scene(roomy)
+  connect(s, {}, subscribe(1)).send(disconnect)
+  for (const verdict of ['deny', 'default', 'deny', 'default'] as const) {
+    say(publish(`before ${verdict}`))
+    s.setReadRule(verdict, 't')
+  }
+  say(publish('last'))
+  t.like(operatorOf(s).show('device'), { lag: 3, isLagUpperBound: undefined })
+  t.is(connect(s).send().length, 3)
+})
+
+for (const qos of [0, 1] as const)
+  test(`clients: a backlog that overflows at QoS ${qos} is reported exactly if the session ends over it`, (t) => {
+    const s = new HistoryCore({ backlogBytes: 50_000 })
+    const resume = s.offlineSession('t')
+    const send = s.mqttPublisher()
+    for (let k = 0; k < 5; k++) send(qos, Array<string>(50).fill('t'), 'x'.repeat(1_000))
+    t.is(operatorOf(s).show('t').hasMissed, qos === 1 || undefined)
+    t.is(
+      operatorOf(s).why('t', 't').short,
+      qos === 1 ? 'no messages-missed subscribed' : 'later offline subscribed',
+    )
+    t.is(resume().isPresent, qos === 0)
+  })
+
+test('clients: long ids with the same beginning stay apart', (t) => {
+  const s = new HistoryCore()
+  const [a, b] = ['a', 'b'].map((end) => 'y'.repeat(300) + end) as [string, string]
+  connect(s, { clientId: a }).close()
+  connect(s, { clientId: b })
+  const { show } = operatorOf(s)
+  t.deepEqual(
+    [a, b, show(a).id, show(b).id].map((id) => show(id).state),
+    ['offline', 'connected', 'offline', 'connected'],
+  )
+})
+
+test('clients: the late end of an older connection does not hide the last disconnect', (t) => {
+  const s = new HistoryCore()
+  const record = (reason: string, openedMs: number, atMs: number) => ({
+    connected: [],
+    past: [
+      {
+        username: 'ann',
+        clientId: 'x',
+        protocol: 'mqtt' as const,
+        openedMs,
+        disconnect: { reason, info: '', atMs, server: 'b' },
+      },
+    ],
+  })
+  const findings = [record('taken-over', 1_000, 9_000), record('normal', 3_000, 4_000)]
+  t.like(finish(s.lone.core.queries.resolveClient({ id: 'x' }, findings, new Set())), [
+    { client: { lastDisconnect: { reason: 'normal' } } },
+  ])
+})
+
 test('clients: why names the nearest filter, the denying rule and a refused subscription', (t) => {
   const { s } = scene()
   s.setReadRule('deny', 'secret/#')
   s.setReadRule('deny', 'dev/{client}/key')
   const filters = ['x', 'Home/+/temp', 'home/kitchen/door/state', 'dev/#', 'secret/plans', '$share/g/jobs']
-  connect(s, {}, ...filters.map((filter) => subscribe(1, { filter })))
+  const device = connect(s, {}, ...filters.map((filter) => subscribe(1, { filter })))
   const why = (topic: string) => operatorOf(s).why('device', topic)
   t.is(why('dev/device/state').short, 'yes subscribed')
   t.is(why('jobs').short, 'maybe shared')
@@ -140,6 +237,8 @@ test('clients: why names the nearest filter, the denying rule and a refused subs
   })
   s.setReadRule('default', 'secret/#')
   t.regex(why('secret/plans').reasons[0]!.info, /must subscribe again/)
+  device.send(subscribe(1, { filter: 'secret/plans' }), unsubscribe('secret/plans'))
+  t.is(why('secret/plans').short, 'no no-filter')
 })
 
 test('clients: why tells what is kept for an offline session', (t) => {
@@ -160,6 +259,14 @@ test('clients: each way to disconnect has its reason, and that of a session surv
   const as = (clientId: string, keepAliveSeconds = 0) => connect(s, { clientId, keepAliveSeconds })
   as('normal').send(disconnect)
   as('connection-closed').close()
+  as('client-error').send({ type: 'disconnect', reason: 0x80 })
+  as('session-deleted')
+  s.lone.turn({
+    type: 'remove-stored',
+    request: 2,
+    removal: { kind: 'sessions', clientId: 'session-deleted' },
+    by: '',
+  })
   as('keep-alive-timeout', 1)
   as('protocol-error').send({ type: 'violation', reason: 0x81, info: 'a bad packet' })
   as('kicked')
@@ -169,8 +276,15 @@ test('clients: each way to disconnect has its reason, and that of a session surv
   as('taken-over')
   as('taken-over')
   s.lone.pass(3_000)
-  const reasons = ['normal', 'connection-closed', 'keep-alive-timeout', 'protocol-error', 'kicked']
-  for (const reason of [...reasons, 'taken-over']) {
+  const reasons = [
+    'normal',
+    'client-error',
+    'connection-closed',
+    'keep-alive-timeout',
+    'protocol-error',
+    'kicked',
+  ]
+  for (const reason of [...reasons, 'taken-over', 'session-deleted']) {
     t.is(operatorOf(s).show(reason).lastDisconnect?.reason, reason)
     t.true(
       s.events.some(

@@ -31,7 +31,10 @@ export function drawClient(client: ClientDetail, nowMs: number): string {
     server: [client.server],
     connection: [client.connection],
     'in flight': [`${grouped(client.inFlight)}${window === undefined ? '' : ` of ${grouped(window)}`}`],
-    lag: [lagOf(client)],
+    lag: [
+      lagOf(client),
+      client.hasMissed ? 'messages that it waits for were dropped from its backlog' : undefined,
+    ],
     filters: [
       ...(client.subscriptions === 0 ? ['none'] : filters.map(filterLine)),
       unlisted > 0 ? `and ${grouped(unlisted)} more` : undefined,
@@ -52,12 +55,18 @@ function labelled(fields: Readonly<Record<string, readonly (string | undefined)[
 
 const listed = (...facts: readonly (string | false | undefined)[]): string => facts.filter(Boolean).join(', ')
 
-const mqttFacts = ({ version, keepAliveSeconds, expiryMs }: MqttReport): (string | undefined)[] => [
+const mqttFacts = ({
+  version,
+  keepAliveSeconds,
+  expiryMs,
+  maximumPacketSize,
+}: MqttReport): (string | undefined)[] => [
   version && `version ${version}`,
   keepAliveSeconds === undefined
     ? undefined
     : `keep-alive ${keepAliveSeconds ? `${keepAliveSeconds}s` : 'off'}`,
   expiryMs === 0 ? 'clean session' : `session expiry ${duration.show(expiryMs)}`,
+  maximumPacketSize === undefined ? undefined : `packets up to ${grouped(maximumPacketSize)} B`,
 ]
 
 function filterLine({ filter, qos, isDurable, group, noLocal }: SubscriptionReport): string {

@@ -68,6 +68,7 @@ function Connection({ client }: { readonly client: ClientDetail }) {
         Address: address && <Text of={address} />,
         Server: server && <Text of={server} />,
         Lag: <Lag {...client} />,
+        Backlog: client.hasMissed === true && 'partly dropped',
         'In flight': numeral(inFlight) + (window === undefined ? '' : ` of ${numeral(window)}`),
         'Keep-alive': keepAlive !== undefined && (keepAlive === 0 ? 'off' : `${keepAlive} s`),
         Session: mqtt && (mqtt.expiryMs === 0 ? 'clean' : `kept for ${duration(mqtt.expiryMs)}`),

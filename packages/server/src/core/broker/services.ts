@@ -31,7 +31,7 @@ export interface ClientServices {
   readonly liveness: Only<'liveness', 'longStallEndedMs'>
   readonly draining: Only<'draining', 'takeSpareSlots'>
   readonly connectionUsage: Only<'connectionUsage', 'add' | 'hasTakenOver' | 'setQueued'>
-  readonly connectionLog: Only<'connectionLog', 'accepted' | 'refused'>
+  readonly connectionLog: Only<'connectionLog', 'accepted' | 'granted' | 'idOf' | 'refused'>
   readonly quotas: Only<'quotas', 'connectionMemory' | 'mqttPacketIds' | 'mqttQueues'>
 }
 
@@ -59,7 +59,7 @@ export interface StreamServices {
 export interface PersistentSessionServices {
   readonly persistent: Only<
     'persistent',
-    'all' | 'connectedAt' | 'formerOf' | 'get' | 'onChanged' | 'onLost' | 'sessions'
+    'all' | 'connectedAt' | 'formerOf' | 'get' | 'onChanged' | 'onDeleted' | 'onLost' | 'sessions'
   >
   readonly isolation: Only<'isolation', 'holdsAcknowledgements' | 'isSuspected'>
   readonly levelGate: Only<'levelGate', 'open'>
@@ -72,5 +72,4 @@ export interface GroupServices {
   readonly groups: Only<'groups', 'all' | 'idOf'>
   readonly groupReports: Only<'groupReports', 'hasMissedFor'>
 }
-export { maxShownId } from './common/connection-change.js'
 export { sessionKeyOf } from './persistent/session-owners.js'

@@ -65,7 +65,8 @@ function selectionIn(query: URLSearchParams): ClientSelection {
     server: textIn(query.get('server'), 'server'),
     protocol: protocolIn(query.get('protocol')),
     topic: filterIn(query.get('topic'), 'topic'),
-    isLagging: oneOf(['true', 'false', ''], query.get('lagging') ?? 'false', 'lagging') !== 'false',
+    isLagging:
+      query.has('lagging') && oneOf(['true', 'false'], query.get('lagging') || 'true', 'lagging') === 'true',
   }
 }
 
@@ -138,10 +139,8 @@ async function hasEnded({ cluster }: OperatorServer, connection: string, owner: 
 const protocolIn = (value: unknown): ClientProtocol | undefined =>
   value === undefined || value === null ? undefined : oneOf(clientProtocols, value, 'protocol')
 
-function lookupOf(given: unknown, username: unknown, protocol: unknown): Lookup {
-  // MQTT allows longer ids, of which reports have only the beginning.
-  const id = textIn(typeof given === 'string' ? given.slice(0, 1_024) : given, 'id')
-  if (id === undefined) throw new Error('an id is required')
+function lookupOf(id: unknown, username: unknown, protocol: unknown): Lookup {
+  if (typeof id !== 'string' || id === '') throw new Error('an id is required')
   return { id, username: textIn(username, 'a user name'), protocol: protocolIn(protocol) }
 }
 
@@ -156,7 +155,7 @@ async function withClient(
     core().queries.resolveClient(lookup, [...answers.values()], new Set(answers.keys())),
   )
   if (matches.length === 1) return answer(matches[0]!, { unanswered })
-  const id = JSON.stringify(lookup.id)
+  const id = JSON.stringify(lookup.id.slice(0, 300))
   if (matches.length > 1) {
     const error = `${id} is ambiguous: name one of its clients by its connection or client id, or add its user or protocol`
     return [409, { error, candidates: matches.map(({ client }) => ({ ...client, filters: [] })), unanswered }]

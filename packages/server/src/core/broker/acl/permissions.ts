@@ -120,6 +120,12 @@ export class Permissions implements TableProjection {
     return rules
   }
 
+  /** The indexes at which the rules for reading have changed, as far as they are known. Unordered. */
+  changeIndexes(): LogIndex[] {
+    const earlier = [...this.#base.values()].flatMap(({ earlier = [] }) => earlier.map(([until]) => until))
+    return [...earlier, ...this.#steps.flatMap(({ index, row }) => (row.may === 'subscribe' ? [index] : []))]
+  }
+
   rowOf(key: AccessKey): AccessRow | undefined {
     return this.#table.get(accessKeyOf(key))
   }

@@ -153,6 +153,8 @@ export interface ClientState {
   session: NumberedSession | undefined
   /** The persistent session that it holds. */
   holds?: { readonly clientId: string; readonly stamp: number } | undefined
+  /** Its client id as operators see it, if that is abbreviated. */
+  shownId?: string | undefined
   /** The last subscriptions that it was refused, for operators. */
   refusedFilters?: readonly RefusedSubscription[] | undefined
   /** The client has half-closed the connection. */

@@ -1,5 +1,5 @@
 /** A connection that begins or ends in the log. All servers see the same changes at the same indexes. */
-import type { LogIndex, PublisherId } from '@jwp/protocol'
+import type { LogIndex, Platform, PublisherId } from '@jwp/protocol'
 
 export interface ConnectionChange {
   readonly index: LogIndex
@@ -19,3 +19,7 @@ export type ConnectionListener = (change: ConnectionChange) => void
 
 /** Reports, events and session rows have this much of a client id. */
 export const maxShownId = 256
+
+/** A longer id ends in its hash, so that two clients never look the same. */
+export const shownIdOf = (platform: Pick<Platform, 'sha256Hex'>, id: string): string =>
+  id.length <= maxShownId ? id : `${id.slice(0, maxShownId - 17)}~${platform.sha256Hex(id).slice(-16)}`

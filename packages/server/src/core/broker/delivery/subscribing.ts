@@ -133,7 +133,8 @@ export class Subscribing implements SessionListener {
     const past = this.#pastFor(client, allowed, broadcasts, from)
     const why = this.#whyNoRoom(client, allowed, isDurable, past)
     this.needs.connectionLog.refused(client, denied, 'acl')
-    if (why !== undefined) this.needs.connectionLog.refused(client, allowed, 'quota')
+    if (why === undefined) this.needs.connectionLog.granted(client, allowed)
+    else this.needs.connectionLog.refused(client, allowed, 'quota')
     if (why !== undefined)
       return this.#answer(client, 'subscribed', {
         filters: [],

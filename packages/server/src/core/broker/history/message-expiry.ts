@@ -1,5 +1,5 @@
 /** Messages that are past their own expiry, which an MQTT 5 publisher sets. */
-import { hasMeta, metaOf, type LogRun } from '@jwp/protocol'
+import { hasMeta, metaOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { expiryUnixMsOf } from '../common/lifetime.js'
 import type { CommonParts } from '../common/parts.js'
 
@@ -14,6 +14,18 @@ export function isPastExpiry(
     (expiryUnixMsOf(metaOf(run.bodyAt(k), platform), run.firstTimestamp + k) ?? Infinity) <=
     wallClock.hybridMs
   )
+}
+
+/** Reads `count` messages of the log from this index on, and visits those that have not expired. */
+export function eachUnexpired(
+  needs: Parameters<typeof isPastExpiry>[0] & Pick<CommonParts, 'log'>,
+  [first, count]: readonly [LogIndex, number],
+  visit: (index: LogIndex, run: LogRun, k: number) => void,
+): void {
+  for (let index = first; index < first + count;) {
+    const run = needs.log.runFrom(index, first + count - 1)
+    for (let k = 0; k < run.count; k++, index++) if (!isPastExpiry(needs, run, k)) visit(index, run, k)
+  }
 }
 
 /** The messages at the start of the run, in the direction of reading, that have all expired or all not. */

@@ -51,9 +51,10 @@ export class Users {
       needs,
       clients.map((client) => connectedClient(needs, client)),
     )
-    return summaries.map(({ username, clientId: device, lag: behind }, k) => {
-      const { id: client, openedMs: sinceMs } = clients[k]!
-      return { client, username: username!, device, sinceMs, behind }
+    return summaries.map(({ lag: behind }, k) => {
+      const { id: client, openedMs: sinceMs, member, holds } = clients[k]!
+      const { username, device = holds?.clientId } = member!
+      return { client, username, device, sinceMs, behind }
     })
   }
 

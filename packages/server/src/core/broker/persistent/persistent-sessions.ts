@@ -64,6 +64,8 @@ export class PersistentSessions extends SessionRows {
   /** Called when a session changes hands or ends; without a key after a snapshot. */
   onChanged: (key?: string) => void = () => undefined
   onConnection: ConnectionListener = () => undefined
+  /** Called when an operator deletes the session of a connection. */
+  onDeleted: (key: string, stamp: number) => void = () => undefined
   /** Called when the root ends a connection of a server that is gone. */
   onLost: (key: string, stamp: number) => void = () => undefined
 
@@ -203,6 +205,7 @@ export class PersistentSessions extends SessionRows {
           this.#progress(operation, at, isHolder && row.endedAt === undefined && row.home === entry.publisher)
         return isHolder ? this.#forgetPrevious(index, key, row) : undefined
       case 'end':
+        if (operation.reason === 'session-deleted') this.onDeleted(key, stamp)
         if (isHolder && row.endedAt === undefined)
           this.#end(at, key, { ...row, expiryMs: operation.expiryMs }, operation.reason)
         else if (row.previous === stamp) this.#forgetPrevious(index, key, row)

@@ -1,10 +1,16 @@
 /** Redirects a client and closes its connection after the pending output. */
 import type { Address } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
+import type { Cause } from '../common/session-listener.js'
 import { seenByClient } from './seen-by-client.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 export function redirect({ outbox, sessions }: SessionParts, client: ClientState, to: Address): void {
   outbox.sendToClient(client.id, { type: 'redirected', to: seenByClient(client, to) })
-  sessions.close(client, { isMoving: true, reason: 'moved', info: `it was redirected to ${to.name}` })
+  // MQTT has no redirects, so its client is only told that the server is shutting down.
+  const cause: Cause =
+    client.protocol === 'mqtt'
+      ? { reason: 'server-shutdown' }
+      : { reason: 'moved', info: `it was redirected to ${to.name}` }
+  sessions.close(client, { isMoving: true, ...cause })
 }

@@ -11,18 +11,21 @@ import {
 } from '@jwp/protocol/internal'
 import type { EventClient, ServerEvent } from '../../base/events.js'
 import type { ClientState } from '../common/client-state.js'
-import { maxShownId, type ConnectionChange } from '../common/connection-change.js'
+import { maxShownId, shownIdOf, type ConnectionChange } from '../common/connection-change.js'
 import type { CommonParts } from '../common/parts.js'
 import { reasonOf, type Departure, type SessionListener } from '../common/session-listener.js'
 
 export interface PastConnection extends Pick<ClientIdentity, 'clientId' | 'protocol'> {
   readonly username: string
   readonly disconnect: Disconnection
+  /** When the connection began. Absent: the record is from the log, not from its own server. */
+  readonly openedMs?: number
 }
 
 /** About 10,000 clients. The oldest records are dropped. */
 const maxRememberedCharacters = 3_000_000
 const maxInfoLength = 200
+const maxFound = 100
 const maxRefusedFilters = 4
 
 export class ConnectionLog implements SessionListener {
@@ -44,10 +47,19 @@ export class ConnectionLog implements SessionListener {
     return `${this.#prefix}-${client}`
   }
 
-  describe({ id, member, protocol = 'json', remoteHost }: ClientState): EventClient {
+  /** Only an MQTT client id can be too long, and it never changes. */
+  idOf(client: ClientState): string | undefined {
+    const id = client.member?.clientId
+    return id === undefined || id.length <= maxShownId
+      ? id
+      : (client.shownId ??= shownIdOf(this.needs.platform, id))
+  }
+
+  describe(client: ClientState): EventClient {
+    const { id, member, protocol = 'json', remoteHost } = client
     return {
       username: member?.username ?? anonymous,
-      clientId: member?.clientId?.slice(0, maxShownId),
+      clientId: this.idOf(client),
       connection: this.connectionOf(id),
       protocol,
       address: remoteHost,
@@ -70,6 +82,10 @@ export class ConnectionLog implements SessionListener {
     this.#report({ event: 'subscription-refused', ...this.describe(client), ...about })
   }
 
+  granted(client: ClientState, filters: readonly string[]): void {
+    client.refusedFilters &&= client.refusedFilters.filter(({ filter }) => !filters.includes(filter))
+  }
+
   clientLeft(client: ClientState, departure: Departure): void {
     const { member, capabilities, holds, protocol = 'json' } = client
     if (member === undefined || !(capabilities.receivesMessages || holds)) return
@@ -80,7 +96,7 @@ export class ConnectionLog implements SessionListener {
     this.#report({ event: 'disconnect', ...who, reason, info })
     const { username, clientId, address } = who
     const disconnect = { reason, info, atMs: Math.round(time.nowMs), server: self.address.name, address }
-    this.#remember({ username, clientId, protocol, disconnect })
+    this.#remember({ username, clientId, protocol, disconnect, openedMs: Math.round(client.openedMs) })
   }
 
   /**
@@ -102,13 +118,18 @@ export class ConnectionLog implements SessionListener {
     return { ...change, reason }
   }
 
-  /** @param id a client id, or the name of a user that has logged in without one */
+  /** The records of the clients with this id, and the newest of this user's. */
   pastOf(id: string): PastConnection[] {
-    const prefix = JSON.stringify(id)
-    const found: PastConnection[] = []
-    for (const [key, record] of this.#past)
-      if (key.startsWith(prefix, 1)) found.push(JSON.parse(record) as PastConnection)
-    return found
+    const name = JSON.stringify(id)
+    const asUser = `,${name},`
+    const [own, ofUser]: [string[], string[]] = [[], []]
+    this.#past.forEach((record, key) => {
+      if (key.startsWith(name, 1)) own.push(record)
+      else if (key.includes(asUser)) ofUser.push(record)
+    })
+    return [...own.slice(-maxFound), ...ofUser.slice(-maxFound)].map(
+      (record) => JSON.parse(record) as PastConnection,
+    )
   }
 
   #remember(past: PastConnection): void {

@@ -1,5 +1,5 @@
 /** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
-import { maxShownId, noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
+import { noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
 import type { ClientState, Member } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type Connect } from './packets.js'
@@ -41,8 +41,8 @@ export class Connecting implements Holder {
 
   /** As the log shows it to operators. */
   get identity(): { username: string; clientId: string; expiryMs: number } {
-    const { member, clientId, expiryMs } = this
-    return { username: member.username, clientId: clientId.slice(0, maxShownId), expiryMs }
+    const { member, expiryMs } = this
+    return { username: member.username, clientId: this.needs.connectionLog.idOf(this.client)!, expiryMs }
   }
 
   /** Its entry has been applied. */

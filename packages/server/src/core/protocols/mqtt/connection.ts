@@ -140,8 +140,13 @@ export class Connection {
       version,
       keepAliveSeconds: this.#keepAliveSeconds,
       expiryMs: connecting!.expiryMs,
+      maximumPacketSize: this.#connect!.maximumPacketSize,
     } as const
-    return { ...viewOfSession(session, this.needs.commit.applied), mqtt, will: connecting!.will }
+    return {
+      ...viewOfSession(session, this.needs.commit.applied, this.needs.wallClock.hybridMs),
+      mqtt,
+      will: connecting!.will,
+    }
   }
 
   get hasUnknownName(): boolean {
@@ -515,7 +520,11 @@ export class Connection {
     }
     this.#keepsWill = reason !== reasons.success
     if (reason === reasons.success) this.session!.shares.returnJobs()
-    this.close(undefined, { reason: 'normal' })
+    const info = `the client sent DISCONNECT with the reason code 0x${reason.toString(16)}`
+    this.close(
+      undefined,
+      reason < reasons.unspecified ? { reason: 'normal' } : { reason: 'client-error', info },
+    )
   }
 
   /** Ends the session, so that Session Present = 0 reveals the loss. */

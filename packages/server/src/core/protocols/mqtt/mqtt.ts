@@ -80,6 +80,10 @@ export class Mqtt implements Adapter {
         for (const connection of this.#connections.values()) this.#progress.renew(connection)
       } else if (this.#byKey.has(key)) this.#changedKeys.add(key)
     }
+    needs.persistent.onDeleted = (key, stamp) => {
+      for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
+        if (connecting!.stamp === stamp) tenure!.isDeleted = true
+    }
     needs.persistent.onLost = (key, stamp) => {
       for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
         if (connecting!.stamp === stamp) tenure!.isLost = true

@@ -63,7 +63,7 @@ const causes: Readonly<Record<number, DisconnectReason>> = {
 /** For a rejection that closes the connection. */
 export const causeOfRejection = ({ reason, info, cause }: Rejection): Cause => ({
   reason: cause ?? causes[reason] ?? (violations.has(reason) ? 'protocol-error' : 'server-unavailable'),
-  info,
+  info: reason === reasons.keepAliveTimeout ? undefined : info,
 })
 
 /**

@@ -136,6 +136,15 @@ export class Sending {
     return this.#settledUpTo
   }
 
+  /** The queued messages that `pump` would not drop as withdrawn or expired. */
+  countSendable(unixMs: number): number {
+    let count = 0
+    for (const { message, id } of this.#queue)
+      if (!this.needs.isWithdrawn(message!) && (id !== 0 || (expirySecondsOf(message!, unixMs) ?? 0) >= 0))
+        count++
+    return count
+  }
+
   /** Whether the previous connection had this message in flight. */
   isResumed(index: LogIndex): boolean {
     return this.#resumedAt.has(index)

@@ -3,7 +3,7 @@ import type { LogIndex } from '@jwp/protocol'
 import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../broker/common/client-view.js'
 import type { Session } from './session.js'
 
-export function viewOfSession(session: Session, applied: LogIndex): ClientView {
+export function viewOfSession(session: Session, applied: LogIndex, unixMs: number): ClientView {
   const { subscriptions, shares, sending, queueing, isPersistent } = session
   const position = queueing.position ?? applied
   return {
@@ -11,7 +11,9 @@ export function viewOfSession(session: Session, applied: LogIndex): ClientView {
       mqttSubscriptionOf(filter, options, isPersistent),
     ),
     queued:
-      sending.queued + queueing.waitingRetained + sending.awaited(position + 1, sending.settledUpTo).length,
+      sending.countSendable(unixMs) +
+      queueing.waitingRetained +
+      sending.awaited(position + 1, sending.settledUpTo).length,
     unsent: position < applied ? unsentOf(session, Math.max(position, sending.settledUpTo), applied) : [],
     inFlight: sending.inFlight,
     window: sending.window,

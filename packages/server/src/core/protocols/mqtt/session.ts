@@ -347,7 +347,12 @@ export class Session implements SendingNeeds {
   }
 
   #reportRefused(asked: readonly { readonly filter: string }[], granted: readonly number[]): void {
-    if (granted.every((code) => code < reasons.unspecified)) return
+    if (this.client.refusedFilters === undefined && granted.every((code) => code < reasons.unspecified))
+      return
+    this.needs.connectionLog.granted(
+      this.client,
+      asked.map(({ filter }) => filter),
+    )
     for (const [code, reason] of subscribeRefusals) {
       const filters = asked.flatMap(({ filter }, k) => (granted[k] === code ? [filter] : []))
       this.needs.connectionLog.refused(this.client, filters, reason)

@@ -16,7 +16,7 @@ const settleWithinMs = 30_000
 
 const takenOver: Rejection = { reason: reasons.takenOver, info: 'another connection has this client id' }
 const ended: Rejection = {
-  cause: 'session-deleted',
+  cause: 'unknown',
   reason: reasons.unspecified,
   info: 'an operator has deleted the session, or the cluster has ended it while this server was partitioned',
 }
@@ -28,6 +28,8 @@ const willIsOut: Rejection = {
 export class Tenure {
   /** The root has ended this connection in the log. */
   isLost = false
+  /** An operator has deleted its session. */
+  isDeleted = false
   /** While a truncation has undone this entry, the table does not show the connection. */
   #entry: PendingEntry = noWait
   #closesByMs: number | undefined
@@ -54,7 +56,8 @@ export class Tenure {
     const isOurs = row?.stamp === stamp
     if (!isOurs || row.endedAt !== undefined) {
       const isLost = this.isLost || (isOurs && row.previous === stamp)
-      return isLost && session !== undefined && this.#rejoin() ? 'open' : ended
+      if (isLost && session !== undefined && this.#rejoin()) return 'open'
+      return this.isDeleted ? { ...ended, cause: 'session-deleted' } : ended
     }
     if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
       return undefined

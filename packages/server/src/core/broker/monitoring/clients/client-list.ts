@@ -141,7 +141,7 @@ function* summarise(
       inFlight,
       lag: queued,
     })
-    work += 1 + subscriptions.length
+    work += 1 + subscriptions.length + Math.max(0, queued)
     if (unsent.length + unconfirmed.length === 0 && queued >= 0) visit(summary, key)
     else
       open.push({
@@ -159,7 +159,12 @@ function* summarise(
     const counts = {
       inFlight: summary.inFlight + unconfirmed.count,
       lag: Math.max(0, summary.lag + unsent.count),
-      isLagUpperBound: unsent.isUpperBound || (isNoLocal && unsent.count > 0) || undefined,
+      isLagUpperBound:
+        unsent.isUpperBound ||
+        (unsent.hasMissed && summary.protocol === 'mqtt') ||
+        (isNoLocal && unsent.count > 0) ||
+        undefined,
+      hasMissed: unsent.hasMissed || undefined,
     }
     visit(Object.assign(summary, counts), key)
   })

@@ -11,7 +11,7 @@ import {
 } from '@jwp/protocol/internal'
 import type { ClientState } from '../../common/client-state.js'
 import type { ClientView } from '../../common/client-view.js'
-import { maxShownId } from '../../common/connection-change.js'
+import { shownIdOf } from '../../common/connection-change.js'
 import { deviceNameOf } from '../../durable/rows.js'
 import type { SessionRow } from '../../persistent/rows.js'
 import type { PastConnection } from '../../sessions/connection-log.js'
@@ -56,10 +56,18 @@ const maxMatches = 20
 const maxShownFilters = 1_000
 const willBytes = 1_024
 
-export function* findHere(needs: QueryParts, lookup: Lookup): Job<Findings> {
-  const [shownId, number] = [lookup.id.slice(0, maxShownId), Number(lookup.id.split('-').at(-1))]
-  const mayBeMeant = ({ id, member }: ClientState): boolean =>
-    id === number || member?.username === lookup.id || member?.clientId?.startsWith(shownId) === true
+const abbreviated = ({ platform }: QueryParts, lookup: Lookup): Lookup => ({
+  ...lookup,
+  id: shownIdOf(platform, lookup.id),
+})
+
+export function* findHere(needs: QueryParts, given: Lookup): Job<Findings> {
+  const lookup = abbreviated(needs, given)
+  const number = Number(lookup.id.split('-').at(-1))
+  const mayBeMeant = (client: ClientState): boolean =>
+    client.id === number ||
+    client.member?.username === lookup.id ||
+    needs.connectionLog.idOf(client) === lookup.id
   const found = yield* bestOf(connectedClients(needs, mayBeMeant), lookup)
   // A connection may be named by its own id, and has the past of its client.
   const ids = new Set([
@@ -68,7 +76,7 @@ export function* findHere(needs: QueryParts, lookup: Lookup): Job<Findings> {
   ])
   return {
     connected: yield* matchesOf(needs, found, lookup),
-    past: [...ids].flatMap((id) => needs.connectionLog.pastOf(id.slice(0, maxShownId))),
+    past: [...ids].flatMap((id) => needs.connectionLog.pastOf(id)),
   }
 }
 
@@ -79,10 +87,11 @@ export function* findHere(needs: QueryParts, lookup: Lookup): Job<Findings> {
  */
 export function* resolveClient(
   needs: QueryParts,
-  lookup: Lookup,
+  given: Lookup,
   findings: readonly Findings[],
   answered: ReadonlySet<string>,
 ): Job<Match[]> {
+  const lookup = abbreviated(needs, given)
   const connected = findings.flatMap((each) => each.connected)
   const past = findings.flatMap((each) => each.past)
   const known = new Set(connected.map(({ client }) => ownerOf(client)))
@@ -95,12 +104,12 @@ export function* resolveClient(
     const hasLeft = identity.server !== undefined && answered.has(identity.server)
     offline.push(hasLeft ? { ...each, identity: { ...identity, state: 'offline', server: undefined } } : each)
   }
-  yield* findStored(needs, lookup.id.slice(0, maxShownId), addIfNew, past)
+  yield* findStored(needs, lookup.id, addIfNew, past)
   // A client of which nothing is left must not make the id of an existing one ambiguous.
   const existing = [...connected.map(({ client }) => client), ...offline.map(({ identity }) => identity)]
   if (existing.every((identity) => rankOf(identity, lookup) < 3))
     for (const each of past.toSorted((a, b) => b.disconnect.atMs - a.disconnect.atMs))
-      addIfNew(goneClient(needs, each))
+      if ((each.clientId ?? each.username) === lookup.id) addIfNew(goneClient(needs, each))
   const matches = [...connected, ...(yield* matchesOf(needs, yield* bestOf(offline, lookup), lookup))]
   const best = Math.max(...matches.map(({ client }) => rankOf(client, lookup)))
   const meant = matches.filter(({ client }) => rankOf(client, lookup) === best)
@@ -141,10 +150,16 @@ function pastOf(
   return { username, clientId, protocol: 'mqtt', disconnect }
 }
 
-/** The server's own record says more than the log's row, which follows it closely. */
+/**
+ * Of the servers' own records only that of the newest connection counts, since a server that was paused ends an older one
+ * late. It says more than the log's row, which follows it closely.
+ */
 function lastOf(past: readonly PastConnection[]): Disconnection | undefined {
-  const timeOf = ({ atMs, address }: Disconnection): number => atMs + (address === undefined ? 0 : 1_000)
-  return past.map(({ disconnect }) => disconnect).sort((a, b) => timeOf(b) - timeOf(a))[0]
+  const newest = Math.max(...past.map(({ openedMs = 0 }) => openedMs))
+  const timeOf = ({ disconnect, openedMs }: PastConnection): number =>
+    disconnect.atMs + (openedMs === undefined ? 0 : 1_000)
+  return past.filter(({ openedMs = newest }) => openedMs === newest).sort((a, b) => timeOf(b) - timeOf(a))[0]
+    ?.disconnect
 }
 
 /** Nothing is stored for it, as for a clean session. */
@@ -180,7 +195,7 @@ function rankOf({ connection, clientId, username, state, protocol }: ClientIdent
   if (lookup.username !== undefined && username !== lookup.username) return 0
   if (lookup.protocol !== undefined && protocol !== lookup.protocol) return 0
   if (connection === lookup.id) return 4
-  if (clientId === lookup.id.slice(0, maxShownId)) return 3
+  if (clientId === lookup.id) return 3
   return username !== lookup.id ? 0 : state === 'offline' ? 1 : 2
 }
 
@@ -200,16 +215,21 @@ function* matchesOf(needs: QueryParts, clients: readonly KnownClient[], { topic 
   return clients.map((known, k) => {
     const view = known.view()
     const { subscriptions, window, mqtt, will } = view
-    const filters = new Set(subscriptions.map(({ filter }) => filter))
     const client: ClientDetail = {
       ...summaries[k]!,
       filters: subscriptions.slice(0, maxShownFilters),
-      refused: known.client?.refusedFilters?.filter(({ filter }) => !filters.has(filter)) ?? [],
+      refused: known.client?.refusedFilters ?? [],
       window,
       mqtt,
       will: will && willReportOf(needs, will),
     }
-    return { client, verdict: topic === undefined ? undefined : verdictFor(needs, known, view, topic) }
+    return {
+      client,
+      verdict:
+        topic === undefined
+          ? undefined
+          : verdictFor(needs, known, { ...view, hasMissed: client.hasMissed }, topic),
+    }
   })
 }
 

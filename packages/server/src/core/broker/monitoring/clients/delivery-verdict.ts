@@ -11,6 +11,7 @@ import {
 import {
   isSystemTopic,
   roomOf,
+  type ClientSummary,
   type DeliveryReason,
   type DeliveryVerdict,
   type SubscriptionReport,
@@ -24,7 +25,7 @@ import type { KnownClient } from './known-clients.js'
 export function verdictFor(
   needs: QueryParts,
   known: KnownClient,
-  view: ClientView,
+  view: ClientView & Pick<ClientSummary, 'hasMissed'>,
   topic: string,
 ): DeliveryVerdict {
   const { state, server } = known.identity
@@ -46,7 +47,14 @@ export function verdictFor(
       absence,
       best === undefined && !isUnknown ? whyNoMatch(known, view, topic, denial) : undefined,
     )
-  const match = reasonOf(best)
+  const match = reasonOf(best, view.mqtt?.maximumPacketSize)
+  if (absence !== undefined && needs.directory.banOf(known.subject.username) !== undefined)
+    return no({ code: 'offline', info: 'it is offline, and cannot log in because its user is banned' }, match)
+  if (view.hasMissed === true && view.mqtt !== undefined && view.subscriptions.some(({ qos }) => qos !== 0)) {
+    const mayBeElsewhere = needs.remoteReads.isPossible(true)
+    const info = `its backlog has exceeded a limit, so its session will end and drop all that waits for it${mayBeElsewhere ? ', unless another server still has the evicted messages' : ''}`
+    return { verdict: mayBeElsewhere ? 'maybe' : 'no', reasons: [{ code: 'messages-missed', info }, match] }
+  }
   if (absence !== undefined)
     return {
       verdict: !best.isDurable ? 'no' : best.group === undefined ? 'later' : 'maybe',
@@ -64,7 +72,10 @@ const no = (...reasons: (DeliveryReason | undefined)[]): DeliveryVerdict => ({
 
 const quoted = (text: string): string => JSON.stringify(text)
 
-function reasonOf({ filter, group, qos, noLocal }: SubscriptionReport): DeliveryReason {
+function reasonOf(
+  { filter, group, qos, noLocal }: SubscriptionReport,
+  maxBytes: number | undefined,
+): DeliveryReason {
   if (group !== undefined)
     return {
       code: 'shared',
@@ -72,7 +83,8 @@ function reasonOf({ filter, group, qos, noLocal }: SubscriptionReport): Delivery
       info: `it is a member of the group ${quoted(group)}, and each message of ${quoted(filter)} goes to one member`,
     }
   const options = `${qos === undefined ? '' : ` at QoS ${qos}`}${noLocal === true ? ', except for its own messages' : ''}`
-  return { code: 'subscribed', filter, info: `it subscribes to ${quoted(filter)}${options}` }
+  const size = maxBytes === undefined ? '' : `, but accepts no packet above ${maxBytes} bytes`
+  return { code: 'subscribed', filter, info: `it subscribes to ${quoted(filter)}${options}${size}` }
 }
 
 function whileOffline({ mqtt }: ClientView, best: SubscriptionReport | undefined): DeliveryReason {

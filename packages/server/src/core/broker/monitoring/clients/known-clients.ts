@@ -17,7 +17,6 @@ import { hasOutsideUsers } from '../../accounts/outside-user.js'
 import type { Subject } from '../../acl/rule.js'
 import type { ClientState } from '../../common/client-state.js'
 import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../common/client-view.js'
-import { maxShownId } from '../../common/connection-change.js'
 import { backlogAfter } from '../../durable/backlog.js'
 import { deviceNameOf, deviceRowOf, durableCursors } from '../../durable/rows.js'
 import type { Interval } from '../../history/intervals.js'
@@ -45,7 +44,7 @@ export const nameOfServer = (server: PublisherId): string => serverNameOf(server
 export function connectedClient(needs: QueryParts, client: ClientState): KnownClient {
   const { id, member, holds, protocol = 'json', remoteHost: address, openedMs } = client
   const connection = needs.connectionLog.connectionOf(id)
-  const clientId = member?.clientId?.slice(0, maxShownId)
+  const clientId = needs.connectionLog.idOf(client)
   const isConnected = protocol === 'mqtt' ? holds !== undefined : member !== undefined
   return {
     identity: {
@@ -192,14 +191,16 @@ function viewOfRecipient(
   row: PresenceRow,
 ): ClientView {
   const [cursor, upTo] = [presence.deliveredTo(recipient), commit.applied]
-  const policy = row.windows.at(-1)?.[1] === openEnd ? 'missed' : options.limits.offline
+  const onlineUpTo = row.windows.at(-1)?.[1] ?? 0
+  const policy = onlineUpTo === openEnd ? 'missed' : options.limits.offline
+  const end = policy === 'missed' && onlineUpTo !== openEnd ? onlineUpTo : upTo
   const { after, skippedRanges } = backlogAfter(row, cursor, upTo, policy)
   const durable = durableCursors({ ...row, cursor })
   return {
     subscriptions: durable.map(([filter]) => ({ filter, isDurable: true })),
     queued: 0,
     unsent: [
-      ...rangesBeside(skippedRanges, { filter: broadcastFilter, after, upTo }),
+      ...rangesBeside(skippedRanges, { filter: broadcastFilter, after, upTo: end }),
       ...durable.map(([filter, its]) => ({ filter, after: its, upTo })),
     ],
     inFlight: 0,

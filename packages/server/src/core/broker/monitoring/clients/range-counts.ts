@@ -1,14 +1,16 @@
 /** Counts the messages that clients wait for, with one pass over the log's topic index for any number of clients. */
-import { broadcastFilter, metaOf, type LogIndex, type LogRun } from '@jwp/protocol'
+import { broadcastFilter, metaOf, type LogIndex, type MessageMeta } from '@jwp/protocol'
 import type { Subject } from '../../acl/rule.js'
 import type { FilterRange } from '../../common/client-view.js'
 import { firstWhere } from '../../common/first-where.js'
 import { TopicTree } from '../../common/topic-tree.js'
+import { onlyReliable } from '../../delivery/archived-backlog.js'
 import { united, type Interval } from '../../history/intervals.js'
 import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
-import { isPastExpiry } from '../../history/message-expiry.js'
+import { eachUnexpired } from '../../history/message-expiry.js'
 import type { HistoryParts } from '../../history/parts.js'
 import { forEach, type Job } from '../job.js'
+import { PastRights } from './past-rights.js'
 
 /** The messages in any of these ranges that the subject may read. `countRanges` fills in the rest. */
 export interface Tally {
@@ -16,6 +18,8 @@ export interface Tally {
   readonly ranges: readonly FilterRange[]
   count: number
   isUpperBound: boolean
+  /** This server has dropped some of them. */
+  hasMissed: boolean
 }
 
 export const tallyOf = (subject: Subject, ranges: readonly FilterRange[] = []): Tally => ({
@@ -23,6 +27,7 @@ export const tallyOf = (subject: Subject, ranges: readonly FilterRange[] = []): 
   ranges: ranges.filter(({ after, upTo }) => after < upTo),
   count: 0,
   isUpperBound: false,
+  hasMissed: false,
 })
 
 /** A set of log indexes that grows at its end. */
@@ -31,9 +36,10 @@ class IndexSet {
   /** The size of the set up to each of those. */
   readonly #sums: number[] = []
 
-  add(first: LogIndex, count: number): void {
-    this.#sums.push((this.#sums.at(-1) ?? 0) + count)
-    this.#lasts.push(first + count - 1)
+  add(index: LogIndex): void {
+    const k = this.#lasts.length - Number(this.#lasts.at(-1) === index - 1)
+    this.#sums[k] = (this.#sums.at(-1) ?? 0) + 1
+    this.#lasts[k] = index
   }
 
   countIn(intervals: readonly Interval[]): number {
@@ -57,6 +63,9 @@ interface FilterMessages {
   needsReliable: boolean
   readonly topics: TopicMessages[]
 }
+
+/** The parts of these ranges in which the tally's subject may read this topic. */
+type AllowedOf = (topic: string, ranges: readonly FilterRange[]) => readonly Interval[]
 
 export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<void> {
   const tallies = all.filter(({ ranges }) => ranges.length > 0)
@@ -84,9 +93,19 @@ export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<vo
     if (filters.length > 0) visitors.set(logged, collectorOf(needs, logged.topic, filters))
     return filters.length > 0 ? visitors.get(logged) : undefined
   })
+  const rights = new PastRights(needs.permissions)
   for (const tally of tallies) {
-    yield* countInLog(needs, tally, byFilter)
-    if (tally.ranges.some((range) => range.after < base)) yield* countInArchive(needs, tally, base)
+    const start = tally.ranges.reduce((lowest, range) => Math.min(lowest, range.after), Infinity)
+    const allowedOf: AllowedOf = (topic, ranges) =>
+      rights.allowedOf(
+        tally.subject,
+        topic || undefined,
+        united(ranges.map(({ after, upTo }) => [after, upTo])),
+      )
+    yield* countInLog(tally, byFilter, allowedOf)
+    if (start < base) yield* countInArchive(needs, tally, base, allowedOf)
+    tally.hasMissed = start < base && hasMissed(needs, tally, [start, base])
+    tally.isUpperBound ||= start < rights.unknownUpTo && tally.count > 0
     yield
   }
 }
@@ -97,45 +116,52 @@ function collectorOf(needs: HistoryParts, topic: string, filters: readonly Filte
   const needsReliable = filters.some((each) => each.needsReliable)
   const purgedUpTo = needs.policies.purgedUpTo(topic || undefined)
   return ({ index, timestamp, count }) => {
-    const [first, last] = [index + Math.max(0, purgedUpTo + 1 - timestamp), index + count - 1]
-    if (first <= last) messages.all.add(first, last + 1 - first)
-    for (let at = first; needsReliable && at <= last;) {
-      const run = needs.log.runFrom(at, last)
-      for (let k = 0; k < run.count; k++, at++) if (isReliable(needs, run, k)) messages.reliable.add(at, 1)
-    }
+    const purged = Math.max(0, purgedUpTo + 1 - timestamp)
+    eachUnexpired(needs, [index + purged, count - purged], (at, run, k) => {
+      messages.all.add(at)
+      if (needsReliable && isReliable(metaOf(run.bodyAt(k), needs.platform))) messages.reliable.add(at)
+    })
   }
 }
 
-function isReliable(needs: HistoryParts, run: LogRun, k: number): boolean {
-  const { qos, ttl } = metaOf(run.bodyAt(k), needs.platform)
-  return qos !== 0 && ttl !== 0 && (ttl === undefined || !isPastExpiry(needs, run, k))
-}
+const isReliable = ({ qos, ttl }: MessageMeta): boolean => qos !== 0 && ttl !== 0
 
 function* countInLog(
-  needs: HistoryParts,
   tally: Tally,
   byFilter: ReadonlyMap<string, FilterMessages>,
+  allowedOf: AllowedOf,
 ): Job<void> {
   const byTopic = yield* rangesByTopic(tally, (filter) => byFilter.get(filter)!.topics)
   yield* forEach(byTopic, ([{ topic, all, reliable }, ranges]) => {
-    if (!mayRead(needs, tally, topic)) return
-    const whole = intervalsOf(ranges.filter(({ isReliableOnly }) => isReliableOnly !== true))
-    tally.count += all.countIn(whole) + reliable.countIn(intervalsOf(ranges)) - reliable.countIn(whole)
+    const whole = allowedOf(
+      topic,
+      ranges.filter(({ isReliableOnly }) => isReliableOnly !== true),
+    )
+    tally.count += all.countIn(whole) + reliable.countIn(allowedOf(topic, ranges)) - reliable.countIn(whole)
   })
 }
 
-/** It reads the archive's index, which does not have the QoS of each message. */
-function* countInArchive(needs: HistoryParts, tally: Tally, base: LogIndex): Job<void> {
+/** By this server's record of what it has evicted. Other servers are not asked. */
+function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo]: Interval): boolean {
+  const old = ranges.filter((range) => range.after < upTo)
+  const filters = [...new Set(old.map(({ filter }) => filter))].filter((filter) => filter !== broadcastFilter)
+  const broadcasts = old.some(({ filter }) => filter === broadcastFilter)
+  const reliable = old.every(({ isReliableOnly }) => isReliableOnly === true) && onlyReliable(filters)
+  const reader = openReader({ filters, broadcasts, start: after, end: upTo, asks: 'none', ...reliable })
+  return reader.lostIn(after, upTo) > 0
+}
+
+/** It reads the archive's index, which has neither the QoS nor the expiry of each message. */
+function* countInArchive(needs: HistoryParts, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
   const { archive, history } = needs
   const wantedBy = (filter: string) =>
     filter === broadcastFilter ? { filters: [], broadcasts: true } : { filters: [filter], broadcasts: false }
   const byTopic = yield* rangesByTopic(tally, (filter) => archive.topics.matching(wantedBy(filter)))
   for (const [row, ranges] of byTopic) {
-    if (!mayRead(needs, tally, row.topic)) continue
     const selection = history.select(wantedBy(row.topic || broadcastFilter))
     const mayHaveUnwanted =
       row.unreliableUpTo > row.thinned.upTo && ranges.some(({ isReliableOnly }) => isReliableOnly === true)
-    for (const [after, upTo] of intervalsOf(ranges)) {
+    for (const [after, upTo] of allowedOf(row.topic, ranges)) {
       if (after >= base) break
       const { count } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
       tally.count += count
@@ -159,9 +185,3 @@ function* rangesByTopic<Topic>(
   }
   return byTopic
 }
-
-const intervalsOf = (ranges: readonly FilterRange[]): readonly Interval[] =>
-  united(ranges.map(({ after, upTo }) => [after, upTo]))
-
-const mayRead = ({ permissions }: HistoryParts, { subject }: Tally, topic: string): boolean =>
-  permissions.now.allows(subject, 'subscribe', topic || undefined)

@@ -9,6 +9,7 @@ import {
 } from '@jwp/protocol'
 import { isMemberTopic, type TopicNode, type TopicReport, type TopicSort } from '@jwp/protocol/internal'
 import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
+import { eachUnexpired } from '../../history/message-expiry.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import { forEach, type Job } from '../job.js'
 import { PageCollector, type Page, type PageRequest } from '../paging.js'
@@ -206,10 +207,11 @@ function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string,
   for (const [name, totals] of all)
     visitors.set(logTopics.named(name), ({ index, timestamp, count, bytes }) => {
       const shown = Math.min(count, timestamp + count - 1 - totals.floor)
-      if (shown <= 0) return
-      totals.count += shown
-      totals.bytes += (bytes * shown) / count
-      totals.last = index + count - 1
+      eachUnexpired(needs, [index + count - shown, shown], (at) => {
+        totals.count++
+        totals.bytes += bytes / count
+        totals.last = at
+      })
     })
   if (names.length > 0) yield* logTopics.walk([base, commit.applied], (logged) => visitors.get(logged))
   return all

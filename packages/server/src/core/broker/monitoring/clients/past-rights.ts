@@ -1,0 +1,41 @@
+/** A backlog has only the messages that the ACLs allow now, and allowed when they were published. */
+import type { LogIndex } from '@jwp/protocol'
+import type { AccessRules } from '../../acl/access-rules.js'
+import type { Permissions } from '../../acl/permissions.js'
+import type { Subject } from '../../acl/rule.js'
+import { between, type Interval } from '../../history/intervals.js'
+
+/** Each earlier set of rules takes as long to build as there are rules. */
+const maxChanges = 8
+
+/** For one query. */
+export class PastRights {
+  /** Up to this index the rules are not examined. */
+  readonly unknownUpTo: LogIndex
+  /** The periods between the last changes, oldest first. The current one is not among them. */
+  readonly #periods: { readonly interval: Interval; rules?: AccessRules }[]
+
+  constructor(private readonly permissions: Pick<Permissions, 'changeIndexes' | 'forMessageAt' | 'now'>) {
+    const changes = [0, ...new Set(permissions.changeIndexes())].sort((a, b) => a - b).slice(-maxChanges - 1)
+    this.unknownUpTo = changes[0]!
+    this.#periods = changes.slice(1).map((end, k) => ({ interval: [changes[k]!, end] }))
+  }
+
+  /** @param intervals ascending and disjoint, as is the result */
+  allowedOf(
+    subject: Subject,
+    topic: string | undefined,
+    intervals: readonly Interval[],
+  ): readonly Interval[] {
+    if (!this.permissions.now.allows(subject, 'subscribe', topic)) return []
+    let allowed = intervals
+    for (const period of this.#periods) {
+      const [after, upTo] = period.interval
+      if (upTo <= (allowed[0]?.[0] ?? Infinity)) continue
+      period.rules ??= this.permissions.forMessageAt(upTo - 1)
+      if (!period.rules.allows(subject, 'subscribe', topic))
+        allowed = [...between(allowed, 0, after), ...between(allowed, upTo, Infinity)]
+    }
+    return allowed
+  }
+}
