@@ -181,6 +181,14 @@ for (const qos of [0, 1] as const)
     t.is(resume().isPresent, qos === 0)
   })
 
+test('clients: a backlog beyond what a query may read is counted by the index, as an upper bound', (t) => {
+  const s = new HistoryCore({ retentionBytes: 256_000_000 })
+  s.logIn('ann')({ command: 'SUBSCRIBE', filters: ['t'], durable: true }, { command: 'LOGOUT' })
+  for (let k = 0; k < 26; k++) s.publish('t', 10_000, '')
+  t.like(operatorOf(s).show('phone'), { lag: 260_000, isLagUpperBound: true })
+  t.like(operatorOf(s).topics(), [{ messages: 260_000 }])
+})
+
 test('clients: long ids with the same beginning stay apart', (t) => {
   const s = new HistoryCore()
   const [a, b] = ['a', 'b'].map((end) => 'y'.repeat(300) + end) as [string, string]

@@ -216,11 +216,12 @@ export class History {
     { topic, newestTimestamp }: Pick<TopicRow, 'newestTimestamp' | 'topic'>,
     [afterIndex, upTo]: Interval,
     selection: Selection,
-  ): { count: number; bytes: number } {
+  ): { count: number; bytes: number; chunks: number } {
     const { store } = this.needs.archive
     const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: upTo + 1 }
-    const totals = { count: 0, bytes: 0 }
+    const totals = { count: 0, bytes: 0, chunks: 0 }
     for (const chunk of store.ofTopic(topic, newestTimestamp, true)) {
+      totals.chunks++
       if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > upTo) continue
       const floor = selection.floorOf(topic)
       if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break

@@ -12,6 +12,12 @@ export function finish<Result>(job: Job<Result>): Result {
   }
 }
 
+/**
+ * The messages and archive rows that one query may read: all of a log of the default size. Beyond that it goes by the
+ * indexes' totals, so that a large backlog cannot make it time out.
+ */
+export const maxReads = 250_000
+
 const itemsPerStep = 64
 
 /** For work that takes about a microsecond per item. */

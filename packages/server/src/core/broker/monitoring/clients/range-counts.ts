@@ -9,7 +9,7 @@ import { united, type Interval } from '../../history/intervals.js'
 import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
 import { eachUnexpired } from '../../history/message-expiry.js'
 import type { HistoryParts } from '../../history/parts.js'
-import { forEach, type Job } from '../job.js'
+import { forEach, maxReads, type Job } from '../job.js'
 import { PastRights } from './past-rights.js'
 
 /** The messages in any of these ranges that the subject may read. `countRanges` fills in the rest. */
@@ -36,10 +36,10 @@ class IndexSet {
   /** The size of the set up to each of those. */
   readonly #sums: number[] = []
 
-  add(index: LogIndex): void {
+  add(index: LogIndex, count = 1): void {
     const k = this.#lasts.length - Number(this.#lasts.at(-1) === index - 1)
-    this.#sums[k] = (this.#sums.at(-1) ?? 0) + 1
-    this.#lasts[k] = index
+    this.#sums[k] = (this.#sums.at(-1) ?? 0) + count
+    this.#lasts[k] = index + count - 1
   }
 
   countIn(intervals: readonly Interval[]): number {
@@ -53,10 +53,14 @@ class IndexSet {
   }
 }
 
+type Counting = HistoryParts & { readonly budget: { reads: number } }
+
 interface TopicMessages {
   readonly topic: string
   readonly all: IndexSet
   readonly reliable: IndexSet
+  /** Some were counted without being read. */
+  isUpperBound: boolean
 }
 
 interface FilterMessages {
@@ -67,9 +71,10 @@ interface FilterMessages {
 /** The parts of these ranges in which the tally's subject may read this topic. */
 type AllowedOf = (topic: string, ranges: readonly FilterRange[]) => readonly Interval[]
 
-export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<void> {
+export function* countRanges(parts: HistoryParts, all: readonly Tally[]): Job<void> {
   const tallies = all.filter(({ ranges }) => ranges.length > 0)
   if (tallies.length === 0) return
+  const needs = { ...parts, budget: { reads: maxReads } }
   const byFilter = new Map<string, FilterMessages>()
   const tree = new TopicTree<FilterMessages>()
   let [after, upTo] = [Infinity, 0]
@@ -110,13 +115,18 @@ export function* countRanges(needs: HistoryParts, all: readonly Tally[]): Job<vo
   }
 }
 
-function collectorOf(needs: HistoryParts, topic: string, filters: readonly FilterMessages[]): RunVisitor {
-  const messages = { topic, all: new IndexSet(), reliable: new IndexSet() }
+function collectorOf(needs: Counting, topic: string, filters: readonly FilterMessages[]): RunVisitor {
+  const messages = { topic, all: new IndexSet(), reliable: new IndexSet(), isUpperBound: false }
   for (const { topics } of filters) topics.push(messages)
   const needsReliable = filters.some((each) => each.needsReliable)
   const purgedUpTo = needs.policies.purgedUpTo(topic || undefined)
   return ({ index, timestamp, count }) => {
     const purged = Math.max(0, purgedUpTo + 1 - timestamp)
+    if (purged >= count) return
+    if ((needs.budget.reads -= count) < 0) {
+      messages.isUpperBound = true
+      return [messages.all, messages.reliable].forEach((set) => set.add(index + purged, count - purged))
+    }
     eachUnexpired(needs, [index + purged, count - purged], (at, run, k) => {
       messages.all.add(at)
       if (needsReliable && isReliable(metaOf(run.bodyAt(k), needs.platform))) messages.reliable.add(at)
@@ -132,12 +142,13 @@ function* countInLog(
   allowedOf: AllowedOf,
 ): Job<void> {
   const byTopic = yield* rangesByTopic(tally, (filter) => byFilter.get(filter)!.topics)
-  yield* forEach(byTopic, ([{ topic, all, reliable }, ranges]) => {
+  yield* forEach(byTopic, ([{ topic, all, reliable, isUpperBound }, ranges]) => {
     const whole = allowedOf(
       topic,
       ranges.filter(({ isReliableOnly }) => isReliableOnly !== true),
     )
     tally.count += all.countIn(whole) + reliable.countIn(allowedOf(topic, ranges)) - reliable.countIn(whole)
+    tally.isUpperBound ||= isUpperBound && tally.count > 0
   })
 }
 
@@ -152,7 +163,7 @@ function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo
 }
 
 /** It reads the archive's index, which has neither the QoS nor the expiry of each message. */
-function* countInArchive(needs: HistoryParts, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
+function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
   const { archive, history } = needs
   const wantedBy = (filter: string) =>
     filter === broadcastFilter ? { filters: [], broadcasts: true } : { filters: [filter], broadcasts: false }
@@ -163,7 +174,13 @@ function* countInArchive(needs: HistoryParts, tally: Tally, base: LogIndex, allo
       row.unreliableUpTo > row.thinned.upTo && ranges.some(({ isReliableOnly }) => isReliableOnly === true)
     for (const [after, upTo] of allowedOf(row.topic, ranges)) {
       if (after >= base) break
-      const { count } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
+      if (needs.budget.reads <= 0) {
+        tally.count += row.count
+        tally.isUpperBound ||= row.count > 0
+        break
+      }
+      const { count, chunks } = history.archivedTotals(row, [after, Math.min(upTo, base)], selection)
+      needs.budget.reads -= chunks
       tally.count += count
       tally.isUpperBound ||= mayHaveUnwanted && count > 0
     }

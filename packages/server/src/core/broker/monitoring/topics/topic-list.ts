@@ -11,7 +11,7 @@ import { isMemberTopic, type TopicNode, type TopicReport, type TopicSort } from 
 import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
 import { eachUnexpired } from '../../history/message-expiry.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
-import { forEach, type Job } from '../job.js'
+import { forEach, maxReads, type Job } from '../job.js'
 import { PageCollector, type Page, type PageRequest } from '../paging.js'
 import type { QueryParts } from '../parts.js'
 import { recentMessages, reportOf } from './messages.js'
@@ -196,22 +196,28 @@ function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string,
   // The history reads an archived message from the log for as long as that has it.
   const { base } = log
   const all = new Map<string, Totals>()
+  let reads = maxReads
   for (const name of names) {
     const selection = history.select({ filters: name === '' ? [] : [name], broadcasts: name === '', floors })
     const row = archive.topics.all.get(name)
-    const archived = row ? history.archivedTotals(row, [0, base], selection) : { count: 0, bytes: 0 }
-    all.set(name, { ...archived, floor: selection.floorOf(name), last: 0 })
+    const counted = row && reads > 0 ? history.archivedTotals(row, [0, base], selection) : undefined
+    const { count = 0, bytes = 0 } = counted ?? row ?? {}
+    reads -= counted?.chunks ?? 0
+    all.set(name, { count, bytes, floor: selection.floorOf(name), last: 0 })
     yield
   }
   const visitors = new Map<LoggedTopic | undefined, RunVisitor>()
   for (const [name, totals] of all)
     visitors.set(logTopics.named(name), ({ index, timestamp, count, bytes }) => {
       const shown = Math.min(count, timestamp + count - 1 - totals.floor)
-      eachUnexpired(needs, [index + count - shown, shown], (at) => {
-        totals.count++
-        totals.bytes += bytes / count
-        totals.last = at
-      })
+      const add = (last: LogIndex, more: number): void => {
+        totals.count += more
+        totals.bytes += (more * bytes) / count
+        totals.last = last
+      }
+      if (shown <= 0) return
+      if ((reads -= shown) < 0) add(index + count - 1, shown)
+      else eachUnexpired(needs, [index + count - shown, shown], (at) => add(at, 1))
     })
   if (names.length > 0) yield* logTopics.walk([base, commit.applied], (logged) => visitors.get(logged))
   return all
