@@ -203,18 +203,23 @@ export class GroupJobs extends GroupOperation implements Observer {
       this.accuse('a root publishes a dead letter once', `"${job.text}" has ${deadLetters}`)
     for (const run of deadLetters > 0 ? runs : runs.slice(0, -1)) {
       this.judged.repeated++
-      if (!this.#mayRepeat(job, run, history))
+      if (!this.#mayRepeat(job, run, runs[runs.indexOf(run) + 1], history))
         this.accuse('only failed and lost jobs repeat', `"${job.text}" went on after attempt ${run.attempt}`)
     }
   }
 
-  #mayRepeat(job: LoggedJob, run: JobRun, history: GroupHistory): boolean {
+  #mayRepeat(job: LoggedJob, run: JobRun, next: JobRun | undefined, history: GroupHistory): boolean {
     const loggedBy = this.#settledIn.get(run) === run.membership ? this.#loggedBy.get(run) : undefined
     if (run.outcome !== 'done') return true
     if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
     // Its server died before the outcome was in the log, and the member resumed elsewhere.
     const { id: home, isAlive } = run.membership.server
-    const wasLogged = history.isDoneAt(job, home, this.#returnedAfter.get(home))
+    // The replica of its queue may have died too, and brought the outcome back after the job was handed out again.
+    const lateReturns = [...this.#returnedAfter.values()].filter(
+      (applied) => next !== undefined && applied >= leasedAt(next),
+    )
+    const upTo = Math.min(this.#returnedAfter.get(home) ?? Infinity, ...lateReturns)
+    const wasLogged = history.isDoneAt(job, home, upTo)
     if (loggedBy === Infinity && !isAlive && !wasLogged) return true
     return history.gone.some(({ server, index }) => server === home && index > job.index && index <= loggedBy)
   }
