@@ -19,7 +19,7 @@ export const clockProtocolVersions: VersionRange = [1, 2]
 export const versionsWithLevels: VersionRange = [3, serverProtocolVersions[1]]
 
 /** Of this software, as its packages are published; a test compares it with theirs. */
-export const softwareVersion = '0.1.0'
+export const softwareVersion = '0.2.0'
 
 /** What both know, the newest of it; undefined: nothing. */
 export function highestInCommon(ours: VersionRange, theirs: VersionRange): number | undefined {
