@@ -1,9 +1,9 @@
 # A clock and three servers: docker compose -f deploy/compose.yaml up
 # Then: npx jwp client -rp 3781. docs/operate/deployment.md tells more.
-# --no-balance: a client outside could not follow to a server's name, which only the containers know.
 x-server: &server
   image: jwp
   restart: on-failure
+  configs: [{ source: server, target: /etc/jwp/server.yaml }]
   depends_on:
     clock: { condition: service_healthy }
   # The image has no curl.
@@ -16,7 +16,6 @@ x-server: &server
   environment:
     JWP_SECRET: ${JWP_SECRET:-for-this-machine-only}
     JWP_PARENT_SECRET: ${JWP_SECRET:-for-this-machine-only}
-    JWP_PEERS: alpha:3781,beta:3781,gamma:3781
     # Passed on if they are set.
     JWP_HTTP_TOKEN:
     JWP_OPERATOR_TOKEN:
@@ -37,21 +36,24 @@ services:
 
   alpha:
     <<: *server
-    command: [server, -lp, '3781', -lh, alpha, --clock, 'clock:3779', --data, /data, --no-balance]
+    command: [server, --config, /etc/jwp/server.yaml, -lh, alpha]
     ports: ['127.0.0.1:3781:3781']
     volumes: ['alpha:/data']
 
   beta:
     <<: *server
-    command: [server, -lp, '3781', -lh, beta, --clock, 'clock:3779', --data, /data, --no-balance]
+    command: [server, --config, /etc/jwp/server.yaml, -lh, beta]
     ports: ['127.0.0.1:3782:3781']
     volumes: ['beta:/data']
 
   gamma:
     <<: *server
-    command: [server, -lp, '3781', -lh, gamma, --clock, 'clock:3779', --data, /data, --no-balance]
+    command: [server, --config, /etc/jwp/server.yaml, -lh, gamma]
     ports: ['127.0.0.1:3783:3781']
     volumes: ['gamma:/data']
+
+configs:
+  server: { file: ./compose-server.yaml }
 
 volumes:
   clock:

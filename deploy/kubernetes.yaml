@@ -2,6 +2,17 @@
 # First make the secret: kubectl create secret generic jwp --from-literal=secret="$(openssl rand -hex 16)"
 # Clients connect to jwp-client:3781. All pods pass the Pod Security level "restricted".
 apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: jwp
+data:
+  # For all servers. What depends on a pod's name or namespace is in its command below.
+  server.yaml: |
+    lp: 3781
+    clock: jwp-clock:3779
+    data: /data
+---
+apiVersion: v1
 kind: Service
 metadata:
   name: jwp-client
@@ -141,9 +152,9 @@ spec:
               pods="jwp.$NAMESPACE.svc";
               for name in jwp-client jwp "$HOSTNAME.jwp"; do
               hosts="$hosts,$name,$name.$NAMESPACE,$name.$NAMESPACE.svc,$name.$NAMESPACE.svc.cluster.local"; done;
-              exec jwp server -lp 3781 -lh "$HOSTNAME.$pods" --name "$HOSTNAME" --allow-host "${hosts#,}"
-              --peers "jwp-0.$pods:3781,jwp-1.$pods:3781,jwp-2.$pods:3781"
-              --clock jwp-clock:3779 --data /data $JWP_FLAGS
+              exec jwp server --config /etc/jwp/server.yaml -lh "$HOSTNAME.$pods" --name "$HOSTNAME"
+              --allow-host "${hosts#,}${PUBLIC_HOSTS:+,$PUBLIC_HOSTS}"
+              --peers "jwp-0.$pods:3781,jwp-1.$pods:3781,jwp-2.$pods:3781" $JWP_FLAGS
           env:
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
@@ -152,8 +163,8 @@ spec:
             # For jwp tree and jwp doctor in the pod.
             - name: JWP_PARENT_SECRET
               valueFrom: { secretKeyRef: { name: jwp, key: secret } }
-            # Further flags for all servers.
-            - { name: JWP_FLAGS, value: '' }
+            # Comma-separated names by which clients outside Kubernetes reach the servers.
+            - { name: PUBLIC_HOSTS, value: '' }
             # Half of the memory limit: the log and socket buffers live outside the heap.
             - { name: NODE_OPTIONS, value: --max-old-space-size=1024 }
           ports: [{ containerPort: 3781 }]
@@ -186,9 +197,11 @@ spec:
             preStop:
               exec: { command: [sleep, '3'] }
           volumeMounts:
+            - { name: config, mountPath: /etc/jwp, readOnly: true }
             - { name: data, mountPath: /data }
             - { name: tmp, mountPath: /tmp }
       volumes:
+        - { name: config, configMap: { name: jwp } }
         - { name: tmp, emptyDir: {} }
   volumeClaimTemplates:
     - metadata: { name: data }

@@ -6,7 +6,7 @@ const internal = (file) => import(new URL(`../lib/${file}`, import.meta.resolve(
 const [{ default: Runner }, { default: Test }] = await Promise.all(['runner.js', 'test.js'].map(internal))
 
 // The product's variables would configure every server and command of the test.
-const testSettings = /^JWP_(CHROMIUM|FLIPS|FLIPS_SEED|REGISTRY_CA_CERTS|STORIES)$/
+const testSettings = /^JWP_(CHROMIUM|FLIPS|FLIPS_SEED|STORIES)$/
 for (const name of Object.keys(process.env))
   if (name.startsWith('JWP_') && !testSettings.test(name)) delete process.env[name]
 

@@ -21,7 +21,7 @@ function fail(message) {
 }
 
 // Reading this file slows every start of Node, and only npm leaves loopback (see support/registry.ts).
-if (process.env.NODE_EXTRA_CA_CERTS) process.env.JWP_REGISTRY_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS
+if (process.env.NODE_EXTRA_CA_CERTS) process.env.TEST_REGISTRY_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS
 delete process.env.NODE_EXTRA_CA_CERTS
 
 const argv = process.argv.slice(2)

@@ -105,24 +105,37 @@ test('the services of the cluster find their servers', (t) => {
 
 test('the containers of one machine know each other', (t) => {
   const { services, volumes } = parse(read('deploy/compose.yaml'), { merge: true }) as {
-    services: Record<string, { command: string[]; environment?: Record<string, string> }>
+    services: Record<string, { command: string[] }>
     volumes: object
   }
   const names = Object.keys(services)
   t.deepEqual(Object.keys(volumes), names)
-  for (const [name, { command, environment }] of Object.entries(services)) {
-    const value = (flag: string): string | undefined => command[command.indexOf(flag) + 1]
-    if (command.includes('-lh')) t.is(value('-lh'), name)
-    if (command.includes('-lh')) t.true(command.includes('--no-balance'), 'nobody outside knows this name')
-    if (command[0] !== 'server') continue
-    t.is(
-      environment?.['JWP_PEERS'],
-      names
-        .slice(1)
-        .map((each) => `${each}:3781`)
-        .join(','),
+  const config = parse(read('deploy/compose-server.yaml')) as object
+  t.like(config, { clock: 'clock:3779', balance: false, peers: names.slice(1).map((each) => `${each}:3781`) })
+  for (const name of names.slice(1))
+    t.deepEqual(services[name]!.command, ['server', '--config', '/etc/jwp/server.yaml', '-lh', name])
+  t.regex(
+    read('deploy/compose.yaml'),
+    /source: server, target: \/etc\/jwp\/server.yaml[^]*file: \.\/compose-server.yaml/,
+  )
+})
+
+test('the configuration files pass jwp config check without a warning', (t) => {
+  const files = {
+    'systemd/server.yaml': 'server',
+    'systemd/clock.yaml': 'clock',
+    'compose-server.yaml': 'server',
+  }
+  for (const [file, service] of Object.entries(files)) {
+    const { status, stderr } = spawnSync(
+      process.execPath,
+      [jwp, 'config', 'check', service, join(root, 'deploy', file)],
+      {
+        encoding: 'utf8',
+        env: { ...process.env, JWP_SECRET: 'secret' },
+      },
     )
-    t.is(value('--clock'), 'clock:3779', 'any of them may found the cluster')
+    t.deepEqual([status, stderr], [0, ''], file)
   }
 })
 

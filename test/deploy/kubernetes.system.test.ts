@@ -24,6 +24,7 @@ interface Container {
 interface Manifest {
   readonly kind: string
   readonly metadata: { readonly name: string }
+  readonly data: Readonly<Record<string, string>>
   readonly spec: {
     readonly template: {
       readonly spec: { readonly containers: readonly Container[]; readonly volumes: readonly object[] }
@@ -49,7 +50,7 @@ test('all pods pass the Pod Security level restricted, and their heaps fit their
       JSON.stringify(pod),
       /"(host(Network|PID|IPC|Path|Port)|privileged|add|sysctls|initContainers)"/,
     )
-    for (const volume of pod.volumes) t.deepEqual(Object.keys(volume), ['name', 'emptyDir'])
+    for (const volume of pod.volumes) t.regex(Object.keys(volume).join(), /^name,(emptyDir|configMap)$/)
     for (const container of pod.containers) {
       t.like(container, {
         securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } },
@@ -100,16 +101,17 @@ withMount(
     const port = await freePort()
     const startPod = (pod: number) => {
       const name = `jwp-${pod}`
-      const own = server.command[2]!.replaceAll('3781', String(port)).replace(
-        '/data',
-        `${network.folder}/${name}`,
-      )
+      const config = join(network.folder, `${name}.yaml`)
+      const { data } = manifests.find(({ kind }) => kind === 'ConfigMap')!
+      writeFileSync(config, data['server.yaml']!.replace('3781', String(port)).replace('/data', `./${name}`))
+      const own = server.command[2]!.replaceAll('3781', String(port)).replace('/etc/jwp/server.yaml', config)
       const mounts = `mount --bind ${hosts} /etc/hosts; mount --bind ${lookup} /etc/nsswitch.conf;`
       return network.startCommand(name, port, ['unshare', '-rm', 'sh', '-c', `${mounts} ${own}`], {
         ...{
           HOSTNAME: name,
           NAMESPACE: 'default',
           JWP_SECRET: 'secret',
+          PUBLIC_HOSTS: 'jwp.example',
           JWP_FLAGS: `--bind ${addressOf(pod)}`,
         },
         PATH: `${bin}:${dirname(process.execPath)}:${process.env['PATH']}`,
@@ -142,6 +144,7 @@ withMount(
       'jwp-client',
       'jwp-client.default.svc.cluster.local',
       'jwp.default',
+      'jwp.example',
       'jwp-1.jwp.default.svc',
     ])
       t.is(await statusOf(1, '/client.js', host), 200, host)

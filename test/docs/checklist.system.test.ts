@@ -1,12 +1,14 @@
 /** The commands of the production checklist, with real processes and openssl. */
 import test from 'ava'
-import { readPage, stepsOf, Walkthrough } from '../support/walkthrough.js'
+import { blocksOf, readPage, stepsOf, Walkthrough } from '../support/walkthrough.js'
 
 test('the production checklist gives a cluster that admits only what it allows', async (t) => {
   const reader = await Walkthrough.start(t)
+  const page = readPage('docs/operate/checklist.md')
+  reader.save('jwp.yaml', blocksOf(page, 'yaml')[0]![1]!)
   /** What a shell remembers from one command to the next. */
   let settings = ''
-  for (const { command, expected } of stepsOf(readPage('docs/operate/checklist.md'))) {
+  for (const { command, expected } of stepsOf(page)) {
     const run = async () => {
       const terminal = reader.open(`${settings}${command}`)
       return { exitCode: await terminal.ended, printed: terminal.printed() }

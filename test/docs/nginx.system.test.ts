@@ -1,4 +1,4 @@
-/** "Behind nginx" of the deployment guide: its flags, its nginx.conf and its commands, all on this machine. */
+/** "Behind nginx" of the deployment guide: its settings, its nginx.conf and its commands, all on this machine. */
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
@@ -8,7 +8,12 @@ import { ask } from '../support/ask-http.js'
 import { blocksOf, readPage, stepsOf, untilPrinted, Walkthrough } from '../support/walkthrough.js'
 
 const [section = ''] = /^## Behind nginx$[^]*?(?=^## )/m.exec(readPage('docs/operate/deployment.md')) ?? []
-const [flags = '', config = ''] = blocksOf(section, 'text').map(([, text]) => text!)
+const config = blocksOf(section, 'text')[0]![1]!
+/** `jwp up` takes no configuration file. */
+const flags = blocksOf(section, 'yaml')[0]![1]!
+  .replace(/^(.*): false$/gm, '--no-$1')
+  .replace(/^(.*): /gm, '--$1 ')
+  .replaceAll('\n', ' ')
 
 /** Only addresses and paths change: the servers are on loopback, and nginx writes to its own folder. */
 function localConfig(folder: string, httpsPort: number): string {

@@ -1,6 +1,6 @@
 /**
  * Preloaded (`node --import`) into a process whose machine is to sleep: at SIGUSR2 its calendar has gone on by the milliseconds that
- * the file in JWP_TEST_SLEPT_MS says, and its watch has not. That is what a process sees of a suspended machine.
+ * the file in TEST_SLEPT_MS says, and its watch has not. That is what a process sees of a suspended machine.
  */
 import { readFileSync } from 'node:fs'
 
@@ -19,5 +19,5 @@ class CalendarDate extends SystemDate {
 
 globalThis.Date = CalendarDate as unknown as DateConstructor
 process.on('SIGUSR2', () => {
-  aheadMs += Number(readFileSync(process.env['JWP_TEST_SLEPT_MS']!, 'utf8'))
+  aheadMs += Number(readFileSync(process.env['TEST_SLEPT_MS']!, 'utf8'))
 })

@@ -14,7 +14,7 @@ export class SleepingMachine {
 
   /** For a process that is to run on it. */
   get environment(): Readonly<Record<string, string>> {
-    return { NODE_OPTIONS: `--import ${sleeper}`, JWP_TEST_SLEPT_MS: this.#file }
+    return { NODE_OPTIONS: `--import ${sleeper}`, TEST_SLEPT_MS: this.#file }
   }
 
   /** The process stands still meanwhile. Below 0: the machine did not sleep, its calendar is set back. */

@@ -10,6 +10,7 @@ import ClientCommand from './commands/client.js'
 import ClientsCommand from './commands/clients.js'
 import ClockCommand from './commands/clock.js'
 import CompletionCommand from './commands/completion.js'
+import ConfigCommand from './commands/config.js'
 import DashboardCommand from './commands/dashboard.js'
 import DemoCommand from './commands/demo.js'
 import DoctorCommand from './commands/doctor.js'
@@ -40,7 +41,7 @@ type Commands = Readonly<Record<string, Command.Class>>
 
 /** The sections of `jwp --help`, in order. */
 export const commandGroups: Readonly<Record<string, Commands>> = {
-  'RUN A CLUSTER': { up: UpCommand, server: ServerCommand, clock: ClockCommand },
+  'RUN A CLUSTER': { up: UpCommand, server: ServerCommand, clock: ClockCommand, config: ConfigCommand },
   'PUBLISH AND SUBSCRIBE': {
     client: ClientCommand,
     sub: SubCommand,

@@ -43,7 +43,7 @@ test('flags stand in groups, in our order, with default and variable at the end 
     help,
     /^ {2}--max-children=<n> +Maximum children (?:(?!--)[^])*\(default: 8;\s+env: JWP_MAX_CHILDREN\)$/m,
   )
-  t.regex(help, /^ {2}-lp=<port> +\(required\) Port/m)
+  t.regex(help, /^ {2}-lp=<port> +Port .*\(required;\s+env: JWP_LP\)/m)
 })
 
 test('jwp --help begins with what is needed first', async (t) => {
@@ -62,6 +62,7 @@ test('every command that talks to a server takes -rh and -rp, and none reads an 
     'chaos',
     'clock',
     'completion',
+    'config',
     'demo',
     'restore',
     'sim',

@@ -29,7 +29,7 @@ const versions = {
 }
 type Version = keyof typeof versions
 
-const env = { NODE_EXTRA_CA_CERTS: process.env['JWP_REGISTRY_CA_CERTS'], ...process.env }
+const env = { NODE_EXTRA_CA_CERTS: process.env['TEST_REGISTRY_CA_CERTS'], ...process.env }
 const run = (cwd: string, program: string, ...argv: string[]) =>
   promisify(execFile)(program, argv, { cwd, env })
 const load = <T>(version: Version, name: string) =>

@@ -43,6 +43,7 @@ const exported: Readonly<Record<string, string>> = {
   '@jwp/transport': 'transport',
   '@jwp/transport/internal': 'transport',
   '@jwp/server': 'server/shell',
+  '@jwp/server/internal': 'server/shell',
   '@jwp/server/core': 'server/core',
   '@jwp/server/options': 'server/core',
   '@jwp/clock-server': 'clock-server/shell',

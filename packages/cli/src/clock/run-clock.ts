@@ -1,22 +1,37 @@
 /** `jwp clock`: one clock for as long as this process lives. */
 import { CannotStartClock, startClock, type ClockProcessOptions, type RunningClock } from '@jwp/clock-server'
+import { withOrigins, type Configuration } from '../config/configuration.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import type { ExitCode } from '../failure/exit-codes.js'
-import type { FromFiles } from '../reload/renewals.js'
+import { settingsOf } from '../flags/flags-from.js'
+import { logOptions } from '../options/server-command-options.js'
+import { logRenewal, openLogFile, tlsRenewal } from '../reload/files-of-a-process.js'
+import { LiveConfiguration } from '../reload/live-configuration.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { tlsAdvice } from '../secrets/tls-files.js'
+import { clockSettingsOf } from './clock-settings.js'
 
 /** @throws CliFailure when the clock cannot start, or had to stop. */
-export async function runClock(
-  options: ClockProcessOptions,
-  filesOf: (clock: RunningClock) => readonly FromFiles[],
-): Promise<void> {
-  const { exitCode, info } = await runUntilEnded(
-    () => start(options),
-    (clock) => clock.stop(),
-    filesOf,
-  )
-  if (exitCode !== 0) throw new CliFailure(info, { exitCode: exitCode as ExitCode })
+export async function runClock(configuration: Configuration): Promise<void> {
+  const { flags } = configuration
+  const live = new LiveConfiguration(configuration, clockSettingsOf)
+  try {
+    const { json, logFile } = settingsOf(logOptions, flags)
+    const log = { json, stream: openLogFile(logFile) }
+    const options = { ...clockSettingsOf(flags), log }
+    const { exitCode, info } = await runUntilEnded(
+      () => start(options),
+      (clock) => clock.stop(),
+      (clock) =>
+        live.started(clock, [
+          ...logRenewal(log.stream),
+          ...tlsRenewal(flags, options.tls, (tls) => clock.renewTls(tls)),
+        ]),
+    )
+    if (exitCode !== 0) throw new CliFailure(info, { exitCode: exitCode as ExitCode })
+  } catch (error) {
+    throw withOrigins(error, configuration)
+  }
 }
 
 async function start(options: ClockProcessOptions): Promise<RunningClock> {

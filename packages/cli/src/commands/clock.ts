@@ -1,9 +1,5 @@
-import { join } from 'node:path'
-import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
+import { clockFlags } from '../flags/clock-flags.js'
 import { defineCommand } from '../flags/define-command.js'
-import { clockCommandOptions } from '../options/clock-command-options.js'
-import { tlsOptions } from '../options/tls-options.js'
 
 export default defineCommand({
   summary: "Start the clock, the cluster's timestamp service.",
@@ -13,40 +9,14 @@ export default defineCommand({
   examples: {
     'Listen on the port that servers use by default': 'jwp clock -lp 3779',
     'Store the ceiling in a given directory': 'jwp clock --data /var/lib/jwp/clock',
+    'Take the settings from a file': 'jwp clock --config /etc/jwp/clock.yaml',
     'Run a replicated clock (repeat on other hosts)':
       'jwp clock --peers http://etcd.lan:2379 --advertise alpha.lan:3779',
   },
-  flags: {
-    ...flagsFrom(clockOptions),
-    ...flagsFrom(clockCommandOptions),
-    ...flagsFrom(clockPeersOptions),
-    ...flagsFrom(tlsOptions),
-  },
+  flags: clockFlags,
   async run(_settings, { flags }) {
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
-    const { givenSecret } = await import('../secrets/given-secret.js')
+    const { loadConfiguration } = await import('../config/configuration.js')
     const { runClock } = await import('../clock/run-clock.js')
-    const { logRenewal, openLogFile, tlsRenewal } = await import('../reload/files-of-a-process.js')
-    const { data, peers, advertise, json, logFile } = settingsOf(clockCommandOptions, flags)
-    const { file, ...settings } = settingsOf(clockOptions, flags)
-    const tlsFiles = settingsOf(tlsOptions, flags)
-    const stream = openLogFile(logFile)
-    const tls = tlsIdentityFrom(tlsFiles)
-    const options = {
-      ...settings,
-      secret: givenSecret(clockOptions.secret, flags),
-      file: data === undefined ? file : join(data, 'clock.json'),
-      peers: peers && {
-        ...settingsOf(clockPeersOptions, flags),
-        etcd: peers,
-        advertised: advertise && { host: advertise.hostname, port: advertise.port },
-      },
-      tls,
-      log: { json, stream },
-    }
-    await runClock(options, (clock) => [
-      ...logRenewal(stream),
-      ...tlsRenewal(tlsFiles, tls, (renewed) => clock.renewTls(renewed)),
-    ])
+    await runClock(await loadConfiguration('clock', flags))
   },
 })

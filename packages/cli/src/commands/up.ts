@@ -1,17 +1,11 @@
-import { serverOptions } from '@jwp/server/options'
-import { knownFlagsOf } from '../argv/known-flags.js'
-import { wordsThatSet } from '../argv/words-that-set.js'
-import { CliFailure } from '../failure/cli-failure.js'
-import { flagsFrom, settingsOf } from '../flags/flags-from.js'
-import { sharedServerFlags } from '../flags/server-flags.js'
 import { defineCommand } from '../flags/define-command.js'
-import { tlsOptions } from '../options/tls-options.js'
+import { sharedServerFlags } from '../flags/server-flags.js'
 import { upOptions } from '../options/up-options.js'
 
 export default defineCommand({
   summary: 'Start a local cluster: a clock and a tree of servers.',
   description:
-    'Each server runs as a separate process, and its log lines are prefixed with its port. On a terminal, the tree is drawn below\nthem. Ctrl-C shuts down gracefully; a second Ctrl-C exits immediately. No process outlives this command, including those\nstarted by --autoscale.\n\nGrouped flags are passed to every server. With TLS, all servers share one certificate, which must be valid for localhost.\n\nExit codes: 0 graceful shutdown; 1 a server died; 2 usage; 3 port in use.',
+    'Each server runs as a separate process, and its log lines are prefixed with its port. On a terminal, the tree is drawn below\nthem. Ctrl-C shuts down gracefully; a second Ctrl-C exits immediately. No process outlives this command, including those\nstarted by --autoscale.\n\nGrouped flags and their variables are passed to every server. With TLS, all servers share one certificate, which must be valid for localhost.\n\nExit codes: 0 graceful shutdown; 1 a server died; 2 usage; 3 port in use.',
   usage: 'up [--servers <n>] [flags]',
   examples: {
     'Three servers on 3781, 3782, 3783 and a clock on 3779': 'jwp up',
@@ -24,23 +18,8 @@ export default defineCommand({
   options: upOptions,
   flags: sharedServerFlags,
   async run(settings, { flags, command }) {
-    const { tlsIdentityFrom } = await import('../secrets/tls-files.js')
+    const { upSettingsOf } = await import('../up/up-settings.js')
     const { runUp } = await import('../up/run-up.js')
-    const { minInSync } = settingsOf({ minInSync: serverOptions.minInSync }, flags)
-    if (flags.strict === true && settings.count < minInSync)
-      throw CliFailure.usage(
-        `--min-in-sync ${minInSync} needs that many servers`,
-        `jwp up --strict --servers ${minInSync + 1}`,
-      )
-    const json = settings.json ? ['--json'] : []
-    await runUp({
-      ...settings,
-      serverFlags: [...wordsThatSet(knownFlagsOf({ flags: sharedServerFlags }), command.argv), ...json],
-      clockFlags: [...wordsThatSet(knownFlagsOf({ flags: flagsFrom(tlsOptions) }), command.argv), ...json],
-      autoscale: flags.autoscale,
-      strict: flags.strict,
-      tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
-      tlsCaFile: flags['tls-ca'],
-    })
+    await runUp(upSettingsOf(settings, flags, command.argv))
   },
 })

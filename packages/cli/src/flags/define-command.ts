@@ -14,6 +14,8 @@ export interface CommandSyntax<Defined, Args> {
   readonly args?: Args
   /** False: accepts more arguments than `args` names. */
   readonly strict?: boolean
+  /** Accepts unknown flags too, which it reads from `command.argv`. */
+  readonly passesOnFlags?: boolean
   readonly options?: Defined
 }
 
@@ -42,6 +44,7 @@ export function defineCommand<
     }))
     static override args = definition.args ?? {}
     static override strict = definition.strict ?? true
+    static '--' = definition.passesOnFlags !== true
     static override flags = { ...flagsFrom(options), ...(definition.flags as object) }
 
     async run(): Promise<void> {

@@ -14,6 +14,7 @@ import {
   type Settings,
   type ValueOf,
 } from '@jwp/protocol/options'
+import { variableOf } from '../config/variables.js'
 
 /** By the names that the command line has. */
 export type FlagsFrom<Defined extends Options> = {
@@ -32,11 +33,28 @@ export type FlagsFrom<Defined extends Options> = {
 export type FlagValues<Defined extends Options> = Readonly<Record<Defined[keyof Defined]['flag'], unknown>>
 
 export function flagsFrom<const Defined extends Options>(options: Defined): FlagsFrom<Defined> {
-  const flags = Object.values<Option>(options)
-    .flatMap((option) => (option.file === undefined ? [option] : [option, fileOption(option, option.file)]))
-    .map((option) => [option.flag, flagFrom(option)])
+  const flags = withFiles(options).map((option) => [option.flag, flagFrom(option)])
   return Object.fromEntries(flags) as FlagsFrom<Defined>
 }
+
+/**
+ * Flags that a variable or a configuration file can set too. oclif only parses them: `mergeSources` reads the variables,
+ * and checks what is required once all sources are known. A switch gets a `--no-` form, which overrides the others.
+ */
+export function configurableFlagsFrom<const Defined extends Options>(options: Defined): FlagsFrom<Defined> {
+  const flags = withFiles(options).map((plain) => {
+    const option = { ...plain, env: variableOf(plain) }
+    const flag = flagFrom(option) as Record<string, unknown>
+    for (const key of ['env', 'required', 'dependsOn', 'exclusive', 'default']) delete flag[key]
+    return [option.flag, { ...flag, ...(option.kind.placeholder === undefined && { allowNo: true }) }]
+  })
+  return Object.fromEntries(flags) as FlagsFrom<Defined>
+}
+
+const withFiles = (options: Options): Option[] =>
+  Object.values(options).flatMap((option) =>
+    option.file === undefined ? [option] : [option, fileOption(option, option.file)],
+  )
 
 /** Names a file with the value of another option. */
 function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string): Option<string> {
@@ -54,15 +72,17 @@ function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string):
 /** What was typed or found in the environment, and for the rest the defaults. */
 export function settingsOf<const Defined extends Options>(
   options: Defined,
-  flags: FlagValues<Defined>,
+  flags: Readonly<Record<string, unknown>>,
 ): Settings<Defined> {
-  const typed = flags as Readonly<Record<string, unknown>>
-  const given = Object.entries(options).map(([name, { flag }]) => [name, typed[flag]])
+  const given = Object.entries(options).map(([name, { flag }]) => [name, flags[flag]])
   return settingsFrom(options, Object.fromEntries(given) as GivenOptions<Defined>)
 }
 
 /** The option that a flag was made from; undefined: it was made by hand. */
 export const optionOf = (flag: object): Option | undefined => (flag as { option?: Option }).option
+
+export const optionsOf = (flags: Readonly<Record<string, object>>): Option[] =>
+  Object.values(flags).flatMap((flag) => optionOf(flag) ?? [])
 
 // Defaults stay with us: oclif would count an option as given that needs another one, and was not.
 function flagFrom(option: Option): object {
@@ -107,6 +127,8 @@ function summaryOf(option: Option): string {
   const isSwitch = kind.placeholder === undefined && !negatable
   const value = defaultInWords(option)
   const facts = [
+    // oclif cannot mark a flag as required if a variable or a file may replace it.
+    ...(required && env !== undefined ? ['required'] : []),
     ...(required || isSwitch || value === 'none' ? [] : [`default: ${value}`]),
     ...(env === undefined ? [] : [`env: ${env}`]),
   ]

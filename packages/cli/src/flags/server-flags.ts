@@ -7,36 +7,38 @@ import {
   sharedServerOptions,
 } from '@jwp/server/options'
 import {
+  configOption,
   growthOptions,
   limitsFileOption,
   logOptions,
   placeOptions,
 } from '../options/server-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
-import { flagsFrom } from './flags-from.js'
+import { configurableFlagsFrom } from './flags-from.js'
 
-const { data, ...dataFlags } = flagsFrom(dataOptions)
-const { 'autoscale-command': autoscaleCommand, ...autoscaleFlags } = flagsFrom(autoscaleOptions)
-const { 'end-when-idle': endWhenIdle, ...ownFlags } = flagsFrom(ownServerOptions)
+const { data, ...dataFlags } = configurableFlagsFrom(dataOptions)
+const { 'autoscale-command': autoscaleCommand, ...autoscaleFlags } = configurableFlagsFrom(autoscaleOptions)
+const { 'end-when-idle': endWhenIdle, ...ownFlags } = configurableFlagsFrom(ownServerOptions)
 
 /** Options that all servers of a network share. */
 export const sharedServerFlags = {
-  ...flagsFrom(tlsOptions),
+  ...configurableFlagsFrom(tlsOptions),
   ...dataFlags,
-  ...flagsFrom(sharedServerOptions),
-  ...flagsFrom(growthOptions),
+  ...configurableFlagsFrom(sharedServerOptions),
+  ...configurableFlagsFrom(growthOptions),
   ...autoscaleFlags,
 }
 
 /** In the order in which `--help` shows them. */
 export const serverFlags = {
+  ...configurableFlagsFrom(configOption),
   ...ownFlags,
-  ...flagsFrom(remoteOptions),
-  ...flagsFrom(placeOptions),
-  ...flagsFrom(logOptions),
+  ...configurableFlagsFrom(remoteOptions),
+  ...configurableFlagsFrom(placeOptions),
+  ...configurableFlagsFrom(logOptions),
   data,
   ...sharedServerFlags,
-  ...flagsFrom(limitsFileOption),
+  ...configurableFlagsFrom(limitsFileOption),
   'autoscale-command': autoscaleCommand,
   'end-when-idle': endWhenIdle,
 }

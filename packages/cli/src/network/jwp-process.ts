@@ -7,6 +7,7 @@
  */
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { plannedVariables } from '../config/inheritance.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { supervisedMessageOf, type SupervisedMessage } from '../run/supervision.js'
@@ -34,7 +35,12 @@ export class JwpProcess extends Subprocess {
     super([process.execPath, jwpScript, ...options.argv], {
       detached: true,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-      env: { ...process.env, ...options.environment },
+      env: {
+        ...Object.fromEntries(
+          Object.entries(process.env).filter(([name]) => !plannedVariables.includes(name)),
+        ),
+        ...options.environment,
+      },
     })
     this.label = options.label
     for (const stream of [this.child.stdout!, this.child.stderr!]) {

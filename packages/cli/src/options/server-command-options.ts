@@ -3,6 +3,17 @@ import { defaultClockPort, defaultHost, defineOptions, text, toggle } from '@jwp
 import { serverOptionGroups } from '@jwp/server/options'
 import { endpoint, endpoints, peerList } from './endpoint-kinds.js'
 
+/** Of servers and clocks. */
+export const configOption = defineOptions({
+  config: {
+    flag: 'config',
+    kind: text('<file>'),
+    otherwise: 'none',
+    ownOnly: true,
+    help: 'YAML or JSON file whose keys are the names of these flags; flags and variables override it; reloaded on SIGHUP',
+  },
+})
+
 export const placeOptions = defineOptions({
   advertise: {
     flag: 'advertise',

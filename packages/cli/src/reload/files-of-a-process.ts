@@ -1,8 +1,11 @@
 /** What servers and clocks read from files, and read again at SIGHUP. */
 import { whyUntrusted, type TlsIdentity } from '@jwp/lines'
 import { LogFile } from '@jwp/transport'
+import type { FlagRecord } from '../config/merge-sources.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { tlsIdentityFrom, type TlsFiles } from '../secrets/tls-files.js'
+import { settingsOf } from '../flags/flags-from.js'
+import { tlsOptions } from '../options/tls-options.js'
+import { tlsIdentityFrom } from '../secrets/tls-files.js'
 import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
 /** Undefined: the log goes to standard error. @throws CliFailure */
@@ -33,15 +36,24 @@ export const logRenewal = (file: LogFile | undefined): FromFiles[] =>
 
 /** @param first undefined: plain connections */
 export function tlsRenewal(
-  files: TlsFiles,
+  firstFlags: FlagRecord,
   first: TlsIdentity | undefined,
   put: (tls: TlsIdentity) => void,
 ): FromFiles[] {
-  if (first === undefined || [files.cert!, files.key!, files.ca!].some(isPipe)) return []
-  const check = (tls: TlsIdentity): void => {
-    const flaw = whyUntrusted(tls, Date.now())
+  const keys = Object.values(tlsOptions).map(({ flag }) => flag)
+  const isReadable = (flags: FlagRecord): boolean => keys.every((key) => key in flags && !isPipe(flags[key]))
+  if (first === undefined || !isReadable(firstFlags)) return []
+  const read = (flags: FlagRecord): TlsIdentity => {
+    const files = settingsOf(tlsOptions, flags)
+    const tls = tlsIdentityFrom(files)!
+    const flaw = JSON.stringify(tls) === JSON.stringify(first) ? undefined : whyUntrusted(tls, Date.now())
     if (flaw !== undefined) throw new Error(`servers would reject the certificate in ${files.cert}: ${flaw}`)
-    put(tls)
+    return tls
   }
-  return [renewalOf('the certificate', first, () => tlsIdentityFrom(files)!, check)]
+  const follows = (next: FlagRecord): string[] => {
+    if (!isReadable(next)) return []
+    read(next)
+    return keys
+  }
+  return [{ ...renewalOf('the certificate', first, read, put), follows }]
 }

@@ -1,65 +1,64 @@
 /** What a server reads from files, and reads again at SIGHUP. */
 import { readFileSync, statSync } from 'node:fs'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
-import { liveOptions, ownServerOptions, type ServerOptionValues } from '@jwp/server/options'
-import type { Settings } from '@jwp/protocol/options'
-import type { LogFile } from '@jwp/transport'
-import type { SecretOption } from '../secrets/given-secret.js'
+import { liveOptions, ownServerOptions } from '@jwp/server/options'
+import type { Configuration } from '../config/configuration.js'
+import type { FlagRecord } from '../config/merge-sources.js'
+import { settingsOf } from '../flags/flags-from.js'
+import { limitsFileOption } from '../options/server-command-options.js'
+import { givenSecret, type SecretOption } from '../secrets/given-secret.js'
 import { readSecretFile } from '../secrets/secret-file.js'
-import type { TlsFiles } from '../secrets/tls-files.js'
-import { logRenewal, tlsRenewal } from './files-of-a-process.js'
+import { tlsRenewal } from './files-of-a-process.js'
 import { readLimits, type Limits } from './limits-file.js'
 import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
-export interface StartedFrom {
-  readonly options: ServerProcessOptions
-  readonly flags: Readonly<Record<string, unknown>>
-  readonly tlsFiles: TlsFiles
-  readonly logFile: LogFile | undefined
-  readonly limitsFile: string | undefined
-  /** What `limitsFile` has said. */
-  readonly limits: Limits
-  /** What holds where it says nothing. */
-  readonly asTyped: Partial<Settings<ServerOptionValues>>
-}
-
-export function filesOfServer(from: StartedFrom, server: RunningServer): FromFiles[] {
-  const { options, flags, limitsFile, limits, asTyped } = from
-  const secretFrom = (
-    what: string,
-    option: SecretOption,
-    first: string | undefined,
-    put: (secret: string) => void,
-  ): FromFiles[] => {
-    const file = fileNamed(option, flags)
-    return file === undefined || isPipe(file) ? [] : [renewalOf(what, first, () => readSecretFile(file), put)]
+export function filesOfServer(
+  { flags, reread }: Configuration,
+  options: ServerProcessOptions,
+  server: RunningServer,
+): FromFiles[] {
+  /** Whether the value comes from the file that this flag names, or may come from the configuration file. */
+  const mayChange = (fileFlag: string): boolean =>
+    fileFlag in flags ? !isPipe(flags[fileFlag]) : reread !== undefined
+  const token = (what: string, name: 'operatorToken' | 'httpToken'): FromFiles[] => {
+    const option = ownServerOptions[name]
+    return mayChange(option.file)
+      ? [tokenRenewal(what, option, options[name], (value) => server.renew({ [name]: value }))]
+      : []
   }
-  const { operatorToken, httpToken, secret } = ownServerOptions
   return [
-    ...logRenewal(from.logFile),
-    ...tlsRenewal(from.tlsFiles, options.tls, (tls) => server.renew({ tls })),
-    ...secretFrom('the operator token', operatorToken, options.operatorToken, (token) =>
-      server.renew({ operatorToken: token }),
-    ),
-    ...secretFrom('the HTTP token', httpToken, options.httpToken, (token) =>
-      server.renew({ httpToken: token }),
-    ),
-    ...secretFrom('the server secret', secret, options.secret, () => {
-      throw new Error('other servers use it, so changing it requires a restart')
-    }),
+    ...tlsRenewal(flags, options.tls, (tls) => server.renew({ tls })),
+    ...token('the operator token', 'operatorToken'),
+    ...token('the HTTP token', 'httpToken'),
+    ...secretRenewal(flags[ownServerOptions.secret.file], options.secret),
     ...fileRenewal('the JWT keys', options.authJwtKey, (keys) => server.renew({ authJwtKeys: String(keys) })),
     ...fileRenewal('the client CA', options.clientCa, (clientCa) => server.renew({ clientCa })),
-    ...(limitsFile === undefined || isPipe(limitsFile)
-      ? []
-      : [
-          renewalOf(
-            'the limits',
-            limits,
-            () => readLimits(limitsFile),
-            (read) => server.renew({ limits: { ...liveAmong(asTyped), ...read } }),
-          ),
-        ]),
+    ...(mayChange(limitsFileOption.limitsFile.flag)
+      ? [limitsRenewal(options, (limits) => server.renew({ limits }))]
+      : []),
   ]
+}
+
+/** A token can be replaced while the server runs, but not removed. */
+function tokenRenewal(
+  what: string,
+  option: SecretOption,
+  first: string | undefined,
+  put: (token: string | undefined) => void,
+): FromFiles {
+  const keys = [option.flag, option.file]
+  return {
+    ...renewalOf(what, first, (flags) => givenSecret(option, flags), put),
+    follows: (next) => (keys.some((key) => key in next) && !isPipe(next[option.file]) ? keys : []),
+  }
+}
+
+function secretRenewal(file: unknown, first: string | undefined): FromFiles[] {
+  if (typeof file !== 'string' || isPipe(file)) return []
+  const refuse = (): never => {
+    throw new Error('other servers use it, so changing it requires a restart')
+  }
+  return [renewalOf('the server secret', first, () => readSecretFile(file), refuse)]
 }
 
 function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): FromFiles[] {
@@ -69,13 +68,17 @@ function fileRenewal(what: string, file: string | undefined, put: (contents: Buf
   return [renewalOf(what, undefined, () => readFileSync(file), put)]
 }
 
-/** What was typed counts for more than a file, and nobody can type it again. */
-function fileNamed(option: SecretOption, flags: Readonly<Record<string, unknown>>): string | undefined {
-  const [typed, file] = [flags[option.flag], flags[option.file]]
-  return typeof file !== 'string' || (typeof typed === 'string' && typed !== '') ? undefined : file
-}
-
-function liveAmong(settings: Partial<Settings<ServerOptionValues>>): Limits {
-  const names = Object.keys(liveOptions) as (keyof typeof liveOptions)[]
-  return Object.fromEntries(names.map((name) => [name, settings[name]]))
+function limitsRenewal(options: ServerProcessOptions, put: (limits: Limits) => void): FromFiles {
+  const fileFlag = limitsFileOption.limitsFile.flag
+  const keys = [...Object.values(liveOptions).map(({ flag }) => flag), fileFlag]
+  const read = (flags: FlagRecord): Limits => {
+    const { limitsFile } = settingsOf(limitsFileOption, flags)
+    return { ...settingsOf(liveOptions, flags), ...(limitsFile !== undefined && readLimits(limitsFile)) }
+  }
+  const names = Object.keys(liveOptions) as (keyof Limits)[]
+  const first = Object.fromEntries(names.map((name) => [name, options[name]]))
+  return {
+    ...renewalOf('the limits', first, read, put),
+    follows: (next) => (isPipe(next[fileFlag]) ? [] : keys),
+  }
 }

@@ -1,6 +1,5 @@
 /** What `jwp server` and `jwp clock` have in common: they stay until they are asked to end, or have to. */
 import { exitCodes } from '../failure/exit-codes.js'
-import { renewAll, type FromFiles } from '../reload/renewals.js'
 import { endRequests } from './end-request.js'
 import { tellSupervisor } from './supervision.js'
 
@@ -8,9 +7,6 @@ interface Service {
   readonly port: number
   /** Resolves when it has ended, however it came to that. */
   readonly stopped: Promise<StopReason>
-  /** A line in the log. */
-  note(info: string): void
-  warn(info: string): void
 }
 
 export interface StopReason {
@@ -21,12 +17,12 @@ export interface StopReason {
 
 /**
  * Starts it, tells the supervisor, and lets it `leave` in order when that is asked for. Resolves when it has ended.
- * @param filesOf what is read again at SIGHUP, which never ends it
+ * @param started returns the handler of SIGHUP, which never ends it
  */
 export async function runUntilEnded<Started extends Service>(
   start: () => Promise<Started>,
   leave: (service: Started) => unknown,
-  filesOf: (service: Started) => readonly FromFiles[],
+  started: (service: Started) => () => void,
 ): Promise<StopReason> {
   let isAwaited = false
   let renew = (): void => {
@@ -37,8 +33,7 @@ export async function runUntilEnded<Started extends Service>(
     const service = await Promise.race([start(), requests.first])
     // Nothing has begun yet that could be ended in order.
     if (typeof service === 'string') process.exit(exitCodes.ok)
-    const files = filesOf(service)
-    renew = () => renewAll(files, service)
+    renew = started(service)
     // It was asked for while the service began, which may have read them before that.
     if (isAwaited) renew()
     void requests.first.then(() => leave(service))

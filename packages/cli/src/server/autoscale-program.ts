@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { knownFlagsOf } from '../argv/known-flags.js'
 import { wordsThatSet } from '../argv/words-that-set.js'
+import { withoutAddresses, type Environment } from '../config/variables.js'
 import { optionOf } from '../flags/flags-from.js'
 import { serverFlags } from '../flags/server-flags.js'
 
@@ -14,10 +15,14 @@ const ownFlags = Object.fromEntries(
   Object.entries(serverFlags).filter(([, flag]) => optionOf(flag)?.ownOnly === true),
 )
 
-/** `argv`: the words after `jwp server`, each flag joined with its value (see `argv-rewriting.ts`). */
+/**
+ * @param argv the words after `jwp server`, each flag joined with its value (see `argv-rewriting.ts`)
+ * @param variables the settings in force that are not in `argv`
+ */
 export function autoscaleProgram(
   argv: readonly string[],
   dataFolder: string | undefined,
+  variables: () => Environment = () => ({}),
 ): AutoscaleOptions['program'] {
   const own = new Set(wordsThatSet(knownFlagsOf({ flags: ownFlags }), argv))
   const handedOn = argv.filter((word) => !own.has(word))
@@ -30,5 +35,6 @@ export function autoscaleProgram(
       ...handedOn,
       ...(dataFolder === undefined ? [] : [`--data=${resolve(dataFolder)}-${port}`]),
     ],
+    environment: { ...variables(), ...withoutAddresses },
   })
 }

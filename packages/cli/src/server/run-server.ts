@@ -1,23 +1,54 @@
 /** `jwp server`: one server for as long as this process lives. */
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
-import type { FromFiles } from '../reload/renewals.js'
+import { withOrigins, type Configuration } from '../config/configuration.js'
+import { ownVariables, sharedVariables } from '../config/inheritance.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { settingsOf } from '../flags/flags-from.js'
+import { logOptions } from '../options/server-command-options.js'
+import { logRenewal, openLogFile } from '../reload/files-of-a-process.js'
+import { filesOfServer } from '../reload/files-of-a-server.js'
+import { LiveConfiguration } from '../reload/live-configuration.js'
 import { paceGarbage } from '../run/garbage-pace.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
+import { printWarning } from '../terminal/print.js'
+import { autoscaleProgram } from './autoscale-program.js'
 import { awaitLocalSecret } from './await-local-secret.js'
+import { clientLibrary, site } from './built-files.js'
 import { explainStart, explainStop } from './explain-start.js'
+import { checkServerSettings, serverSettingsOf } from './server-settings.js'
 
-/** @throws CliFailure when the server cannot start. Later ends set the exit code of the process. */
-export async function runServer(
-  options: ServerProcessOptions,
-  filesOf: (server: RunningServer) => readonly FromFiles[],
-): Promise<void> {
-  const reason = await runUntilEnded(
-    () => start(options),
-    (server) => server.leave(),
-    filesOf,
+/**
+ * @param argv the words after `jwp server`, for the servers that it starts
+ * @throws CliFailure when the server cannot start, or had to stop
+ */
+export async function runServer(configuration: Configuration, argv: readonly string[]): Promise<void> {
+  const { flags, warnings } = configuration
+  if (flags['lp'] === undefined) {
+    // A misspelt variable may be the cause.
+    warnings.forEach(printWarning)
+    throw CliFailure.usage('Missing required flag -lp', 'jwp server --help')
+  }
+  // No process that this server starts may inherit its data folder, its ports or its configuration file.
+  for (const name of ownVariables) delete process.env[name]
+  const live = new LiveConfiguration(configuration, (next) => checkServerSettings(serverSettingsOf(next)))
+  const program = autoscaleProgram(argv, flags['data'] as string | undefined, () =>
+    sharedVariables(live.given),
   )
-  if (reason.exitCode !== 0) throw explainStop(reason, options)
+  try {
+    const { json, logFile } = settingsOf(logOptions, flags)
+    const log = { json, stream: openLogFile(logFile) }
+    const options = { ...serverSettingsOf(flags, program), clientLibrary: clientLibrary(), site: site(), log }
+    const reason = await runUntilEnded(
+      () => start(options),
+      (server) => server.leave(),
+      (server) =>
+        live.started(server, [...logRenewal(log.stream), ...filesOfServer(configuration, options, server)]),
+    )
+    if (reason.exitCode !== 0) throw explainStop(reason, options)
+  } catch (error) {
+    throw withOrigins(error, configuration)
+  }
 }
 
 async function start(options: ServerProcessOptions): Promise<RunningServer> {

@@ -1,7 +1,10 @@
-import { visibleJson, visibleLines } from '@jwp/protocol'
+import { visibleJson, visibleLines, visibleText } from '@jwp/protocol'
 
 /** Writes text and a line break to standard output, with control characters made visible. */
 export const print = (text: string): void => void process.stdout.write(visibleLines(`${text}\n`))
+
+export const printWarning = (text: string): void =>
+  void process.stderr.write(`warning: ${visibleText(text)}\n`)
 
 export const printJson = (value: unknown): void =>
   void process.stdout.write(`${visibleJson(JSON.stringify(value))}\n`)

@@ -3,13 +3,22 @@
  * of options, then combinations of several.
  */
 import { existsSync } from 'node:fs'
-import { isLoopbackHost, maxContacts, maxStandbys } from '@jwp/protocol'
-import { faultAmong, port, settingsFrom, type Option, type Options } from '@jwp/protocol/options'
+import { isLoopbackHost, maxContacts, maxStandbys, type ClockAddresses } from '@jwp/protocol'
+import {
+  defaultHost,
+  faultAmong,
+  port,
+  settingsFrom,
+  shownBriefly,
+  type Option,
+  type Options,
+} from '@jwp/protocol/options'
 import { autoscaleOptions, dataOptions, remoteOptions, serverOptions } from '@jwp/server/options'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
 /** @throws CannotStart */
 export function checkOptions(options: ServerProcessOptions): void {
+  checkShapes(options)
   checkValues('', { ...serverOptions, advertisedPort }, options, structured)
   if (options.remote !== undefined) checkValues('remote.', remoteNeeds, options.remote)
   if (options.data !== undefined) checkValues('data.', dataNeeds, options.data)
@@ -22,6 +31,7 @@ export function checkOptions(options: ServerProcessOptions): void {
   checkClocks(options)
   checkGrowth(options)
   checkStrict(options)
+  checkAuthentication(options)
 }
 
 /** On the command line it stands together with its host. */
@@ -39,6 +49,11 @@ const peerNeeds: Options = {
   port: { flag: 'peers', kind: port, min: 1, required: true, help: 'Port of a peer' },
 }
 
+const clockNeeds: Options = {
+  host: { flag: 'clock', kind: remoteOptions.host.kind, required: true, help: 'Host of a clock' },
+  port: { flag: 'clock', kind: port, required: true, help: 'Port of a clock' },
+}
+
 const dataNeeds: Options = { ...dataOptions, path: { ...dataOptions.path, required: true } }
 
 /** Options that are no plain values. */
@@ -53,6 +68,48 @@ const structured: readonly (keyof ServerProcessOptions)[] = [
   'site',
   'log',
 ]
+
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value)
+
+const isText = (value: unknown): boolean => typeof value === 'string'
+
+/** What each structured option looks like. A string in place of an address is the usual mistake. */
+const shapes: readonly (readonly [keyof ServerProcessOptions, string, (value: unknown) => boolean])[] = [
+  ['clock', "an object such as { host: 'localhost', port: 3779 }", isObject],
+  ['remote', "an object such as { host: 'localhost', port: 3781 }", isObject],
+  [
+    'peers',
+    "a list such as [{ hostname: 'alpha', port: 3781 }]",
+    (it) => Array.isArray(it) && it.every(isObject),
+  ],
+  ['data', "an object such as { path: './data' }", isObject],
+  [
+    'autoscale',
+    'an object with a program function or a command',
+    (it) => isObject(it) && (typeof it['program'] === 'function' || it['command'] !== undefined),
+  ],
+  ['tls', 'an object with the contents of cert, key and ca', isObject],
+  ['log', 'an object such as { silent: true }', isObject],
+  ['clientLibrary', 'the path of a file', isText],
+  ['site', 'the path of a folder', isText],
+]
+
+/** @throws CannotStart */
+function checkShapes(options: ServerProcessOptions): void {
+  if (!isObject(options))
+    throw new CannotStart(
+      'bad-option',
+      `expected options such as { listenPort: 0 }, not ${shownBriefly(options)}`,
+    )
+  for (const [name, expected, fits] of shapes) {
+    const value = options[name]
+    if (value === undefined || fits(value)) continue
+    // The text of `tls` may be a key.
+    const found = name === 'tls' || typeof value === 'object' ? '' : `, not ${shownBriefly(value)}`
+    throw new CannotStart('bad-option', `${name}: ${expected}${found}`)
+  }
+}
 
 /** @throws CannotStart */
 function checkValues(prefix: string, options: Options, given: object, others: readonly string[] = []): void {
@@ -101,14 +158,21 @@ function checkSilence(options: ServerProcessOptions): void {
   if (silenceLimitMs >= 2 * heartbeatEveryMs) return
   throw new CannotStart(
     'bad-option',
-    `--silence-limit (${silenceLimitMs} ms) must be at least twice the heartbeat interval (${heartbeatEveryMs} ms)`,
+    `--silence-limit (${silenceLimitMs} ms) must be at least twice the heartbeat interval (${heartbeatEveryMs} ms), which --heartbeat sets`,
   )
 }
 
-/** @throws CannotStart when there are more clocks than a child may be told. */
+/** @throws CannotStart when an address is invalid, or there are more clocks than a child may be told. */
 function checkClocks({ clock }: ServerProcessOptions): void {
-  if ((clock?.standbys?.length ?? 0) <= maxStandbys) return
-  throw new CannotStart('bad-option', `at most ${maxStandbys + 1} clocks`)
+  if (clock === undefined) return
+  const { standbys = [] } = clock
+  if (!Array.isArray(standbys) || !standbys.every(isObject))
+    throw new CannotStart('bad-option', "clock.standbys: a list such as [{ host: 'beta', port: 3779 }]")
+  // Further properties are ignored, so that an address from elsewhere can be passed as it is. A port alone is local.
+  const { host = 'hostname' in clock ? undefined : defaultHost } = clock as Partial<ClockAddresses>
+  checkValues('clock.', clockNeeds, { host, port: clock.port })
+  for (const { host, port } of standbys) checkValues('clock.standbys.', clockNeeds, { host, port })
+  if (standbys.length > maxStandbys) throw new CannotStart('bad-option', `at most ${maxStandbys + 1} clocks`)
 }
 
 /** @throws CannotStart when servers would be started in vain, or never. */
@@ -137,4 +201,13 @@ function checkStrict(options: ServerProcessOptions): void {
       'bad-option',
       `--min-in-sync ${minInSync} requires --max-children ${minInSync - 1} or more`,
     )
+}
+
+/** @throws CannotStart */
+function checkAuthentication(options: ServerProcessOptions): void {
+  const { authCommand, authUrl, authJwtKey, authJwtIssuer, authJwtAudience } = options
+  if (authCommand !== undefined && authUrl !== undefined)
+    throw new CannotStart('bad-option', '--auth-command and --auth-url cannot be used together')
+  if (authJwtKey === undefined && (authJwtIssuer ?? authJwtAudience) !== undefined)
+    throw new CannotStart('bad-option', '--auth-jwt-issuer and --auth-jwt-audience require --auth-jwt-key')
 }

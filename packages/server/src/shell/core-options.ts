@@ -18,7 +18,11 @@ export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): 
     peers: peersOf(told, found),
     startedAtMs,
     settings: sharedSettings(serverOptions, told),
-    clock: clock ?? { host: defaultHost, port: defaultClockPort },
+    clock: {
+      host: clock?.host ?? defaultHost,
+      port: clock?.port ?? defaultClockPort,
+      ...(clock?.standbys && { standbys: clock.standbys }),
+    },
     seed: randomBytes(4).readUInt32LE(),
     balance,
     strict: told.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,

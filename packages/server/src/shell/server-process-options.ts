@@ -53,7 +53,12 @@ export interface AutoscaleOptions extends GivenOptions<typeof autoscaleOptions> 
    * `--end-when-idle` are added. Its secrets are in its environment (JWP_SECRET, JWP_PARENT_SECRET). Not asked when
    * `command` is given, which starts a server wherever it likes.
    */
-  readonly program: (port: number) => { readonly file: string; readonly args: readonly string[] }
+  readonly program: (port: number) => {
+    readonly file: string
+    readonly args: readonly string[]
+    /** Changes to the environment that it inherits. Undefined removes a variable. */
+    readonly environment?: Readonly<Record<string, string | undefined>>
+  }
 }
 
 export interface RemoteServer {

@@ -471,7 +471,6 @@ export const sharedServerOptions = defineOptions({
     lower: 'fast publishers are throttled',
   },
   ...accountOptions,
-  // No environment variable: autoscaling sets one of that name for its command, to be passed on as a flag.
   maxClients: {
     flag: 'max-clients',
     kind: count('clients'),

@@ -17,11 +17,6 @@ export function openAccounts(
 ): ExternalAccounts {
   const settings = settingsFrom(serverOptions, options)
   const { authCommand, authUrl, authTimeoutMs: withinMs, authCacheMs: cacheMs } = settings
-  if (authCommand !== undefined && authUrl !== undefined)
-    throw new CannotStart('bad-option', '--auth-command and --auth-url cannot be used together')
-  const { authJwtKey, authJwtIssuer, authJwtAudience } = settings
-  if (authJwtKey === undefined && (authJwtIssuer ?? authJwtAudience) !== undefined)
-    throw new CannotStart('bad-option', '--auth-jwt-issuer and --auth-jwt-audience require --auth-jwt-key')
   const source =
     authCommand !== undefined
       ? new AccountProgram(authCommand)
@@ -29,6 +24,11 @@ export function openAccounts(
         ? new AccountService(authUrl)
         : undefined
   return new ExternalAccounts({ source, tokens: tokensFrom(settings, warn), withinMs, cacheMs, handle, warn })
+}
+
+/** @throws CannotStart when the key cannot be used */
+export function checkAccounts(options: ServerProcessOptions): void {
+  tokensFrom(settingsFrom(serverOptions, options), () => undefined)
 }
 
 function tokensFrom(

@@ -77,13 +77,13 @@ export class ServerStarter {
     }
     const environment = environmentOf(server)
     if (command !== undefined) return { file: command, args: [], shell: true, environment, port }
-    const { file, args } = autoscale.program(port)
+    const { file, args, environment: changes } = autoscale.program(port)
     const { host, port: parentPort } = server.parent
     const own = [
       ...argvOf(ownServerOptions, { listenPort: port, endWhenIdleMs: idleMs }),
       ...argvOf(remoteOptions, { host, port: parentPort }),
     ]
-    return { file, args: [...args, ...own], shell: false, environment, port }
+    return { file, args: [...args, ...own], shell: false, environment: { ...environment, ...changes }, port }
   }
 
   #reportOutput(): void {

@@ -13,7 +13,7 @@ export interface StartOrder {
   readonly args: readonly string[]
   /** `file` is a line for the shell. */
   readonly shell: boolean
-  readonly environment: Readonly<Record<string, string>>
+  readonly environment: Readonly<Record<string, string | undefined>>
   /** Names the file of its output. */
   readonly port: number
 }

@@ -1,0 +1,94 @@
+/** The settings of a server or a clock, from its flags, its environment and its configuration file. */
+import { statSync } from 'node:fs'
+import { flagName } from '@jwp/protocol/options'
+import { CliFailure } from '../failure/cli-failure.js'
+import { isPipe } from '../reload/renewals.js'
+import { printWarning } from '../terminal/print.js'
+import type { GivenValues } from './given-value.js'
+import { mergeSources, valuesOf, type FlagRecord } from './merge-sources.js'
+import { serviceOptions, type Service } from './services.js'
+import { settingsIn, unknownVariables, type Environment } from './variables.js'
+
+export interface Configuration<Flags = FlagRecord> {
+  readonly service: Service
+  readonly given: GivenValues
+  /** The merged values, as if all had been typed. */
+  readonly flags: Flags
+  readonly warnings: readonly string[]
+  /**
+   * Reads the file again, with the flags and variables of the start. Undefined: there is no file, or it is a pipe.
+   * @throws CliFailure
+   */
+  readonly reread: (() => Configuration<Flags>) | undefined
+}
+
+/** @throws CliFailure */
+export async function loadConfiguration<Flags extends FlagRecord>(
+  service: Service,
+  typed: Flags,
+  environment: Environment = process.env,
+): Promise<Configuration<Flags>> {
+  const variables = variablesFor(service, environment)
+  const path = (typed['config'] as string | undefined) ?? variables.get('JWP_CONFIG')?.trim()
+  // The YAML parser is loaded only if it is needed: servers must start quickly.
+  const reader = path === undefined ? undefined : await import('./config-file.js')
+  const isRereadable = path !== undefined && path !== '-' && !isPipe(path)
+  const allOptions = [...serviceOptions.server, ...serviceOptions.clock]
+  const read = (): Configuration<Flags> => {
+    const file = reader?.readConfigFile(path!, service)
+    const given = mergeSources({
+      command: service,
+      options: serviceOptions[service],
+      flags: typed,
+      variables,
+      file,
+    })
+    const warnings = [
+      ...unknownVariables(variables.keys(), allOptions, (flag) => given.has(flag)),
+      ...(isRereadable ? exposedSecrets(service, path, file!) : []),
+    ]
+    return {
+      service,
+      given,
+      flags: valuesOf(given) as Flags,
+      warnings,
+      reread: isRereadable ? read : undefined,
+    }
+  }
+  try {
+    return read()
+  } catch (error) {
+    // A misspelt variable may be the cause.
+    unknownVariables(variables.keys(), allOptions, (flag) => typed[flag] !== undefined).forEach(printWarning)
+    throw error
+  }
+}
+
+function variablesFor(service: Service, environment: Environment): ReadonlyMap<string, string> {
+  const variables = new Map(settingsIn(environment))
+  // A server's peers are servers, and a clock's are etcd URLs. A clock that shares an environment ignores the former.
+  if (service === 'clock' && variables.get('JWP_PEERS')?.includes('://') === false)
+    variables.delete('JWP_PEERS')
+  return variables
+}
+
+function exposedSecrets(service: Service, path: string, file: GivenValues): string[] {
+  const secret = serviceOptions[service].find(({ flag, kind }) => kind.isSecret && file.has(flag))
+  if (secret === undefined || process.platform === 'win32' || (statSync(path).mode & 0o007) === 0) return []
+  return [`all users can read the secret "${secret.flag}" in ${path}: use chmod 600, or ${secret.file}`]
+}
+
+/** Says where the values that a failure mentions were set, unless they were typed. */
+export function withOrigins(error: unknown, { service, given }: Configuration): unknown {
+  if (!(error instanceof CliFailure)) return error
+  const words = error.message.split(/[\s(),]+/).map((word) => word.replace(/:$/, ''))
+  const origins = serviceOptions[service].flatMap((option) => {
+    const { source = 'flag', origin, value } = given.get(option.flag) ?? {}
+    const isPath = typeof value === 'string' && /[/\\]/.test(value) && !option.kind.isSecret
+    const isMentioned = words.includes(flagName(option)) || (isPath && error.message.includes(value))
+    return source !== 'flag' && isMentioned ? `${option.flag}: ${origin}` : []
+  })
+  if (origins.length === 0) return error
+  const { advice, exitCode } = error
+  return new CliFailure(`${error.message} (${origins.join('; ')})`, { advice, exitCode, cause: error })
+}

@@ -1,0 +1,64 @@
+/** From the merged settings of `jwp server` to the options of `startServer`. */
+import type { ClockAddresses, Endpoint } from '@jwp/protocol'
+import type { AutoscaleOptions, ServerProcessOptions } from '@jwp/server'
+import { checkStart } from '@jwp/server/internal'
+import {
+  autoscaleOptions,
+  dataOptions,
+  ownServerOptions,
+  remoteOptions,
+  serverOptions,
+} from '@jwp/server/options'
+import type { FlagRecord } from '../config/merge-sources.js'
+import { settingsOf } from '../flags/flags-from.js'
+import { limitsFileOption, placeOptions } from '../options/server-command-options.js'
+import { tlsOptions } from '../options/tls-options.js'
+import { readLimits } from '../reload/limits-file.js'
+import { givenSecret } from '../secrets/given-secret.js'
+import { tlsIdentityFrom } from '../secrets/tls-files.js'
+import { autoscaleProgram } from './autoscale-program.js'
+import { explainStart } from './explain-start.js'
+
+/** Reads secrets, certificates and limits, and writes nothing. @throws CliFailure */
+export function serverSettingsOf(
+  flags: FlagRecord,
+  program: AutoscaleOptions['program'] = autoscaleProgram([], undefined),
+): ServerProcessOptions {
+  const { limitsFile } = settingsOf(limitsFileOption, flags)
+  const settings = {
+    ...settingsOf(serverOptions, flags),
+    ...(limitsFile !== undefined && readLimits(limitsFile)),
+  }
+  const { advertise, clocks, peers } = settingsOf(placeOptions, flags)
+  const { port, host } = settingsOf(remoteOptions, flags)
+  const { path, ...data } = settingsOf(dataOptions, flags)
+  const parentSecret = givenSecret(remoteOptions.secret, flags)
+  return {
+    ...settings,
+    advertisedHost: advertise?.hostname ?? settings.advertisedHost,
+    advertisedPort: advertise?.port,
+    secret: givenSecret(ownServerOptions.secret, flags) ?? parentSecret,
+    operatorToken: givenSecret(ownServerOptions.operatorToken, flags),
+    httpToken: givenSecret(ownServerOptions.httpToken, flags),
+    remote: port === undefined ? undefined : { host, port, secret: parentSecret },
+    peers,
+    clock: clockAddresses(clocks),
+    data: path === undefined ? undefined : { path, ...data },
+    autoscale: flags['autoscale'] === true ? { ...settingsOf(autoscaleOptions, flags), program } : undefined,
+    tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
+  }
+}
+
+/** @throws CliFailure if a server could not start with these options */
+export function checkServerSettings(options: ServerProcessOptions): void {
+  try {
+    checkStart(options)
+  } catch (error) {
+    throw explainStart(error, options)
+  }
+}
+
+function clockAddresses(clocks: readonly Endpoint[]): ClockAddresses {
+  const [first, ...standbys] = clocks.map(({ hostname, port }) => ({ host: hostname, port }))
+  return standbys.length === 0 ? first! : { ...first!, standbys }
+}

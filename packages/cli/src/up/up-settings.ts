@@ -1,0 +1,60 @@
+/** What `jwp up` passes on to its servers and its clock, from its flags and variables. */
+import { argvOf, type Settings } from '@jwp/protocol/options'
+import { serverOptions } from '@jwp/server/options'
+import { knownFlagsOf } from '../argv/known-flags.js'
+import { wordsThatSet } from '../argv/words-that-set.js'
+import { plannedVariables } from '../config/inheritance.js'
+import { mergeSources, valuesOf, type FlagRecord } from '../config/merge-sources.js'
+import { serviceOptions } from '../config/services.js'
+import { settingsIn, variableOf } from '../config/variables.js'
+import { CliFailure } from '../failure/cli-failure.js'
+import { flagsFrom, optionsOf, settingsOf } from '../flags/flags-from.js'
+import { sharedServerFlags } from '../flags/server-flags.js'
+import { tlsOptions } from '../options/tls-options.js'
+import type { upOptions } from '../options/up-options.js'
+import { tlsIdentityFrom } from '../secrets/tls-files.js'
+import { printWarning } from '../terminal/print.js'
+import type { UpSettings } from './run-up.js'
+
+/** @throws CliFailure */
+export function upSettingsOf(
+  settings: Settings<typeof upOptions>,
+  typed: FlagRecord,
+  argv: readonly string[],
+): UpSettings {
+  const options = optionsOf(sharedServerFlags)
+  const variables = settingsIn(process.env)
+  const ignored = serviceOptions.server
+    .filter(({ flag, kind }) => !(flag in sharedServerFlags) && !kind.isSecret)
+    .map(variableOf)
+    .filter((name) => variables.has(name))
+  if (ignored.length > 0) printWarning(`jwp up sets up its own servers, and ignores ${ignored.join(', ')}`)
+  const given = mergeSources({ command: 'up', options, flags: typed, variables })
+  const flags = valuesOf(given)
+  const { minInSync, strict } = settingsOf(serverOptions, flags)
+  if (strict && settings.count < minInSync)
+    throw CliFailure.usage(
+      `--min-in-sync ${minInSync} needs that many servers`,
+      `jwp up --strict --servers ${minInSync + 1}`,
+    )
+  // The processes inherit the other variables.
+  const fromVariables = options
+    .filter(
+      (option) =>
+        given.get(option.flag)?.source === 'variable' && plannedVariables.includes(variableOf(option)),
+    )
+    .flatMap((option) => argvOf({ option: { ...option, negatable: true } }, { option: flags[option.flag] }))
+    .map((word) => word.replace(/^-+/, '--'))
+  const words = [...argv, ...fromVariables]
+  const json = settings.json ? ['--json'] : []
+  const tlsFiles = settingsOf(tlsOptions, flags)
+  return {
+    ...settings,
+    serverFlags: [...wordsThatSet(knownFlagsOf({ flags: sharedServerFlags }), words), ...json],
+    clockFlags: [...wordsThatSet(knownFlagsOf({ flags: flagsFrom(tlsOptions) }), words), ...json],
+    autoscale: flags['autoscale'] === true,
+    strict,
+    tls: tlsIdentityFrom(tlsFiles),
+    tlsCaFile: tlsFiles.ca,
+  }
+}

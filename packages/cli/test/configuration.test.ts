@@ -1,0 +1,260 @@
+/** Flags, variables and the configuration file of servers and clocks. */
+import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { homedir, tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { flagName, type Option } from '@jwp/protocol/options'
+import type { FlagInput } from '@oclif/core/interfaces'
+import { parse } from '@oclif/core/parser'
+import { Ajv } from 'ajv'
+import test from 'ava'
+import { parse as parseYaml } from 'yaml'
+import { keysOf } from '#dist/config/config-file.js'
+import { loadConfiguration } from '#dist/config/configuration.js'
+import { isBoolean } from '#dist/config/given-value.js'
+import { ownVariables, plannedVariables, sharedVariables } from '#dist/config/inheritance.js'
+import { jsonSchemaOf } from '#dist/config/json-schema.js'
+import { serviceFlags, type Service } from '#dist/config/services.js'
+import { variableOf } from '#dist/config/variables.js'
+import { CliFailure } from '#dist/failure/cli-failure.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'jwp-config-'))
+test.after.always(() => rmSync(folder, { recursive: true }))
+let files = 0
+
+function saved(text: string): string {
+  const path = join(folder, `${++files}.yaml`)
+  writeFileSync(path, text, { mode: 0o600 })
+  return path
+}
+
+interface Input {
+  service?: Service
+  argv?: string[]
+  env?: Record<string, string>
+  file?: string
+}
+
+async function load({ service = 'server', argv = [], env = {}, file }: Input) {
+  const words = file === undefined ? argv : [...argv, `--config=${saved(file)}`]
+  const definitions: FlagInput = serviceFlags[service]
+  const { flags } = await parse(words, { flags: definitions })
+  return loadConfiguration(service, flags, env)
+}
+
+const valuesOf = async (input: Input) => {
+  const { config: _path, ...values } = (await load(input)).flags
+  return values
+}
+
+async function failureOf(input: Input): Promise<string> {
+  const error: unknown = await load(input).catch((thrown: unknown) => thrown)
+  if (!(error instanceof CliFailure) || error.exitCode !== 2)
+    throw new Error(`no usage error: ${String(error)}`)
+  return `${error.message} | ${error.advice}`.replaceAll(/[^\s(]*\d+\.yaml/g, 'FILE')
+}
+
+/** A valid value that is not the default. */
+function sampleOf(option: Option): string {
+  const { kind, default: value, min = 1 } = option
+  const placeholder = kind.placeholder ?? ''
+  if (isBoolean(option)) return placeholder === '' ? 'true' : 'off'
+  if (kind.choices !== undefined) return kind.choices.find((word) => word !== value)!
+  if (kind.unit !== undefined || placeholder === '<port>') return String(min + 7)
+  if (/url|origin/.test(placeholder)) return 'https://other.example'
+  if (placeholder.includes('host:port')) return 'other:7'
+  if (placeholder.includes('cidr')) return '10.0.0.0/8'
+  return /file|folder/.test(placeholder) ? join(folder, 'other') : 'other'
+}
+
+for (const service of ['server', 'clock'] as const) {
+  const options = keysOf(service)
+  const matchesSchema = new Ajv().compile(jsonSchemaOf(service))
+  for (const option of options) {
+    test(`${service} ${flagName(option)} has the same value from a flag, a variable, YAML and JSON`, async (t) => {
+      const all = new Set([option])
+      for (const each of all)
+        for (const flag of each.needs ?? []) all.add(options.find((it) => it.flag === flag)!)
+      const pairs = [...all].map((each) => [each, sampleOf(each)] as const)
+      const argv = pairs.map(([{ flag, kind }, text]) => `--${flag}${kind.placeholder ? `=${text}` : ''}`)
+      const yaml = pairs.map(([{ flag }, text]) => `${flag}: ${text}\n`).join('')
+      const expected = await valuesOf({ service, argv })
+      t.not(expected[option.flag], undefined)
+      const env = Object.fromEntries(pairs.map(([each, text]) => [variableOf(each), text]))
+      const fromVariables = await load({ service, env })
+      t.deepEqual([fromVariables.flags, fromVariables.warnings], [expected, []])
+      t.deepEqual(await valuesOf({ service, file: yaml }), expected)
+      t.deepEqual(await valuesOf({ service, file: JSON.stringify(parseYaml(yaml)) }), expected)
+      t.true(matchesSchema(parseYaml(yaml)), JSON.stringify(matchesSchema.errors))
+      t.deepEqual(await valuesOf({ service, env: { [variableOf(option)]: '' } }), {})
+      t.true(
+        (serviceFlags[service] as FlagInput)[option.flag]!.summary!.includes(`env: ${variableOf(option)})`),
+      )
+      if (service === 'server' && ![...all].some(({ ownOnly }) => ownOnly))
+        t.deepEqual(
+          await valuesOf({ env: sharedVariables(fromVariables.given) as Input['env'] & object }),
+          expected,
+        )
+    })
+  }
+}
+
+test('the JSON Schema rejects unknown keys and invalid values', (t) => {
+  const matches = new Ajv().compile(jsonSchemaOf('server'))
+  const invalid = [
+    { anonymus: 'deny' },
+    { anonymous: 'never' },
+    { lp: 70_000 },
+    { heartbeat: 'soon' },
+    { 'max-rate': 0 },
+  ]
+  t.deepEqual(
+    invalid.filter((each) => matches(each)),
+    [],
+  )
+  t.true(matches({ $schema: 'x', peers: ['a:1', 3781], heartbeat: '1.5 s' }))
+})
+
+test('flags override variables, which override the file', async (t) => {
+  const values = await valuesOf({
+    argv: ['--max-rate=1', '--no-json', '--secret-file=typed'],
+    env: {
+      JWP_MAX_RATE: 'overridden and invalid',
+      JWP_MAX_CLIENTS: '2\r',
+      JWP_SECRET: 'variable',
+      JWP_BALANCE: 'Off',
+    },
+    file: 'max-rate: 3\nmax-clients: 3\nmax-children: 3\njson: true\nms: file\nbalance: true',
+  })
+  const expected = { 'max-rate': 1, 'max-clients': 2, 'max-children': 3, json: false, balance: false }
+  t.deepEqual(values, { ...expected, 'secret-file': 'typed' })
+  t.like((await load({ env: { JWP_CONFIG: saved('lp: 7') } })).flags, { lp: 7 })
+})
+
+test('values in the configuration file keep their text, and paths start at its folder', async (t) => {
+  t.deepEqual(
+    await valuesOf({
+      file: '$schema: x\nname: no\nms: 0123\ndata: d\npage: ~/p.html\nallow-host:\n  - a\n  - b\npeers: []\nauth-command: |\n  run ${X}\n',
+    }),
+    {
+      ...{ name: 'no', ms: '0123', data: join(folder, 'd'), page: join(homedir(), 'p.html') },
+      ...{ 'allow-host': ['a', 'b'], 'auth-command': 'run ${X}' },
+    },
+  )
+})
+
+test('an empty configuration file is rejected, and an empty object is not', async (t) => {
+  t.regex(await failureOf({ file: '# nothing yet\n' }), /the file has no settings/)
+  t.deepEqual(await valuesOf({ file: '{}' }), {})
+})
+
+const mistakes: Record<string, RegExp> = {
+  'anonymus: deny': /^FILE, line 2: unknown key "anonymus" \| did you mean anonymous\?$/,
+  'maxRate: 5': /did you mean max-rate\?/,
+  'tls_cert: a': /did you mean tls-cert\?/,
+  'tls: { cert: a }': /did you mean tls-cert\? Keys are not nested/,
+  'port: 1': /did you mean lp\?/,
+  'no-balance: true': /did you mean balance: false\?/,
+  'constructor: 1': /unknown key "constructor"/,
+  'config: other.yaml': /unknown key "config"/,
+  'lease: 1s': /lease is an option of the clock/,
+  'anonymous: Deny': /line 2: anonymous: expected one of allow, deny, not "Deny" \| did you mean deny\?/,
+  'data-sync: of': /data-sync: expected true or false/,
+  'heartbeat: 5 apples': /line 2: heartbeat: expected an amount/,
+  'peers:\n  - a:1\n  - b': /line 4: peers: expected host:port/,
+  'data:': /line 2: data has no value/,
+  'ms: #secret': /line 2: ms has no value/,
+  'ms: ${SECRET}': /does not expand variables \| remove the line, and set JWP_SECRET/,
+  'data: "C:\\new"': /data contains a control character/,
+  'name: [a, b]': /name takes a single value/,
+  'ms: a\nsecret-file: b': /line 3: secret-file cannot be used with ms/,
+  'tls-cert: a': /^--tls-cert \(FILE, line 2\) requires --tls-key and --tls-ca/,
+  'auth-url: https://a\nauth-command: b':
+    /--auth-command \(FILE, line 3\) cannot be used with --auth-url \(FILE, line 2\)/,
+}
+
+for (const [line, expected] of Object.entries(mistakes))
+  test(`a configuration file with ${JSON.stringify(line)} is rejected`, async (t) => {
+    t.regex(await failureOf({ file: `lp: 1\n${line}\n` }), expected)
+  })
+
+test('an invalid value in the file is an error even if a flag overrides it', async (t) => {
+  t.regex(await failureOf({ argv: ['--lp=1'], file: 'lp: x' }), /line 1: lp: a port is/)
+})
+
+test('an invalid or incomplete variable stops the start', async (t) => {
+  t.regex(await failureOf({ env: { JWP_STRICT: 'maybe' } }), /JWP_STRICT is set, and expected true or false/)
+  t.regex(await failureOf({ env: { JWP_TLS_CERT: 'a' } }), /--tls-cert \(JWP_TLS_CERT\) requires --tls-key/)
+})
+
+test('a switch that is off needs nothing, and leaves its settings valid', async (t) => {
+  await t.notThrowsAsync(load({ file: 'set-aside: false\nautoscale: false\nautoscale-max: 3' }))
+})
+
+test('unknown variables get a warning with a suggestion', async (t) => {
+  const env = {
+    JWP_ANONYMUS: 'deny',
+    JWP_MS: 'secret',
+    JWP_HOST: 'a',
+    JWP_XYZZY: '1',
+    JWP_AS: 'x',
+    JWP_LEASE: '1s',
+  }
+  t.deepEqual((await load({ env })).warnings, [
+    'ignoring the unknown variable JWP_ANONYMUS: did you mean JWP_ANONYMOUS?',
+    'ignoring the unknown variable JWP_MS: did you mean JWP_SECRET?',
+    'ignoring the unknown variable JWP_HOST: did you mean JWP_LH?',
+    'ignoring the unknown variable JWP_XYZZY',
+  ])
+  t.deepEqual((await load({ argv: ['--lh=a'], env: { JWP_HOST: 'a', JWP_FLAGS: '--json' } })).warnings, [])
+})
+
+test('the variables of Kubernetes Services are ignored without a warning', async (t) => {
+  const env = Object.fromEntries(
+    ['JWP', 'JWP_CLOCK', 'JWP_MQTT'].flatMap((name) => [
+      [`${name}_PORT`, 'tcp://10.0.0.1:1883'],
+      ...['SERVICE_HOST', 'SERVICE_PORT', 'SERVICE_PORT_MQTT_TLS', 'PORT_1883_TCP', 'PORT_1883_TCP_ADDR'].map(
+        (end) => [`${name}_${end}`, '1'],
+      ),
+    ]),
+  ) as Record<string, string>
+  const { flags, warnings } = await load({ env })
+  t.deepEqual([flags, warnings], [{}, []])
+})
+
+test('the variables of an autoscale command apply only as the flags that it passes', async (t) => {
+  const env = {
+    ...{ JWP_HOST: 'a', JWP_PORT: '2', JWP_PARENT_HOST: 'a', JWP_PARENT_PORT: '1', JWP_CLOCK: 'a:3' },
+    ...{ JWP_MAX_CLIENTS: '1', JWP_AUTOSCALE_MAX: '4', JWP_END_WHEN_IDLE: '5', JWP_SECRET: 's' },
+  }
+  const { flags, warnings } = await load({ argv: ['--lp=2'], env })
+  t.deepEqual([flags, warnings], [{ lp: 2, ms: 's' }, []])
+})
+
+test("a clock ignores the servers' JWP_PEERS", async (t) => {
+  t.deepEqual(await valuesOf({ service: 'clock', env: { JWP_PEERS: 'alpha:3781,beta:3781' } }), {})
+})
+
+test('a secret in a configuration file that all users can read gets a warning', async (t) => {
+  const path = saved('ms: hunter2')
+  t.deepEqual((await load({ env: { JWP_CONFIG: path } })).warnings, [])
+  chmodSync(path, 0o644)
+  t.regex(
+    (await load({ env: { JWP_CONFIG: path } })).warnings.join(),
+    /^all users can read the secret "ms" in/,
+  )
+})
+
+test('started servers inherit no variable that names a folder, a port or a configuration file', (t) => {
+  for (const name of [
+    'JWP_DATA',
+    'JWP_CONFIG',
+    'JWP_LP',
+    'JWP_MQTT_PORT',
+    'JWP_NAME',
+    'JWP_SECRET_FILE',
+    'JWP_LOG_FILE',
+  ])
+    t.true(ownVariables.includes(name) && plannedVariables.includes(name), name)
+  for (const name of ['JWP_ANONYMOUS', 'JWP_OPERATOR_TOKEN', 'JWP_HTTP_TOKEN'])
+    t.false(ownVariables.includes(name) || plannedVariables.includes(name), name)
+})

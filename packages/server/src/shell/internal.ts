@@ -1,0 +1,20 @@
+/** For JWP's own packages. These names may change in any release. */
+import { openClientCa } from './accounts/client-ca.js'
+import { checkAccounts } from './accounts/open-accounts.js'
+import { checkOptions } from './check-options.js'
+import { dialIdentityOf } from './dial-identity.js'
+import { rangesFrom } from './listen.js'
+import type { ServerProcessOptions } from './server-process-options.js'
+
+/**
+ * Every check of a start that opens no port and no data folder.
+ * @throws CannotStart
+ */
+export function checkStart(options: ServerProcessOptions): void {
+  checkOptions(options)
+  rangesFrom('--trusted-address', options.trustedAddresses)
+  rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
+  dialIdentityOf(options)
+  openClientCa(options)
+  checkAccounts(options)
+}

@@ -1,0 +1,202 @@
+/** Servers and clocks that take their settings from a file and from variables, as real processes. */
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { eventually, freePortRange } from '@jwp/transport'
+import test from 'ava'
+import { TestAuthority } from '#certificates'
+import { ask } from '../support/ask-http.js'
+import { LineClient } from '../support/line-client.js'
+import { RealNetwork } from '../support/real-network.js'
+
+const anonymous = { command: 'LOGIN', username: 'anonymous' }
+
+function saved(network: RealNetwork, text: string | Buffer, name = 'jwp.yaml'): string {
+  const path = join(network.folder, name)
+  writeFileSync(path, text, { mode: 0o600 })
+  return path
+}
+
+const untilPrinted = (process: { printed(): string }, text: string, after = 0) =>
+  eventually(`"${text}" is printed`, () => process.printed().includes(text, after))
+
+test('a clock and a server start from files that Windows saved', async (t) => {
+  const network = new RealNetwork(t)
+  const [clockPort, port] = [await network.portFor('clock'), await network.portFor('a')]
+  const clockFile = saved(
+    network,
+    `\ufeff{\r\n\t"lp": ${clockPort},\r\n\t"data": "clock"\r\n}\r\n`,
+    'clock.json',
+  )
+  await untilPrinted(network.start('clock', clockPort, ['clock', '--config', clockFile]), 'listening')
+  const text = `\ufefflp: ${port}\r\nclock: ${clockPort}\r\ndata: a\r\nanonymous: deny\r\n`
+  const environment = { JWP_CONFIG: saved(network, Buffer.from(text, 'utf16le')), JWP_ACESS: 'closed' }
+  const server = network.start('a', port, ['server'], environment)
+  await untilPrinted(server, 'ignoring the unknown variable JWP_ACESS: did you mean JWP_ACCESS?')
+  t.is((await new LineClient(t, port).ask(anonymous))['command'], 'LOGIN_FAILED')
+  t.true(existsSync(join(network.folder, 'a')) && existsSync(join(network.folder, 'clock/clock.json')))
+})
+
+test('jwp config check shows sources, hides secrets and finds what would stop a start', async (t) => {
+  const network = new RealNetwork(t)
+  const check = async (text: string, ...flags: string[]) => {
+    const argv = ['config', 'check', saved(network, text), ...flags]
+    const process = network.start('check', 0, argv, { JWP_HTTP_TOKEN: 'hunter2', JWP_MAX_RATE: '7' })
+    return { exitCode: await process.ended, printed: process.printed() }
+  }
+  const text = 'lp: 1\nms: hunter2\nauth-url: https://auth.example/?key=hunter2\ndata: unopened\n'
+  const valid = await check(text, '--max-clients', '9')
+  t.is(valid.exitCode, 0)
+  for (const row of [
+    /^lp +.*jwp.yaml, line 1 +1$/m,
+    /^max-rate +JWP_MAX_RATE +7$/m,
+    /^max-clients +flag +9$/m,
+    /^heartbeat +default +250ms$/m,
+  ])
+    t.regex(valid.printed, row)
+  const json = await check(text, '--json')
+  t.like(
+    (JSON.parse(json.printed) as { settings: { key: string }[] }).settings.find(({ key }) => key === 'ms'),
+    { value: '(hidden)', source: 'file' },
+  )
+  t.notRegex(valid.printed + json.printed, /hunter2/)
+  t.false(existsSync(join(network.folder, 'unopened')))
+  for (const line of [
+    'strict: true',
+    'trusted-address: 10.0.0.0/99',
+    'secret-file: absent',
+    'auth-jwt-key: absent',
+  ]) {
+    const { exitCode, printed } = await check(`lp: 1\n${line}`)
+    t.is(exitCode, 2)
+    t.regex(printed, /jwp.yaml, line 2/)
+  }
+})
+
+test('SIGHUP applies limits and tokens, names what needs a restart, and takes nothing from a bad file', async (t) => {
+  const network = new RealNetwork(t)
+  const { port: clockPort } = await network.startClock()
+  const port = await network.portFor('a')
+  const base = `lp: ${port}\nclock: ${clockPort}\n`
+  const server = network.start('a', port, [
+    'server',
+    '--config',
+    saved(network, `${base}operator-token: one`),
+    '--max-rate',
+    '50',
+  ])
+  await untilPrinted(server, 'became root')
+  const reload = async (text: string): Promise<string> => {
+    const after = server.printed().length
+    saved(network, base + text)
+    server.child.kill('SIGHUP')
+    await eventually('the reload ends', () =>
+      /SIGHUP: (nothing changed|reloaded)/.test(server.printed().slice(after)),
+    )
+    return server.printed().slice(after)
+  }
+  const accepts = async (token: string): Promise<boolean> =>
+    (await fetch(`http://localhost:${port}/level`, { headers: { authorization: `Bearer ${token}` } })).ok
+  const logIn = async (): Promise<unknown> => (await new LineClient(t, port).ask(anonymous))['command']
+
+  for (const mistake of ['anonymus: deny', 'http-token-file: absent', 'heartbeat: 1h']) {
+    t.regex(
+      await reload(`operator-token: two\nmax-clients: 1\n${mistake}`),
+      /configuration not reloaded: .*line 5[^]*nothing changed/,
+    )
+    t.deepEqual([await accepts('one'), await accepts('two'), await logIn()], [true, false, 'LOGIN_SUCCESS'])
+  }
+  const changed = 'operator-token: two\nmax-clients: 1\nmax-rate: 5\nanonymous: deny\naccess: open'
+  t.regex(
+    await reload(changed),
+    /restart to apply anonymous\n.*reloaded the operator token \(operator-token\), the limits \(max-clients\)\n/,
+  )
+  t.deepEqual([await accepts('one'), await accepts('two'), await logIn()], [false, true, 'LOGIN_FAILED'])
+  t.regex(
+    await reload('anonymous: deny'),
+    /restart to apply operator-token, anonymous\n.*the limits \(max-clients\)/,
+  )
+  t.deepEqual([await accepts('two'), await logIn()], [true, 'LOGIN_SUCCESS'])
+})
+
+test('TLS and the data folder come from variables, and SIGHUP follows a certificate to another path', async (t) => {
+  const network = new RealNetwork(t)
+  const authority = new TestAuthority()
+  t.teardown(() => authority.end())
+  const [first, second] = [
+    authority.issue({ names: 'DNS:localhost' }),
+    authority.issue({ names: 'DNS:localhost' }),
+  ]
+  const port = await network.portFor('a')
+  const textOf = ({ cert, key }: typeof first): string => `tls-cert: ${cert}\ntls-key: ${key}`
+  const data = join(network.folder, 'data')
+  const server = network.start('a', port, ['server', '--config', saved(network, textOf(first))], {
+    ...{
+      JWP_LP: String(port),
+      JWP_TLS_CA: first.ca,
+      JWP_DATA: data,
+      JWP_CLOCK: String(await network.portFor('clock')),
+    },
+  })
+  await untilPrinted(server, 'listening')
+  t.true((await ask({ port, path: '/livez', tls: true }))?.ok)
+  t.true(existsSync(data))
+  saved(network, textOf(second))
+  server.child.kill('SIGHUP')
+  await untilPrinted(server, 'reloaded the certificate (tls-cert, tls-key)')
+})
+
+test('an autoscaled server gets the settings of the file and the variables, but its own folder and ports', async (t) => {
+  const network = new RealNetwork(t)
+  const { port: clockPort } = await network.startClock()
+  const [port, mqttPort] = [await network.portFor('a'), await network.portFor('mqtt')]
+  const text = `lp: ${port}\nname: a\nclock: ${clockPort}\nautoscale: true\nmax-clients: 1\nregistration: closed\nhttp-token: hunter2`
+  const environment = {
+    JWP_CONFIG: saved(network, text),
+    JWP_DATA: join(network.folder, 'a'),
+    JWP_MQTT_PORT: String(mqttPort),
+  }
+  const server = network.start('a', port, ['server'], environment)
+  await untilPrinted(server, 'became root')
+  await new LineClient(t, port).ask(anonymous)
+  const second = new LineClient(t, port)
+  second.say(anonymous)
+  const redirect = await second.take('REDIRECT')
+  const [started] = network.started()
+  t.is(redirect['port'], started!.port)
+  t.true(existsSync(join(network.folder, `a-${started!.port}`)))
+  const answer = await new LineClient(t, started!.port).ask({
+    command: 'REGISTER',
+    username: 'ann',
+    secret: 'x',
+  })
+  t.is(answer['command'], 'REGISTER_FAILED')
+  t.notRegex(readFileSync(`/proc/${started!.pid}/cmdline`, 'utf8'), /hunter2/)
+  t.regex(
+    readFileSync(`/proc/${started!.pid}/environ`, 'utf8'),
+    /JWP_MAX_CLIENTS=1\0[^]*JWP_HTTP_TOKEN=hunter2|JWP_HTTP_TOKEN=hunter2[^]*JWP_MAX_CLIENTS=1\0/,
+  )
+})
+
+test('jwp up passes on the variables of a cluster, and ignores those of one server', async (t) => {
+  const network = new RealNetwork(t)
+  const base = await freePortRange(3)
+  const data = join(network.folder, 'inherited')
+  const up = network.start(
+    'up',
+    base + 1,
+    ['up', '--servers', '2', '--clock-port', `${base}`, '--port-base', `${base + 1}`],
+    {
+      ...{ JWP_DATA: data, JWP_CONFIG: saved(network, `data: ${data}`), JWP_NAME: 'same' },
+      ...{ JWP_ANONYMOUS: 'deny', JWP_STRICT: 'true' },
+    },
+  )
+  await untilPrinted(up, '2 servers up')
+  t.regex(up.printed(), /warning: jwp up sets up its own servers, and ignores JWP_CONFIG, JWP_NAME, JWP_DATA/)
+  await eventually('the cluster is strict', async () =>
+    /"strict"/.test((await ask({ port: base + 2, path: '/status', tls: false }))?.text ?? ''),
+  )
+  t.is((await new LineClient(t, base + 2).ask(anonymous))['command'], 'LOGIN_FAILED')
+  t.false(existsSync(data))
+  up.child.kill('SIGTERM')
+  t.is(await up.ended, 0)
+})
