@@ -364,6 +364,8 @@ export type ServerCommand =
       readonly reason?: 'no-room'
       /** In SUBSCRIBED: `filters` are durable. */
       readonly durable?: boolean
+      /** In SUBSCRIBED: new durable filters start after this index, the device's cursor, which is beyond `index`. */
+      readonly startsAfter?: LogIndex
       /** With `cursors`: the filters that another connection of the device created earlier, each with its position. */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
       readonly epoch?: Epoch

@@ -103,12 +103,12 @@ test('a device has at most 256 durable filters, and the reply lists the refused 
 async function publisherAt(
   t: ExecutionContext,
   server: RunningServer,
-): Promise<(text: string, topic?: string) => Promise<void>> {
+): Promise<(text: string, topic?: string, retain?: true) => Promise<void>> {
   const talker = new Talker(t, server)
   await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'topics'] })
   let id = 0
-  return async (text, topic) => {
-    const said = { command: 'ACTIVITY_MESSAGE', id: ++id, topic, activity: { text } }
+  return async (text, topic, retain) => {
+    const said = { command: 'ACTIVITY_MESSAGE', id: ++id, topic, retain, activity: { text } }
     await answerOf(talker, said, 'ACTIVITY_ACK')
   }
 }
@@ -196,4 +196,106 @@ test('malformed cursors are rejected, and one beyond what was sent skips nothing
   talker.say({ command: 'LOGOUT' })
   await talker.untilClosed()
   t.false('cursors' in (await logIn(t, server, phone))[1])
+})
+
+interface HeldBacklog {
+  readonly server: RunningServer
+  /** A connection without `cursors`, which its window has stopped after the message "held 1". */
+  readonly phone: Talker
+  readonly welcome: Line
+  /** The position of "held 1". */
+  readonly position: Line
+  /** The device's cursor. */
+  readonly confirmed: unknown
+}
+
+const annsPhone = { ...ann, device: 'phone' }
+
+/** A first run confirms the filter `read` and holds `held` back. A second run begins to fetch that backlog. */
+async function duringHeldBacklog(t: ExecutionContext, retain?: true): Promise<HeldBacklog> {
+  const server = await serve(t)
+  await annAt(t, server)
+  const say = await publisherAt(t, server)
+  const [first] = await logIn(t, server, { ...annsPhone, features: [...features, 'cursors'] })
+  const { index: start } = await subscribe(first, 'held', 'read')
+  await say('held 1', 'held')
+  await say('read 1', 'read')
+  await say('held 2', 'held')
+  await say('old state', 'state', retain)
+  await say('state', 'state', retain)
+  await say('read 2', 'read')
+  await readUpTo(first, 'read 2', { confirms: false })
+  const { index, epoch } = await answerOf(first, { command: 'SUBSCRIBE', filters: ['read'] }, 'SUBSCRIBED')
+  first.say({ command: 'DELIVERED', index, epoch, cursors: [['held', start]] })
+  await leave(first, server)
+  await say('other', 'other')
+  await say('last', 'read')
+  const [phone, welcome] = await logIn(t, server, { ...annsPhone, window: 1 })
+  const line = await phone.next()
+  t.like(line, { activity: { text: 'held 1' } })
+  return {
+    server,
+    phone,
+    welcome,
+    position: { epoch: line['epoch'], index: line['index'] },
+    confirmed: index,
+  }
+}
+
+/** Reads the rest of the backlog through a window of one message. */
+async function restOf(phone: Talker): Promise<string[]> {
+  const texts: string[] = []
+  while (texts.at(-1) !== 'last') {
+    const { activity } = await answerOf(phone, { command: 'RECEIVED', count: 1 }, 'ACTIVITY_BROADCAST')
+    texts.push((activity as { text: string }).text)
+  }
+  return texts
+}
+
+/** Resumes the session before "held 1", where the window stops it again. */
+async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBacklog): Promise<Talker> {
+  phone.socket.resetAndDestroy()
+  const { session, publisher, lineage } = welcome
+  const [next] = await logIn(t, server, { ...annsPhone, window: 1, resume: { session, publisher, lineage } })
+  await readUpTo(next, 'held 1', { confirms: false })
+  return next
+}
+
+test("a durable filter that is created during a held backlog starts at the device's cursor", async (t) => {
+  const { phone, position, confirmed } = await duringHeldBacklog(t)
+  const answer = await subscribe(phone, '#')
+  t.deepEqual(await restOf(phone), ['held 2', 'other', 'last'])
+  t.like(answer, { ...position, startsAfter: confirmed })
+  t.false('startsAfter' in (await subscribe(phone, 'later')))
+})
+
+for (const session of ['new', 'resumed'])
+  test(`a filter that a ${session} session creates during a held backlog repeats nothing in the next run`, async (t) => {
+    const backlog = await duringHeldBacklog(t)
+    const phone = session === 'new' ? backlog.phone : await resumed(t, backlog)
+    await subscribe(phone, '#')
+    await leave(phone, backlog.server)
+    const [next] = await logIn(t, backlog.server, annsPhone)
+    t.deepEqual(await readUpTo(next, 'last'), ['held 1', 'held 2', 'other', 'last'])
+  })
+
+test('a filter that is created during a held backlog gets its retained messages in log order', async (t) => {
+  const { phone } = await duringHeldBacklog(t, true)
+  await subscribe(phone, '#')
+  t.deepEqual(await restOf(phone), ['held 2', 'state', 'other', 'last'])
+})
+
+test('a request that is repeated after a reconnection during a held backlog gets its retained messages', async (t) => {
+  const backlog = await duringHeldBacklog(t, true)
+  await subscribe(backlog.phone, 'state')
+  const phone = await resumed(t, backlog)
+  await answerOf(phone, { command: 'SUBSCRIBE', filters: ['state'] }, 'SUBSCRIBED')
+  t.true((await restOf(phone)).includes('state'))
+})
+
+test('a durable filter that asks for history during a held backlog gets it without a gap', async (t) => {
+  const { phone, position } = await duringHeldBacklog(t)
+  const request = { command: 'SUBSCRIBE', filters: ['state'], durable: true, from: position }
+  t.false('startsAfter' in (await answerOf(phone, request, 'SUBSCRIBED')))
+  t.deepEqual(await restOf(phone), ['held 2', 'old state', 'state', 'last'])
 })

@@ -38,6 +38,8 @@ interface Span {
   /** From here on the network has promised; undefined: it has not. */
   told: Place | undefined
   toldMs?: number
+  /** The start that the answer named, if that is later than `told`. */
+  startsAfter?: LogIndex
   /** Messages before this index had left some log by then, when no server knew that they were wanted. */
   keptFrom?: LogIndex
   /** Its program was done with it. */
@@ -72,6 +74,8 @@ interface Device {
   readonly programs: Map<ClientProcess, Map<string, readonly [n: number, epoch: string | undefined]>>
   /** It has heard that something up to there is kept no longer. */
   missedUpTo: LogIndex
+  /** The highest index that one of its programs has confirmed or logged in at. No filter may be postponed beyond it. */
+  confirmedUpTo: LogIndex
 }
 
 export class DurableDelivery extends Checker implements Observer {
@@ -106,6 +110,8 @@ export class DurableDelivery extends Checker implements Observer {
     if (command.command === 'LOGIN') {
       const promised = device.spans.filter(({ told }) => told !== undefined)
       this.#promised.set(client, command.resume === undefined ? promised : [])
+    } else if (command.command === 'DELIVERED') {
+      device.confirmedUpTo = Math.max(device.confirmedUpTo, command.index)
     } else if (command.command === 'SUBSCRIBE') {
       for (const filter of command.filters) {
         const span = openOf(device, filter)
@@ -136,12 +142,14 @@ export class DurableDelivery extends Checker implements Observer {
       device.missedUpTo = Math.max(device.missedUpTo, 'index' in command ? command.index : client.position)
     if (command.command === 'LOGIN_SUCCESS') {
       if ((command.missed ?? 0) > 0) device.missedUpTo = Math.max(device.missedUpTo, command.at ?? 0)
+      device.confirmedUpTo = Math.max(device.confirmedUpTo, command.at ?? 0)
       this.#listed(device, client, command.durable ?? [])
     } else if (command.command === 'SUBSCRIBED' && command.durable === true)
       for (const filter of command.filters) {
         const span = openOf(device, filter)
         if (span === undefined) continue
         span.told ??= { epoch: command.epoch, index: command.index }
+        span.startsAfter ??= Math.min(command.startsAfter ?? 0, device.confirmedUpTo)
         span.toldMs ??= this.world.elapsedMs
         span.keptFrom ??= Math.max(0, ...this.world.alive().map(({ core }) => core.inspect().base + 1))
       }
@@ -188,7 +196,7 @@ export class DurableDelivery extends Checker implements Observer {
     isIntact: boolean,
   ): void {
     const { visitor, gotByAll, overtaken, programs, missedUpTo } = device
-    const { filter, told, over, isForgotten, keptFrom = 0 } = span
+    const { filter, told, over, isForgotten, keptFrom = 0, startsAfter = 0 } = span
     const loops = [...programs.keys()].flatMap((program) => loopsOf(program) ?? [])
     // Unsubscribing discards what a loop has not handled.
     if (isForgotten || told === undefined || (over !== undefined && loops.length > 0)) return
@@ -211,7 +219,8 @@ export class DurableDelivery extends Checker implements Observer {
     }
     const counter = this.run.coverage.of('a durable subscription gets its messages', 'messages')
     const last = Math.min(over?.index ?? Infinity, entries.length)
-    for (let index = origin?.first ?? told.index + 1; index <= last; index++) {
+    const start = Math.max(told.index, startsAfter)
+    for (let index = origin?.first ?? start + 1; index <= last; index++) {
       const { key, isActivity, topic, timestamp } = entries[index - 1]!
       if (!isActivity || topic === undefined || !takes(filter, topic)) continue
       if (indexByKey.get(key) !== index || !counter.checksUnless(excuse(key, index))) continue
@@ -220,7 +229,7 @@ export class DurableDelivery extends Checker implements Observer {
       if (timestamp <= purgedUpTo(entries, topic)) continue
       return this.accuse(
         'a device gets what it has subscribed to for good',
-        `${visitor} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${told.index}`,
+        `${visitor} has not got ${key} of ${topic} at ${index}; it has ${filter} after ${start}`,
       )
     }
   }
@@ -281,6 +290,7 @@ export class DurableDelivery extends Checker implements Observer {
         overtaken: new Set(),
         programs: new Map(),
         missedUpTo: 0,
+        confirmedUpTo: 0,
       }
       this.#devices.set(recipient, device)
     }

@@ -129,6 +129,13 @@ export const presenceMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
+    title: "a new durable filter starts beyond its device's cursor",
+    file: 'server/dist/core/broker/durable/backlog.js',
+    from: 'confirmedUpTo: from',
+    to: 'confirmedUpTo: now',
+    in: 'a-new-durable-filter-repeats-confirmed-messages.json',
+  },
+  {
     title: 'a device that logs in again has subscribed to nothing',
     file: 'server/dist/core/broker/presence/connection-entries.js',
     from: '...durableOf(before),',

@@ -46,6 +46,7 @@ export interface SubscriptionChange {
   why?: string
   reason?: 'no-room'
   durable?: boolean
+  startsAfter?: LogIndex
   cursors?: Cursors
   replay?: boolean
   missed?: number

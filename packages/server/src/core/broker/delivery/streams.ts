@@ -99,11 +99,34 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** These filters become durable at the client's position, so they apply to the offline periods still ahead of it. */
-  beginDurable(client: ClientId, filters: readonly string[]): void {
+  /** The client's position, or its device's cursor while the stream is behind that to deliver a held filter. */
+  startOfNewDurable(client: ClientId): LogIndex {
+    const stream = this.#byClient.get(client)
+    return Math.max(stream?.cursor ?? 0, stream?.durableBacklog?.confirmedUpTo ?? 0)
+  }
+
+  /** These filters apply like those of the login, even before the index at which they became durable. */
+  continueAfterReplay(client: ClientId, filters: readonly string[]): void {
+    const stream = this.#byClient.get(client)
+    if (stream?.durableBacklog === undefined) return
+    const { asked, durable } = stream.durableBacklog
+    const replayed = durable.map(([filter]) => filter).filter((filter) => filters.includes(filter))
+    stream.durableBacklog = { ...stream.durableBacklog, asked: new Set([...asked, ...replayed]) }
+  }
+
+  /**
+   * These filters become durable after `start`, so they apply to the offline periods that follow it.
+   * @param retained the indexes of their retained messages between the client's position and `start`
+   */
+  beginDurable(
+    client: ClientId,
+    filters: readonly string[],
+    start: LogIndex,
+    retained: readonly LogIndex[],
+  ): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
-    const { cursor, skippedRanges } = stream
+    const { skippedRanges } = stream
     const upTo = skippedRanges.at(-1)?.[1]
     const durableBacklog =
       stream.durableBacklog ??
@@ -112,8 +135,9 @@ export class Streams implements SessionListener {
         : { durable: [], asked: new Set<string>(), awayRanges: skippedRanges, upTo })
     if (durableBacklog === undefined) return
     const known = new Set(durableBacklog.durable.map(([filter]) => filter))
-    const begun = filters.filter((filter) => !known.has(filter)).map((filter) => [filter, cursor] as const)
-    stream.durableBacklog = { ...durableBacklog, durable: [...durableBacklog.durable, ...begun] }
+    const begun = filters.filter((filter) => !known.has(filter)).map((filter) => [filter, start] as const)
+    const retainedAt = [...new Set([...(durableBacklog.retainedAt ?? []), ...retained])].sort((a, b) => a - b)
+    stream.durableBacklog = { ...durableBacklog, durable: [...durableBacklog.durable, ...begun], retainedAt }
     stream.skippedRanges = []
   }
 

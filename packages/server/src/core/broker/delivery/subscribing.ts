@@ -143,9 +143,12 @@ export class Subscribing implements SessionListener {
         reason: 'no-room',
         ...id,
       })
-    if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past)
+    if (isDurable) return this.#subscribeDurably(client, allowed, denied, id, past, from !== undefined)
     topicReaders.add(client.id, allowed)
     if (from !== undefined) this.needs.durableCursors.replays(client, allowed)
+    // A client that reconnects while it creates a durable filter repeats the request, and still needs the retained messages.
+    if (past !== undefined && !client.features.tracksCursors)
+      this.needs.streams.continueAfterReplay(client.id, allowed)
     this.#answer(client, 'subscribed', { filters: allowed, ...listed(denied), ...id, ...past?.answer })
     if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
   }
@@ -202,13 +205,17 @@ export class Subscribing implements SessionListener {
     }
   }
 
-  /** The filters take effect at once; the client is answered when they are logged. */
+  /**
+   * The filters take effect at once; the client is answered when they are logged.
+   * @param wantsHistory the replay ends at the stream's position, so the filters must start there to leave no gap
+   */
   #subscribeDurably(
     client: ClientState,
     filters: readonly string[],
     denied: readonly string[],
     id: { id?: number },
     past: Past | undefined,
+    wantsHistory: boolean,
   ): void {
     const { topicReaders, durableSubscriptions, durableCursors, streams, replays } = this.needs
     const why = durableSubscriptions.whyNot(client)
@@ -218,10 +225,11 @@ export class Subscribing implements SessionListener {
     const before = topicReaders.filtersOf(client.id)
     const begun = filters.filter((filter) => !before.has(filter))
     topicReaders.add(client.id, begun)
-    streams.beginDurable(client.id, filters)
+    const position = streams.position(client.id) ?? 0
+    const at = wantsHistory ? position : streams.startOfNewDurable(client.id)
+    streams.beginDurable(client.id, filters, at, this.#retainedBetween(client, filters, position, at))
     // Live messages wait from here on, so that they follow the answer and the replay.
     const replay = past === undefined ? undefined : replays.begin(client, { ...id, ...past.request })
-    const at = streams.position(client.id) ?? 0
     durableSubscriptions.begin(client, filters, at, (held) => {
       const cursors = durableCursors.created(client, held, at)
       const tooMany = filters.filter((filter) => !held.includes(filter))
@@ -231,8 +239,12 @@ export class Subscribing implements SessionListener {
       )
       replay?.without(tooMany)
       this.needs.connectionLog.refused(client, tooMany, 'quota')
+      // The log may have been truncated meanwhile.
+      const startsAfter = Math.min(at, streams.startOfNewDurable(client.id))
       this.#answer(client, 'subscribed', {
         ...{ filters: held, durable: true },
+        // Clients adopt `index` as their position, so raising that instead would skip the held filter's backlog.
+        ...(startsAfter > (streams.position(client.id) ?? 0) && { startsAfter }),
         ...(cursors.length > 0 && client.features.tracksCursors && { cursors }),
         ...listed([...denied, ...tooMany]),
         ...(tooMany.length === 0 ? {} : { why: `a device has at most ${maxDurableFilters} durable filters` }),
@@ -242,6 +254,26 @@ export class Subscribing implements SessionListener {
       replay?.start()
     })
     durableCursors.creating(client, filters, at)
+  }
+
+  /**
+   * Returns the indexes of the new durable filters' retained messages in (`after`, `upTo`]. The stream delivers them in
+   * log order. If the replay sent them early, clients would discard their publishers' older messages as duplicates.
+   */
+  #retainedBetween(
+    client: ClientState,
+    filters: readonly string[],
+    after: LogIndex,
+    upTo: LogIndex,
+  ): readonly LogIndex[] {
+    if (after >= upTo) return []
+    const { durableSubscriptions, retained } = this.needs
+    const existing = new Set(durableSubscriptions.expectedOf(client))
+    const indexes = new Set<LogIndex>()
+    for (const filter of new Set(filters))
+      for (const { index } of existing.has(filter) ? [] : retained.matching(filter))
+        if (index > after && index <= upTo) indexes.add(index)
+    return [...indexes]
   }
 
   /** Unknown filters are not an error. */

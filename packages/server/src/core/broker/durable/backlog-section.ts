@@ -7,12 +7,16 @@ import { filterMatches, type DurableFilter, type LogIndex } from '@jwp/protocol'
 
 export interface DurableBacklog {
   readonly durable: readonly DurableFilter[]
-  /** Filters named at login: these also match messages from before they became durable. */
+  /** Filters named at login or in a replay: these also match messages from before they became durable. */
   readonly asked: ReadonlySet<string>
   /** Offline periods as ascending ranges (from, to]. */
   readonly awayRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** End of the backlog; the current filters apply after it. */
   readonly upTo: LogIndex
+  /** Earlier runs of the device have confirmed up to here, except for held filters. New durable filters start here. */
+  readonly confirmedUpTo?: LogIndex
+  /** Ascending indexes of retained messages that precede the start of a new filter. All current filters apply to them. */
+  readonly retainedAt?: readonly LogIndex[]
 }
 
 export interface BacklogSection {
@@ -28,18 +32,21 @@ export function sectionAfter(
   after: LogIndex,
   chosen: Iterable<string>,
 ): BacklogSection {
-  const { durable, asked, awayRanges } = backlog
+  const { durable, asked, awayRanges, retainedAt = [] } = backlog
+  const nextRetained = firstAbove(retainedAt, after)
+  const isRetained = nextRetained === after + 1
   const isAway = awayRanges.some(([from, to]) => after >= from && after < to)
   const starts = new Map(durable)
   const active = [...chosen].filter((filter) => {
     const start = starts.get(filter)
-    if (start !== undefined && after >= start) return true
+    if (isRetained || (start !== undefined && after >= start)) return true
     return !isAway && (start === undefined || asked.has(filter))
   })
   const answers = new Map<string, boolean>()
   return {
     upTo: Math.min(
       backlog.upTo,
+      isRetained ? nextRetained : nextRetained - 1,
       ...[...starts.values(), ...awayRanges.flat()].filter((start) => start > after),
     ),
     isAway,
@@ -52,9 +59,20 @@ export function sectionAfter(
   }
 }
 
+/** Returns the first of the ascending indexes that exceeds `after`, or Infinity. */
+function firstAbove(indexes: readonly LogIndex[], after: LogIndex): LogIndex {
+  let [low, high] = [0, indexes.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (indexes[middle]! > after) high = middle
+    else low = middle + 1
+  }
+  return indexes[low] ?? Infinity
+}
+
 /** The log was truncated after `end`: the current filters apply to the new entries. */
 export function truncateBacklog(
-  { durable, asked, awayRanges, upTo }: DurableBacklog,
+  { durable, asked, awayRanges, upTo, confirmedUpTo = 0, retainedAt = [] }: DurableBacklog,
   end: LogIndex,
 ): DurableBacklog {
   return {
@@ -64,5 +82,7 @@ export function truncateBacklog(
       .filter(([from]) => from < end)
       .map(([from, to]) => [from, Math.min(to, end)] as const),
     upTo: Math.min(upTo, end),
+    confirmedUpTo: Math.min(confirmedUpTo, end),
+    retainedAt: retainedAt.filter((index) => index <= end),
   }
 }

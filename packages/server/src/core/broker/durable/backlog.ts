@@ -10,6 +10,8 @@ export interface Backlog {
   readonly isDurable?: boolean
   /** Where each durable filter begins, if some are held. */
   readonly cursors?: readonly DurableFilter[]
+  /** The device's cursor, if some filters are held. Delivery may begin before it. */
+  readonly confirmedUpTo?: LogIndex
   readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
 }
 
@@ -77,7 +79,10 @@ export function withDurable(
   if (durable === undefined) return backlog
   const { after, skippedRanges } = backlog
   const start = Math.min(durableStart({ durable, held, cursor: from }), now)
-  const own = held === undefined ? {} : { cursors: durableCursors({ durable, held, cursor: from }) }
+  const own =
+    held === undefined
+      ? {}
+      : { cursors: durableCursors({ durable, held, cursor: from }), confirmedUpTo: from }
   return start < after
     ? { after: start, skippedRanges: [[start, after], ...skippedRanges], isDurable: true, ...own }
     : { after, skippedRanges, isDurable: true, ...own }

@@ -21,12 +21,23 @@ export function cursorsAtLogin(
   return lostAfter === undefined ? { cursors } : { cursors, missedAfter: lostAfter }
 }
 
-/** @param asked the filters of the login */
+/**
+ * @param asked the filters of the login
+ * @param row the device's row, unless the client fetches held filters itself. It supplies the device's cursor for a
+ * resumed session, whose backlog is only a position.
+ */
 export function durableBacklogOf(
-  { skippedRanges, cursors }: Backlog,
+  { skippedRanges, cursors, confirmedUpTo }: Backlog,
   durable: readonly DurableFilter[],
   asked: readonly string[] | undefined,
   upTo: LogIndex,
+  row: PresenceRow | undefined,
 ): DurableBacklog {
-  return { durable: cursors ?? durable, asked: new Set(asked), awayRanges: skippedRanges, upTo }
+  return {
+    durable: cursors ?? durable,
+    asked: new Set(asked),
+    awayRanges: skippedRanges,
+    upTo,
+    confirmedUpTo: confirmedUpTo ?? (row?.held === undefined ? 0 : row.cursor),
+  }
 }

@@ -69,6 +69,7 @@ export class Welcome {
     this.#warnOfLoopback(client)
     if (isNumbered(features) && client.session === undefined) numbered.begin(client, request)
     const durable = this.needs.durableSubscriptions.of(client)
+    const row = presence.row(recipientOf(member.username, member.device))
     const start = from?.isOfUser === true ? clipToKept(this.needs, client, request, from, durable) : from
     const at = start?.after ?? streams.position(client.id) ?? 0
     const missed = start?.lost?.missed ?? 0
@@ -102,13 +103,7 @@ export class Welcome {
       ...(getsPresence ? onlineList(presence) : features.wantsPresence ? deniedList : {}),
       ...(total > 0 ? { missed: total } : {}),
       ...(durable.length > 0 ? { durable: durable.map(([filter]) => filter) } : {}),
-      ...(features.tracksCursors
-        ? cursorsAtLogin(
-            presence.row(recipientOf(member.username, member.device)),
-            at,
-            missed > 0 ? start?.lost?.after : undefined,
-          )
-        : {}),
+      ...(features.tracksCursors ? cursorsAtLogin(row, at, missed > 0 ? start?.lost?.after : undefined) : {}),
     })
     if (start !== undefined) {
       if (features.usesTopics) {
@@ -129,6 +124,7 @@ export class Welcome {
                 durable,
                 request.choice?.filters,
                 this.needs.commit.applied,
+                features.tracksCursors ? undefined : row,
               ),
             }),
       })
