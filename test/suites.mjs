@@ -25,6 +25,7 @@ export const suites = {
       bash: 'bash',
       curl: 'curl',
       etcd: 'etcd-server',
+      etcdctl: 'etcd-client',
       haproxy: 'haproxy',
       mandoc: 'mandoc',
       mosquitto: 'mosquitto',

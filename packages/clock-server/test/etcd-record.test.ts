@@ -2,6 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { EtcdGateway } from '#dist/shell/etcd/etcd-gateway.js'
 import { EtcdTrouble } from '#dist/shell/etcd/etcd-record.js'
 import { etcdLease } from '#dist/shell/etcd/etcd-records.js'
 import type { LeaseRecord } from '@jwp/clock-server/core'
@@ -31,7 +32,7 @@ const saying =
     response.writeHead(code).end(text)
 
 const at = (endpoints: readonly string[], timeoutMs = 5_000): ReturnType<typeof etcdLease> =>
-  etcdLease({ endpoints, key: 'k', timeoutMs })
+  etcdLease({ endpoints, gateway: new EtcdGateway(), key: 'k', timeoutMs })
 
 const header = { cluster_id: '5', revision: '9' }
 const kvs = (value: unknown, revision = '7'): string =>

@@ -48,6 +48,7 @@ const exported: Readonly<Record<string, string>> = {
   '@jwp/server/options': 'server/core',
   '@jwp/clock-server': 'clock-server/shell',
   '@jwp/clock-server/core': 'clock-server/core',
+  '@jwp/clock-server/internal': 'clock-server/shell',
   '@jwp/clock-server/options': 'clock-server/core',
   '@jwp/client': 'client/shell',
   '@jwp/client/core': 'client/core',

@@ -17,12 +17,12 @@ export class EtcdProcess {
   }
 
   /** @throws Error when it is not installed, which fails a test: without an etcd nothing there is shown. */
-  static async start(): Promise<EtcdProcess> {
+  static async start(flags: readonly string[] = []): Promise<EtcdProcess> {
     if (!EtcdProcess.isInstalled())
       throw new Error('etcd is not installed: apt-get install etcd-server (see CONTRIBUTING.md)')
     const etcd = new EtcdProcess(await freePort(), await freePort())
     try {
-      await etcd.start()
+      await etcd.start(flags)
       return etcd
     } catch (error) {
       etcd.endAtOnce()
@@ -49,9 +49,9 @@ export class EtcdProcess {
     return this.#child !== undefined
   }
 
-  /** Resolves when it answers. After `kill` it goes on with its data. */
-  async start(): Promise<void> {
-    const child = new Subprocess(['etcd', ...this.#argv])
+  /** Resolves when it answers. After `kill` it goes on with its data. `flags` override the usual ones. */
+  async start(flags: readonly string[] = []): Promise<void> {
+    const child = new Subprocess(['etcd', ...this.#argv, ...flags])
     this.#child = child
     await eventually(
       () => `etcd answers\n${child.printed}`,

@@ -1,27 +1,42 @@
 /** From the merged settings of `jwp clock` to the options of `startClock`. */
 import { join } from 'node:path'
-import type { ClockProcessOptions } from '@jwp/clock-server'
+import type { ClockPeersOptions, ClockProcessOptions } from '@jwp/clock-server'
+import { credentialsFault } from '@jwp/clock-server/internal'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
 import type { FlagRecord } from '../config/merge-sources.js'
+import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { clockCommandOptions } from '../options/clock-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { givenSecret } from '../secrets/given-secret.js'
-import { tlsIdentityFrom } from '../secrets/tls-files.js'
+import { readPem, tlsIdentityFrom } from '../secrets/tls-files.js'
 
 /** Reads secrets and certificates, and writes nothing. @throws CliFailure */
 export function clockSettingsOf(flags: FlagRecord): ClockProcessOptions {
-  const { data, peers, advertise } = settingsOf(clockCommandOptions, flags)
+  const { data, peers } = settingsOf(clockCommandOptions, flags)
   const { file, ...settings } = settingsOf(clockOptions, flags)
   return {
     ...settings,
     secret: givenSecret(clockOptions.secret, flags),
     file: data === undefined ? file : join(data, 'clock.json'),
-    peers: peers && {
-      ...settingsOf(clockPeersOptions, flags),
-      etcd: peers,
-      advertised: advertise && { host: advertise.hostname, port: advertise.port },
-    },
+    peers: peers && peersOf(peers, flags),
     tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
   }
+}
+
+function peersOf(etcd: readonly string[], flags: FlagRecord): ClockPeersOptions {
+  const { advertise, etcdCa, etcdCert, etcdKey } = settingsOf(clockCommandOptions, flags)
+  const advice = 'see docs/operate/clocks.md for authentication and TLS with etcd'
+  const pem = (path: string | undefined, isKey = false): Buffer | undefined =>
+    path === undefined ? undefined : readPem(path, { isKey, advice })
+  const peers = {
+    ...settingsOf(clockPeersOptions, flags),
+    etcd,
+    advertised: advertise && { host: advertise.hostname, port: advertise.port },
+    password: givenSecret(clockPeersOptions.password, flags),
+    tls: { ca: pem(etcdCa), cert: pem(etcdCert), key: pem(etcdKey, true) },
+  }
+  const fault = credentialsFault(peers, etcd)
+  if (fault !== undefined) throw CliFailure.usage(fault, advice)
+  return peers
 }

@@ -12,6 +12,8 @@ export interface TlsFiles {
 
 export const tlsAdvice = 'see docs/operate/security.md for how to create the three files'
 
+const pemAdvice = 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md'
+
 /** A group may read it: that is how systems hand keys to services. */
 const everybodyMayReadOrWrite = 0o007
 
@@ -34,8 +36,7 @@ export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | unde
 }
 
 /** @throws CliFailure */
-export function readPem(path: string, { isKey = false } = {}): Buffer {
-  const advice = 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md'
+export function readPem(path: string, { isKey = false, advice = pemAdvice } = {}): Buffer {
   return readPrivateFile(path, (file) => readFileSync(file), {
     forbidden: isKey ? everybodyMayReadOrWrite : 0,
     exposed: `the key file ${path} is accessible to all users`,

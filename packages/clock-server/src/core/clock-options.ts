@@ -66,6 +66,24 @@ export const clockPeersOptions = defineOptions({
     raise: 'tolerates brief etcd outages',
     lower: 'faster clock failover',
   },
+  user: {
+    flag: 'etcd-user',
+    kind: text('<name>'),
+    otherwise: 'no authentication',
+    group,
+    needs: ['peers'],
+    help: 'Authenticate to etcd as this user',
+  },
+  password: {
+    flag: 'etcd-password',
+    kind: secretText('<secret>'),
+    otherwise: 'none',
+    env: 'JWP_ETCD_PASSWORD',
+    file: 'etcd-password-file',
+    group,
+    needs: ['etcd-user'],
+    help: 'Password of the etcd user; prefer the file or the variable, since other users can read a command line',
+  },
 })
 
 export const severalClocksGroup = group

@@ -8,9 +8,10 @@ import {
   type SharedClockInput,
 } from '@jwp/clock-server/core'
 import { dialLines, nodeAlarmClock, type DialAttempt } from '@jwp/lines'
-import { MachineDriver, type ClockAddress } from '@jwp/protocol'
+import { isLoopbackHost, MachineDriver, type ClockAddress } from '@jwp/protocol'
 import type { Answer, AskerInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
 import type { ClockLog } from './clock-log.js'
+import { EtcdGateway, type EtcdCredentials } from './etcd/etcd-gateway.js'
 import { etcdLease, etcdRecords } from './etcd/etcd-records.js'
 import type { RecordStore } from './record-keeper.js'
 import { EtcdTrouble, type EtcdRecord } from './etcd/etcd-record.js'
@@ -19,6 +20,7 @@ export interface PeerClockOptions {
   readonly id: string
   readonly place: ClockAddress
   readonly endpoints: readonly string[]
+  readonly credentials: EtcdCredentials
   readonly key: string
   readonly leaseMs: number
   readonly answer: Answer
@@ -58,13 +60,16 @@ export class PeerClock implements ClockEngine {
     })
     // A member of etcd that hangs must leave time to ask another one before the lease is over.
     const timeoutMs = Math.ceil(leaseMs / 2)
-    this.#etcd = etcdLease({ endpoints, key, timeoutMs })
-    this.records = etcdRecords({ endpoints, key: `${key}/cluster`, timeoutMs })
+    const gateway = new EtcdGateway(options.credentials)
+    this.#etcd = etcdLease({ endpoints, gateway, key, timeoutMs })
+    this.records = etcdRecords({ endpoints, gateway, key: `${key}/cluster`, timeoutMs })
   }
 
   start(): void {
-    const { endpoints, log } = this.#options
+    const { endpoints, credentials, log } = this.#options
     log.info(`replicated clock, using etcd at ${endpoints.join(', ')}`)
+    if (credentials.user !== undefined && endpoints.some(isUnencrypted))
+      log.warn('the etcd password crosses the network unencrypted: use https:// addresses in --peers')
     this.#driver.handle({ type: 'start' })
     this.#probes = setInterval(() => this.#probeLeader(), this.#options.leaseMs)
   }
@@ -173,6 +178,11 @@ export class PeerClock implements ClockEngine {
         log.info('etcd connection restored', fields)
     }
   }
+}
+
+function isUnencrypted(endpoint: string): boolean {
+  const url = URL.canParse(endpoint) ? new URL(endpoint) : undefined
+  return url?.protocol === 'http:' && !isLoopbackHost(url.hostname.replace(/^\[|\]$/g, ''))
 }
 
 /** `performance.now()` is monotonic; it may stand still while the machine sleeps, which the calendar shows. */

@@ -20,6 +20,7 @@ import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
 import { ClockLog, type ClockLogSettings } from './clock-log.js'
 import { clockMetrics } from './clock-metrics.js'
+import { credentialsFault } from './etcd/check-credentials.js'
 import { FileClock } from './file-clock.js'
 import { answerTime } from './get-time.js'
 import { httpRoutes } from './http-routes.js'
@@ -41,6 +42,8 @@ export interface ClockProcessOptions extends GivenOptions<Omit<typeof clockOptio
 export interface ClockPeersOptions extends GivenOptions<typeof clockPeersOptions> {
   /** Base addresses of the members of one etcd, such as `http://127.0.0.1:2379`. */
   readonly etcd: readonly string[]
+  /** For `https://` addresses: the CA of etcd, and a client certificate with its key. Default: Node's CAs, and none. */
+  readonly tls?: { readonly [Part in 'ca' | 'cert' | 'key']?: Buffer | string | undefined } | undefined
   /** Where servers reach this clock. Default: the address it is bound to, else `localhost`, and its port. */
   readonly advertised?: ClockAddress | undefined
 }
@@ -170,11 +173,12 @@ class ClockShell implements RunningClock {
 
   #joinPeers(peers: ClockPeersOptions): void {
     const place = peers.advertised ?? { host: hostOf(this.#options.bindHost), port: this.port }
-    const { key, leaseMs } = settingsFrom(clockPeersOptions, peers)
+    const { key, leaseMs, user, password } = settingsFrom(clockPeersOptions, peers)
     const engine = new PeerClock({
       id: `${place.host}:${place.port}#${randomBytes(6).toString('hex')}`,
       place,
       endpoints: peers.etcd,
+      credentials: { user, password, tls: peers.tls },
       key,
       leaseMs,
       answer: (asker, message) => {
@@ -290,7 +294,9 @@ function checkPeers(peers: ClockPeersOptions): void {
   const fault = etcd.length === 0 ? 'no etcd address given' : key === '' ? 'the etcd key is empty' : undefined
   if (fault !== undefined)
     throw new CannotStartClock('bad-option', `replicated clocks need more than ${fault}`)
-  checkValues(clockPeersOptions, peers, ['etcd', 'advertised'], 'peers.')
+  checkValues(clockPeersOptions, peers, ['etcd', 'advertised', 'tls'], 'peers.')
+  const invalid = credentialsFault(peers, etcd)
+  if (invalid !== undefined) throw new CannotStartClock('bad-option', invalid)
 }
 
 /** @throws CannotStartClock */

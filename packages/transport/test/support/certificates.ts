@@ -18,9 +18,11 @@ const dayMs = 86_400_000
 const ecdsaWithSha256 = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' })
 const newKeys = () => generateKeyPairSync('ec', { namedCurve: 'prime256v1' })
 
-function commonName(utf8String: string): x509.Name {
+/** `O=name` gives an organisation instead, and no common name. */
+function commonName(name: string): x509.Name {
+  const [type, utf8String] = name.startsWith('O=') ? ['2.5.4.10', name.slice(2)] : ['2.5.4.3', name]
   const value = new x509.AttributeValue({ utf8String })
-  const attribute = new x509.AttributeTypeAndValue({ type: '2.5.4.3', value })
+  const attribute = new x509.AttributeTypeAndValue({ type, value })
   return new x509.Name([new x509.RelativeDistinguishedName([attribute])])
 }
 

@@ -4,6 +4,7 @@
  * off from the others does not answer with something old.
  */
 import { MalformedMessage } from '@jwp/protocol'
+import type { EtcdGateway } from './etcd-gateway.js'
 
 export interface EtcdView<Value> {
   /** 0: there is none. */
@@ -18,6 +19,7 @@ export interface EtcdRecordOptions<Value> {
   readonly describeDamage: (why: string) => string
   /** Base addresses of the members of one etcd, such as `http://127.0.0.1:2379`. At least one. */
   readonly endpoints: readonly string[]
+  readonly gateway: EtcdGateway
   /** One for each network. */
   readonly key: string
   /** A call that has not been answered by then is given up; what it was to write may still be written. */
@@ -116,17 +118,12 @@ export class EtcdRecord<Value> {
   }
 
   async #call(what: 'range' | 'txn', body: object): Promise<unknown> {
-    const { endpoints, timeoutMs } = this.#options
+    const { endpoints, gateway, key, timeoutMs } = this.#options
     const endpoint = endpoints[this.#at]!
+    const signal = AbortSignal.timeout(timeoutMs)
     try {
-      const response = await fetch(new URL(`/v3/kv/${what}`, endpoint), {
-        method: 'POST',
-        body: JSON.stringify(body),
-        redirect: 'error',
-        signal: AbortSignal.timeout(timeoutMs),
-      })
-      const text = await response.text()
-      if (!response.ok) throw this.#isNoEtcd(describeRefusal(response.status, text))
+      const { status, body: text } = await gateway.post(endpoint, `/v3/kv/${what}`, body, signal)
+      if (status !== 200) throw this.#isNoEtcd(describeRefusal(status, text, key))
       const answer = JSON.parse(text) as { header?: Header } | null
       this.#checkCluster(answer?.header?.cluster_id)
       return answer
@@ -135,7 +132,8 @@ export class EtcdRecord<Value> {
       this.#at = (this.#at + 1) % endpoints.length
       if (error instanceof EtcdTrouble) throw error
       if (error instanceof SyntaxError) throw this.#isNoEtcd('invalid JSON', endpoint)
-      throw new EtcdTrouble(`etcd at ${endpoint} is unreachable: ${causeOf(error, timeoutMs)}`)
+      const cause = signal.aborted ? `timed out after ${timeoutMs} ms` : causeOf(error)
+      throw new EtcdTrouble(`etcd at ${endpoint} is unreachable: ${cause}`)
     }
   }
 
@@ -154,10 +152,17 @@ export class EtcdRecord<Value> {
 
 const toBase64 = (text: string): string => Buffer.from(text).toString('base64')
 
-function describeRefusal(status: number, body: string): string {
+function describeRefusal(status: number, body: string, key: string): string {
   if (status === 404)
     return 'it has no JSON gateway (HTTP 404): check the client port, and set enable-grpc-gateway to true, which a configuration file of etcd must do explicitly'
+  if (body.includes('CommonName of client'))
+    return 'its JSON gateway rejects a client certificate with a common name: use an --etcd-cert without one, and --etcd-user'
   const message = wordsOf(body) ?? `HTTP ${status}`
+  if (message.includes('user name is empty'))
+    return 'it requires authentication: set --etcd-user and --etcd-password-file'
+  if (message.includes('authentication failed')) return `${message}: check --etcd-user and its password`
+  if (message.includes('permission denied'))
+    return `${message}: --etcd-user needs a role with readwrite permission on the key ${key}`
   return message.includes('database space exceeded')
     ? `${message} (NOSPACE): compact and defragment etcd, then run "etcdctl alarm disarm"`
     : message
@@ -173,9 +178,11 @@ function wordsOf(text: string): string | undefined {
   }
 }
 
-function causeOf(error: unknown, timeoutMs: number): string {
-  const { name, message, cause } = error as Error & { cause?: { code?: string; message?: string } }
-  if (name === 'TimeoutError') return `timed out after ${timeoutMs} ms`
+function causeOf(error: unknown): string {
+  const { name, message, code = '' } = error as NodeJS.ErrnoException
+  const alert = /alert (bad certificate|certificate \w+|unknown ca)/.exec(message)?.[1]
+  if (alert !== undefined) return `it refused the TLS handshake (${alert}): check --etcd-cert and --etcd-key`
+  if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return `${message}: check --etcd-ca`
   // The reason of several addresses tried in vain has a code only.
-  return [cause?.message, cause?.code, message].find((words) => words !== undefined && words !== '') ?? name
+  return [message.trim(), code].find((words) => words !== '') ?? name
 }

@@ -1,0 +1,2 @@
+/** For JWP's own packages. These names may change in any release. */
+export { credentialsFault } from './etcd/check-credentials.js'
