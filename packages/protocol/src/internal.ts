@@ -41,6 +41,7 @@ export type {
 export { cursorAt, parseCursor, type Cursor } from './history-cursor.js'
 export { isMemberTopic, memberTopicOf, roomLimits, roomOf } from './rooms.js'
 export { whyNoRoom } from './room-names.js'
+export { specificityOf } from './filter-specificity.js'
 export { depthOf } from './json-depth.js'
 export { levelSix } from './level-six.js'
 export {

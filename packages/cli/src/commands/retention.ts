@@ -7,28 +7,23 @@ import { operatorCommand } from '../flags/operator-command.js'
 import { policyAge, policyBytes } from '../options/history-kinds.js'
 import { warnIfLiteral } from '../options/literal-filter.js'
 import { operatorOptions } from '../options/operator-options.js'
+import type { Listing } from '../rules/retention-store.js'
 import { print, printJson } from '../terminal/print.js'
-
-/** Null: no limit. */
-type Limits = Readonly<Record<'ageMs' | 'messages' | 'bytes', number | null>>
-
-interface Listing {
-  readonly policies: readonly (Limits & { readonly filter: string })[]
-  readonly default: Limits
-}
 
 export default operatorCommand({
   summary: 'Manage retention policies: how much history topics keep.',
   description:
-    'A policy applies to the topics that match its filter; $broadcast matches messages without a topic. If several match, the\nmost specific one wins. Age and messages count per topic, bytes per policy. "set" replaces all limits of the policy.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
-  usage: 'retention list | retention set|remove <filter> [flags]',
+    'A policy applies to the topics that match its filter; $broadcast matches messages without a topic. If several match, the\nmost specific one wins. Age and messages count per topic, bytes per policy. "set" replaces all limits of the policy.\n\n"export" prints all policies as YAML. "apply" replaces all policies with those of such a file, in an order that deletes\nno message that both the old and the new policies keep.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+  usage: 'retention list|export | retention apply <file> | retention set|remove <filter> [flags]',
   examples: {
     'Keep a month of chat': "jwp retention set 'chat/#' --age 30d --bytes 2GiB",
     'List all policies': 'jwp retention list',
+    'Save all policies': 'jwp retention export > retention.yaml',
+    'Show what a file would change': 'jwp retention apply retention.yaml --dry-run',
   },
   args: {
-    action: argument({ required: true, description: 'list, set or remove' }),
-    filter: argument({ description: 'Topic filter, such as chat/#, or $broadcast' }),
+    action: argument({ required: true, description: 'list, set, remove, export or apply' }),
+    filter: argument({ description: 'Topic filter, such as chat/#, or $broadcast; for "apply", the file' }),
   },
   options: {
     age: { flag: 'age', kind: policyAge, otherwise: 'unlimited', help: 'Delete messages older than this' },
@@ -44,16 +39,28 @@ export default operatorCommand({
       otherwise: 'unlimited',
       help: 'Keep at most this much for all topics of the policy together',
     },
+    dryRun: { flag: 'dry-run', kind: toggle, help: 'With "apply": show the difference, and change nothing' },
     as: operatorOptions.as,
     json: { flag: 'json', kind: toggle, help: 'Print the result as a JSON object' },
   },
   advice: 'jwp retention list',
   shortest: 'jwp retention list',
-  async run({ action, filter, age, messages, bytes, as, json }, server) {
+  async run({ action, filter, age, messages, bytes, dryRun, as, json }, server) {
     const limits = { ageMs: age, messages, bytes }
-    if (!['list', 'set', 'remove'].includes(action))
-      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, set, remove`)
+    if (!['list', 'set', 'remove', 'export', 'apply'].includes(action))
+      throw wrong(`unknown action ${JSON.stringify(action)}: expected list, set, remove, export, apply`)
     if (action !== 'set' && hasLimit(limits)) throw wrong(`"${action}" takes no limits`)
+    if (dryRun && action !== 'apply') throw wrong('only "apply" takes --dry-run')
+    if (action === 'export' || action === 'apply') {
+      const { retentionStore } = await import('../rules/retention-store.js')
+      const { runFileAction } = await import('../rules/run-file-action.js')
+      return runFileAction(server, retentionStore(server, operatorName(as)), {
+        action,
+        path: filter,
+        dryRun,
+        json,
+      })
+    }
     if (action === 'list') {
       if (filter !== undefined) throw wrong('"list" takes no filter')
       const listing = await server.ask<Listing>('/retention')

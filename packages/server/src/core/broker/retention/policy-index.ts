@@ -1,5 +1,6 @@
 /** A fixed set of retention policies, indexed by filter. */
 import { filterCovers, hasLimit, type PolicyLimits, type PolicyRow } from '@jwp/protocol'
+import { specificityOf } from '@jwp/protocol/internal'
 import { TopicTree } from '../common/topic-tree.js'
 
 /** Infinity: no limit. Age and messages count per topic, bytes per policy. */
@@ -17,7 +18,8 @@ export class PolicyIndex<Policy extends { readonly filter: string } = RetentionP
 
   constructor(policies: readonly Policy[]) {
     this.all = policies.toSorted((a, b) => (a.filter < b.filter ? -1 : 1))
-    for (const policy of policies) this.#tree.set(policy.filter, { policy, rank: rankOf(policy.filter) })
+    for (const policy of policies)
+      this.#tree.set(policy.filter, { policy, rank: specificityOf(policy.filter) })
   }
 
   /** The most specific policy that covers a topic or filter. */
@@ -30,13 +32,6 @@ export class PolicyIndex<Policy extends { readonly filter: string } = RetentionP
     return best?.policy
   }
 }
-
-/** Sorts by specificity, level by level: the filter's end or a name beats `+`, which beats `#`. */
-const rankOf = (filter: string): string =>
-  `${filter
-    .split('/')
-    .map((level) => (level === '#' ? 0 : level === '+' ? 1 : 2))
-    .join('')}3`
 
 /** Of concurrent changes, each limit is the most generous one, and a removal loses. */
 export function limitsOf(heads: PolicyRow['heads']): PolicyLimits {

@@ -1,0 +1,50 @@
+/** The file of `jwp access export` and `jwp access apply`. Its keys are those of the operator API. */
+import { accessKinds, maxAccessRules, presenceFilter, whyNobody, whyNoRule } from '@jwp/protocol'
+import { isSysFilter } from '@jwp/protocol/internal'
+import { choice, toggle } from '@jwp/protocol/options'
+import { valueOfText } from '../config/given-value.js'
+import { hasPlaceholders, ruleKey, type AclRule } from './acl-rule.js'
+import { checkedBy, type Fields, type RuleFormat } from './rule-file.js'
+
+export const aclFormat: RuleFormat<AclRule> = {
+  list: 'rules',
+  fields: ['verdict', 'may', 'filter', 'who', 'literal'],
+  example: '{ verdict: deny, may: publish, filter: "news/#", who: anonymous }',
+  maxItems: maxAccessRules,
+  keyOf: ruleKey,
+  read: readRule,
+  write(rule) {
+    const { verdict, may, filter, who } = rule
+    // The server does not record that text such as %u was meant literally.
+    const isLiteral =
+      !hasPlaceholders(rule) && (rule.literal === true || whyNoRule(rule, false) !== undefined)
+    return { verdict, may, filter, who, literal: isLiteral || undefined }
+  },
+}
+
+function readRule(fields: Fields): AclRule {
+  const verdict = fields.required('verdict', (text) => choice('allow', 'deny').read(text))
+  const may = fields.required('may', (text) => choice(...accessKinds).read(text))
+  // Unlike --who it has no default, since a lost line would extend the rule to everyone.
+  const who = fields.required('who', checkedBy(whyNoSubject))
+  const isLiteral = fields.optional('literal', (text) => valueOfText(literalOption, text)) === true
+  const filter = fields.required(
+    'filter',
+    checkedBy((filter) => whyNoRule({ who, may, filter }, isLiteral) ?? whyNoAlias(may, filter)),
+  )
+  const rule = { who, may, filter, verdict }
+  return isLiteral && hasPlaceholders(rule) ? { ...rule, literal: true } : rule
+}
+
+const literalOption = { flag: 'literal', kind: toggle, help: '' }
+
+const whyNoSubject = (who: string): string | undefined =>
+  who.length > 1_024 ? 'the user name is too long' : whyNobody(who)
+
+/** The server stores some filters below `$session/`, and lists them without that prefix. */
+function whyNoAlias(may: AclRule['may'], filter: string): string | undefined {
+  const listed = /^\$session\/(.*)/s.exec(filter)?.[1] ?? ''
+  return isSysFilter(listed) || (may === 'subscribe' && listed === presenceFilter)
+    ? `write ${listed}`
+    : undefined
+}

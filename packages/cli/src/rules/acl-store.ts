@@ -1,0 +1,30 @@
+/** Reads and changes a cluster's ACL rules through the operator API. */
+import { clientsTopic, levelSix } from '@jwp/protocol/internal'
+import type { OperatorClient } from '../access/operator-answer.js'
+import { aclFormat } from './acl-file.js'
+import { planAcl } from './acl-plan.js'
+import { hasPlaceholders, needsLevel4, ruleText, type AclRule } from './acl-rule.js'
+import { itemOf } from './changes.js'
+import type { RuleStore } from './rule-store.js'
+
+export const aclStore = (server: OperatorClient, by: string): RuleStore<AclRule> => ({
+  format: aclFormat,
+  describe: ruleText,
+  plan: planAcl,
+  levelOf: (rule) => (rule.filter === clientsTopic ? levelSix : needsLevel4(rule) ? 4 : 1),
+  list: () => listRules(server),
+  commit(change) {
+    const rule = itemOf(change)
+    const verdict = change.after?.verdict ?? 'default'
+    return server.ask('/access', { ...rule, verdict, literal: !hasPlaceholders(rule), by })
+  },
+})
+
+export async function listRules(server: OperatorClient): Promise<AclRule[]> {
+  const { rules } = await server.ask<{ rules: AclRule[] }>('/access')
+  if (!rules.some(hasPlaceholders) || (await supportsLevel4(server))) return rules
+  return rules.map((rule) => (hasPlaceholders(rule) ? { ...rule, literal: true } : rule))
+}
+
+export const supportsLevel4 = async (server: OperatorClient): Promise<boolean> =>
+  (await server.ask<{ newest: number }>('/level')).newest >= 4

@@ -1,0 +1,28 @@
+/**
+ * Orders the changes between two sets of retention policies. Policies are set from the most specific to the least, and
+ * then removed from the least specific to the most.
+ *
+ * Every topic therefore moves directly from its old policy to its new one. A byte limit is shared only by topics that
+ * share it in the old set or in the new one, since all more specific policies of that set are in force with it.
+ */
+import type { PolicyLimits } from '@jwp/protocol'
+import { specificityOf } from '@jwp/protocol/internal'
+import { changesBetween, itemOf, type Change, type RuleSet } from './changes.js'
+
+export interface Policy extends PolicyLimits {
+  readonly filter: string
+}
+
+/** @returns the phase that sets policies, and the phase that removes them */
+export function planRetention(current: RuleSet<Policy>, desired: RuleSet<Policy>): Change<Policy>[][] {
+  const changes = changesBetween(current, desired).sort(leastSpecificFirst)
+  return [
+    changes.filter(({ after }) => after !== undefined).reverse(),
+    changes.filter(({ after }) => after === undefined),
+  ]
+}
+
+function leastSpecificFirst(a: Change<Policy>, b: Change<Policy>): number {
+  const [one, other] = [specificityOf(itemOf(a).filter), specificityOf(itemOf(b).filter)]
+  return one === other ? 0 : one < other ? -1 : 1
+}

@@ -1,0 +1,96 @@
+/** Reading and writing the files of ACL rules and retention policies. */
+import test from 'ava'
+import { parseYaml } from '#dist/config/yaml-file.js'
+import { aclFormat } from '#dist/rules/acl-file.js'
+import { ruleKey, type AclRule } from '#dist/rules/acl-rule.js'
+import { changesBetween, setOf, type RuleSet } from '#dist/rules/changes.js'
+import { retentionFormat } from '#dist/rules/retention-file.js'
+import { ruleFileText, rulesIn, type RuleFormat } from '#dist/rules/rule-file.js'
+
+const read = <Item>(content: string | Buffer, format: RuleFormat<Item>): RuleSet<Item> =>
+  rulesIn(parseYaml(Buffer.from(content), 'f'), 'f', format)
+
+const rules = setOf<AclRule>(
+  [
+    ...[
+      '#',
+      '{user}/#',
+      'null',
+      '007',
+      ' a, "b": \\ ',
+      'größe/😀\u202e\u2028',
+      'dev/%u',
+      '$presence',
+      '$SYS/#',
+    ].map((filter): AclRule => ({ verdict: 'allow', may: 'subscribe', filter, who: 'user:a b' })),
+    { verdict: 'deny', may: 'subscribe', filter: '{user}/#', who: 'user:a b', literal: true },
+  ],
+  ruleKey,
+)
+
+test('exported ACL rules read back unchanged, also as Windows saves them', (t) => {
+  const text = ruleFileText(rules, aclFormat)
+  const windows = `\ufeff${text.replaceAll('\n', '\r\n')}`
+  for (const content of [text, windows, Buffer.from(windows, 'utf16le')])
+    t.deepEqual(changesBetween(rules, read(content, aclFormat)), [])
+  t.is(read(ruleFileText(new Map(), aclFormat), aclFormat).size, 0)
+})
+
+test('exported retention policies read back unchanged', (t) => {
+  const policies = setOf(
+    [
+      { filter: '#', ageMs: 1_501, bytes: 100 },
+      { filter: '$user/#', ageMs: 86_400_000, messages: 7, bytes: 2 ** 31 },
+      { filter: 'unlimited', messages: Number.MAX_SAFE_INTEGER },
+    ],
+    retentionFormat.keyOf,
+  )
+  t.deepEqual(changesBetween(policies, read(ruleFileText(policies, retentionFormat), retentionFormat)), [])
+})
+
+test('an export that is truncated at any byte is rejected', (t) => {
+  const bytes = Buffer.from(ruleFileText(rules, aclFormat))
+  for (let end = 0; end < bytes.length; end++)
+    t.throws(() => read(bytes.subarray(0, end), aclFormat), { message: /^f, line \d+: / })
+})
+
+test('a mistake in an ACL file names its line', (t) => {
+  const rule = '- verdict: deny\n  may: publish\n  filter: a\n  who: users\n'
+  for (const [from, to, message] of [
+    ['rules', 'policies', /line 1: unknown key "policies"/],
+    ['deny', 'default', /line 2: verdict: expected one of allow, deny/],
+    ['may', 'mya', /line 3: unknown key "mya"/],
+    [': a', ': #', /line 4: filter needs a single value/],
+    [': a', ': a/%u', /line 4: filter: .*write \{user\}/],
+    [': a', ': $session/$SYS/#', /line 4: filter: write \$SYS\/#/],
+    ['users', 'ann', /line 5: who: /],
+    ['  who: users\n', '', /line 2: who is missing/],
+    ['users', 'users\n  literal: maybe', /line 6: literal: expected true or false/],
+    [rule, rule + rule.replace('deny', 'allow'), /line 6: .*contradicts line 2/],
+    [rule, '# none\n', /line 1: the file has no rules/],
+  ] as const)
+    t.throws(
+      () =>
+        read(
+          `rules:\n${rule}`.replace(from, () => to),
+          aclFormat,
+        ),
+      { message },
+    )
+})
+
+test('a mistake in a retention file names its line', (t) => {
+  for (const limit of [
+    'age: 30',
+    'age: 0s',
+    'age:',
+    'bytes: 5',
+    'messages: 0',
+    'messages: 1.5',
+    'size: 1MiB',
+  ])
+    t.throws(() => read(`policies:\n- filter: a\n  ${limit}`, retentionFormat), { message: /line 3: / })
+  t.throws(() => read('policies:\n- filter: a', retentionFormat), { message: /line 2: a policy requires/ })
+  const many = Array.from({ length: 1_001 }, (_, k) => `\n- { filter: t${k}, age: 1d }`).join('')
+  t.throws(() => read(`policies:${many}`, retentionFormat), { message: /line 1002: .*at most 1000 policies/ })
+})
