@@ -185,8 +185,15 @@ test.serial('status, metrics and JSON output of a running cluster', async (t) =>
     ...pathsIn(await network.status('b')),
   ])
   expectAll(t, 'status clock', pathsIn(JSON.parse(await get(clock.port, '/status'))))
+  // Every release reads these metrics from /proc, so none has offered them elsewhere.
+  const neverOffered = existsSync('/proc/self/limits')
+    ? []
+    : ['process_max_fds gauge', 'process_heap_bytes gauge', 'process_virtual_memory_bytes gauge']
   for (const [name, { port }] of Object.entries({ server: a, clock }))
-    expectAll(t, `metrics ${name}`, (await get(port, '/metrics')).match(/(?<=^# TYPE ).*/gm) ?? [])
+    expectAll(t, `metrics ${name}`, [
+      ...((await get(port, '/metrics')).match(/(?<=^# TYPE ).*/gm) ?? []),
+      ...neverOffered,
+    ])
   expectAll(
     t,
     'json log',

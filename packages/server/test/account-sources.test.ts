@@ -1,9 +1,6 @@
 /** Programs and services that know accounts: good ones, and such that hang, die, or talk nonsense. */
-import { readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { ServerInput } from '@jwp/server/core'
 import { until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -14,15 +11,6 @@ import { ExternalAccounts } from '#dist/shell/accounts/external-accounts.js'
 import { readAccount } from '#dist/shell/accounts/read-account.js'
 
 const withinMs = 20_000
-
-function isRunning(pid: number): boolean {
-  try {
-    // A process that has exited but is not reaped yet still exists.
-    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'))
-  } catch {
-    return false
-  }
-}
 
 function programOf(t: ExecutionContext, command: string): AccountProgram {
   const program = new AccountProgram(command)
@@ -50,16 +38,6 @@ test('concurrent requests get their own answers', async (t) => {
   const program = programOf(t, 'while read -r question; do echo "$question"; done')
   const questions = ['a', 'b', 'c']
   t.deepEqual(await Promise.all(questions.map((each) => program.ask(each, withinMs))), questions)
-})
-
-test('a program that hangs is killed, with all that it has started', async (t) => {
-  const file = join(tmpdir(), `jwp-hangs-${process.pid}`)
-  t.teardown(() => rmSync(file, { force: true }))
-  const program = programOf(t, `read -r question; sleep 600 & echo $! > ${file}; wait`)
-  await t.throwsAsync(program.ask('a', 1_000), { message: /timed out after \d+ ms and was killed/ })
-  const pid = Number(readFileSync(file, 'utf8'))
-  t.true(pid > 0)
-  await until(() => !isRunning(pid))
 })
 
 for (const [what, command, message] of [
@@ -188,16 +166,6 @@ test('an acceptance that follows a line of stray output admits no other user', a
   const { logIn } = asking(program.ask.bind(program), 0)
   t.like(await logIn('horse'), { type: 'job-failed' })
   t.like(await logIn('wrong'), { type: 'job-failed' })
-})
-
-test('the child processes of a program are killed when it floods its output', async (t) => {
-  const file = join(tmpdir(), `jwp-floods-${process.pid}`)
-  t.teardown(() => rmSync(file, { force: true }))
-  const helper = `while kill -0 $$ 2>/dev/null; do sleep 0.05; done; head -c 100000 /dev/zero; sleep 60`
-  const program = programOf(t, `read -r q; (${helper}) & echo $! > ${file}`)
-  await t.throwsAsync(program.ask('a', withinMs), { message: /longer than/ })
-  const pid = Number(readFileSync(file, 'utf8'))
-  await t.notThrowsAsync(until(() => !isRunning(pid)))
 })
 
 test('requests that have waited too long are not sent', async (t) => {

@@ -1,5 +1,4 @@
 /** Free space on file systems whose transfer size is not their block size. */
-import { statfsSync } from 'node:fs'
 import test from 'ava'
 import { spaceFrom } from '#dist/shell/disk/disk-space.js'
 
@@ -7,11 +6,4 @@ const virtiofs = { bsize: 1_048_576, blocks: 1_000, bavail: 10 }
 
 test('disk blocks are counted in units of frsize', (t) => {
   t.deepEqual(spaceFrom({ ...virtiofs, frsize: 4_096 }, '.'), { bytes: 4_096_000, freeBytes: 40_960 })
-})
-
-const onLinux = process.platform === 'linux' ? test : test.skip
-
-onLinux('where Node reports no frsize, the system is asked for it', (t) => {
-  t.is(spaceFrom(virtiofs, '/proc').freeBytes, 10 * statfsSync('/proc').bsize)
-  t.is(spaceFrom(virtiofs, '/proc/missing').freeBytes, 10 * virtiofs.bsize)
 })

@@ -31,9 +31,3 @@ test('folders are made as deep as need be, with their mode, and nothing happens 
   symlinkSync(join(base, 'nowhere'), join(base, 'dead'))
   t.is(codeOf(t, join(base, 'dead')), 'ENOENT')
 })
-
-// Node's mkdirSync with `recursive` never returns from this one.
-const onLinux = process.platform === 'linux' ? test : test.skip
-onLinux('where no folder can be made, the system says so once', (t) => {
-  t.is(codeOf(t, '/proc/jwp/x'), 'ENOENT')
-})

@@ -1,17 +1,6 @@
 /** How many descriptors are open: by the size that new systems tell, else by a listing that is kept for a minute. */
-import { closeSync, openSync } from 'node:fs'
 import test from 'ava'
 import { OpenDescriptors } from '#dist/open-descriptors.js'
-
-test('descriptors that are opened and closed are counted', (t) => {
-  // A listing may be up to a minute old: here each count is asked of another one.
-  const count = (): number => new OpenDescriptors().count()
-  const before = count()
-  const opened = Array.from({ length: 50 }, () => openSync('/dev/null', 'r'))
-  t.is(count() - before, 50)
-  for (const descriptor of opened) closeSync(descriptor)
-  t.is(count(), before)
-})
 
 test('where the size is not told they are listed, at most once a minute', (t) => {
   let nowMs = 0

@@ -2,7 +2,7 @@
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { spawn, type ChildProcess } from 'node:child_process'
-import { closeSync, existsSync, openSync } from 'node:fs'
+import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { RealNetwork } from '../support/real-network.js'
@@ -14,8 +14,7 @@ for (const [command, role] of [
   ['server', 'root'],
   ['clock', 'clock'],
 ] as const) {
-  const withFullDisk = existsSync(full) ? test : test.skip
-  withFullDisk(`jwp ${command} goes on when the disk of its log is full`, async (t) => {
+  test(`jwp ${command} goes on when the disk of its log is full`, async (t) => {
     const port = await freePort()
     const log = openSync(full, 'w')
     t.teardown(() => {
