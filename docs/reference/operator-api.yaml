@@ -773,7 +773,7 @@ components:
     Limit: { type: [number, 'null'], description: Null or absent if there is no limit. }
     Unanswered:
       type: array
-      description: The servers whose connections the answer lacks.
+      description: The servers that the answer does not cover.
       items:
         type: object
         required: [server, reason]
@@ -1187,8 +1187,19 @@ components:
       properties:
         level: { type: integer }
         speaks: { type: integer, description: The newest level that all servers support. }
-        behind: { type: array, items: { type: string }, description: Some servers that support no newer one. }
+        behind:
+          { type: array, items: { type: string }, description: The servers that do not support `newest`. }
         newest: { type: integer, description: The newest level that this server supports. }
+        servers:
+          type: array
+          items:
+            type: object
+            required: [name, version]
+            properties:
+              name: { type: string }
+              version: { type: string }
+              speaks: { type: integer, description: The newest level that it supports. Absent below level 6. }
+        unanswered: { $ref: '#/components/schemas/Unanswered' }
     Drain:
       type: object
       required: [server, isOn, isDone, clients, children, isRoot]

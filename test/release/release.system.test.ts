@@ -107,3 +107,14 @@ test('lerna makes a version of all packages, and what belongs to it, and would p
   const notes = await repository.run(process.execPath, 'packages/prepare-release.js', 'notes')
   t.true(notes.length > 100 && !/^## /m.test(notes))
 })
+
+test('lerna releases a version that the packages already have', async (t) => {
+  const repository = new Repository(t)
+  await repository.run('git', 'init', '--quiet', '--initial-branch', 'main')
+  await repository.run('npm', 'pkg', 'set', '--workspaces', 'repository.url=git+https://example.org/jwp.git')
+  await repository.commit('Number the release')
+  const { version } = JSON.parse(repository.read('lerna.json')) as Manifest
+  await repository.lerna('version', version, '--no-push')
+  t.true(repository.read('CHANGELOG.md').includes(`## Unreleased\n\n## ${version}, `))
+  t.is(await repository.run('git', 'tag'), `v${version}\n`)
+})

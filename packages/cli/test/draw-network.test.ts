@@ -17,10 +17,10 @@ const whole = {
 test('a whole tree, children by port below their parent', (t) => {
   t.deepEqual(drawNetwork(whole, plain), [
     '4 servers · 3 clients · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
-    'a        localhost:3701  root   2 clients  log 1,200  ok',
-    '├─ b     localhost:3702  child  0 clients  log 1,200  ok',
-    '│  └─ d  localhost:3704  child  0 clients  log 1,200  ok',
-    '└─ c     localhost:3703  child   1 client  log 1,200  ok',
+    'a        localhost:3701  root   2 clients  log 1,200  jwp 0.1.0  ok',
+    '├─ b     localhost:3702  child  0 clients  log 1,200  jwp 0.1.0  ok',
+    '│  └─ d  localhost:3704  child  0 clients  log 1,200  jwp 0.1.0  ok',
+    '└─ c     localhost:3703  child   1 client  log 1,200  jwp 0.1.0  ok',
   ])
   t.true(isWhole(whole))
   t.true(isWhole(whole, 4))
@@ -34,7 +34,7 @@ test('names are left out when they say nothing but the address', (t) => {
   }
   t.deepEqual(drawNetwork(view, plain), [
     '1 server · 0 clients · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
-    'localhost:3701  root  0 clients  log 1,200  ok',
+    'localhost:3701  root  0 clients  log 1,200  jwp 0.1.0  ok',
   ])
 })
 
@@ -49,9 +49,9 @@ test('orphans stand beside the root, with what waits in them', (t) => {
   }
   t.deepEqual(drawNetwork(view, plain), [
     '3 servers · 0 clients · epoch 3 · no clock: hybrid time · jwp 0.1.0, protocol 1',
-    'a     localhost:3701  root    0 clients  log 1,200  clock localhost:3779 unreachable',
-    'd     localhost:3704  orphan  0 clients  log 1,200  looking for a parent, 12 pending',
-    '└─ e  localhost:3705  child   0 clients  log 1,200  ok',
+    'a     localhost:3701  root    0 clients  log 1,200  jwp 0.1.0  clock localhost:3779 unreachable',
+    'd     localhost:3704  orphan  0 clients  log 1,200  jwp 0.1.0  looking for a parent, 12 pending',
+    '└─ e  localhost:3705  child   0 clients  log 1,200  jwp 0.1.0  ok',
   ])
   t.false(isWhole(view))
 })
@@ -63,9 +63,9 @@ test('a silent server is drawn below the parent that names it', (t) => {
   }
   t.deepEqual(drawNetwork(view, plain), [
     '2 servers · 0 clients · 1 unreachable · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
-    'a     localhost:3701  root    0 clients  log 1,200  ok',
-    '├─ b  localhost:3702  child   0 clients  log 1,200  ok',
-    '└─ ?  localhost:3703  silent                        connection refused',
+    'a     localhost:3701  root    0 clients  log 1,200  jwp 0.1.0  ok',
+    '├─ b  localhost:3702  child   0 clients  log 1,200  jwp 0.1.0  ok',
+    '└─ ?  localhost:3703  silent                                   connection refused',
   ])
   t.false(isWhole(view))
 })

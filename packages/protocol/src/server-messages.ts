@@ -417,6 +417,8 @@ export interface ServerStatus {
   readonly version: string
   /** Of the protocol: what it can speak. */
   readonly protocol: VersionRange
+  /** The newest feature level that this server supports; absent below level 6. */
+  readonly speaks?: number | undefined
   /** Of the whole tree, as far as it knows; absent: its software knows of none. */
   readonly levels?: TreeLevels | undefined
   readonly name: ServerName

@@ -172,6 +172,7 @@ const status = record({
   version: text(64),
   protocol: versions,
   machine: maybe(machineFactsShape),
+  speaks: maybe(count),
   levels,
   name,
   hostname: host,

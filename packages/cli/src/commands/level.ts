@@ -1,4 +1,3 @@
-import type { LevelAnswer } from '@jwp/server'
 import { toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
@@ -10,7 +9,7 @@ import { print, printJson } from '../terminal/print.js'
 export default operatorCommand({
   summary: "Show or raise the cluster's feature level.",
   description:
-    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
+    'Servers of two versions can share a cluster. New features become available when the feature level is raised. Raise it once\nall servers are upgraded and you will not roll back: older servers are rejected from then on. Without a number, prints the\ncurrent level, the version of each server, and the servers that need an upgrade.\n\nThe operator token of a local server is found automatically. For a remote server, pass --operator-token and use TLS.\n\nExit codes: 0 done; 1 failed or not yet confirmed; 2 usage; 4 wrong token; 5 server unreachable.',
   usage: 'level [<number>] [-rh <host>] [-rp <port>] [flags]',
   examples: {
     'Show the level and any outdated servers': 'jwp level',
@@ -24,11 +23,15 @@ export default operatorCommand({
   },
   advice: 'jwp level',
   async run({ level, as, json }, server) {
-    const change = level === undefined ? undefined : { level: levelFrom(level), by: operatorName(as) }
-    const answer = await server.ask<LevelAnswer & { index: number }>('/level', change)
+    const { raiseLevel, readLevel } = await import('../level/level-requests.js')
+    if (level === undefined) {
+      const { describeLevel } = await import('../level/describe-level.js')
+      const answer = await readLevel(server)
+      return json ? printJson(answer) : print(describeLevel(answer))
+    }
+    const answer = await raiseLevel(server, levelFrom(level), operatorName(as))
     if (json) printJson(answer)
-    else if (change === undefined) print(wordsOf(answer))
-    else print(`done: feature level ${change.level} applies after log index ${answer.index}`)
+    else print(`done: feature level ${level} applies after log index ${answer.index}`)
   },
 })
 
@@ -38,15 +41,4 @@ function levelFrom(text: string): number {
     `${JSON.stringify(text)} is not a feature level`,
     'jwp level, to see which level the servers support',
   )
-}
-
-function wordsOf({ level, speaks, behind, newest }: LevelAnswer): string {
-  const lines = [`The cluster is at feature level ${level}.`]
-  if (speaks < newest)
-    lines.push(`Servers without support for level ${newest}: ${behind.join(', ')}. Upgrade JWP on them.`)
-  if (speaks > level)
-    lines.push(
-      `All servers support level ${speaks}. Run "jwp level ${speaks}" to enable it; older versions can then no longer join.`,
-    )
-  return lines.join('\n')
 }

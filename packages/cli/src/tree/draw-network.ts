@@ -19,7 +19,7 @@ export function drawNetwork(view: NetworkView, palette: Palette): string[] {
 
 interface Shown {
   readonly showNames: boolean
-  /** Not all are of one version: each line tells its own. */
+  /** The servers differ in version, so each line also shows its protocol versions. */
   readonly areMixed: boolean
 }
 
@@ -48,12 +48,12 @@ function serverRow(status: ServerStatus, branch: string, { showNames, areMixed }
     { text: status.role, style: roleStyle[status.role] },
     { text: clientsOf(status), align: 'right' },
     { text: `log ${grouped(status.log.applied)}`, align: 'right', style: 'dim' },
-    ...(areMixed ? [{ text: versionOf(status), style: 'yellow' as const }] : []),
+    areMixed ? { text: versionOf(status), style: 'yellow' } : { text: `jwp ${status.version}`, style: 'dim' },
     { text: health.text, style: health.style },
   ]
 }
 
-/** Of software and protocol: `jwp 0.1.0, protocol 1`. */
+/** Of software and protocol: `jwp 0.2.0, protocol 2–3`. */
 function versionOf({ version, protocol: [oldest, newest] }: ServerStatus): string {
   return `jwp ${version}, protocol ${oldest === newest ? newest : `${oldest}–${newest}`}`
 }
@@ -71,6 +71,7 @@ function silentRow(silent: SilentServer, branch: string, showNames: boolean): Ce
   return [
     ...place,
     { text: 'silent', style: 'red' },
+    { text: '' },
     { text: '' },
     { text: '' },
     { text: silent.reason, style: 'red' },

@@ -143,6 +143,7 @@ export function statusOf(needs: Parts): ServerStatus {
     id: self.id,
     version: softwareVersion,
     protocol: serverProtocolVersions,
+    speaks: needs.supportedLevels.newest,
     levels: needs.supportedLevels.whole(),
     name: self.address.name,
     hostname: self.address.host,

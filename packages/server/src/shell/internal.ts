@@ -6,6 +6,8 @@ import { dialIdentityOf } from './dial-identity.js'
 import { rangesFrom } from './listen.js'
 import type { ServerProcessOptions } from './server-process-options.js'
 
+export { serverVersions } from './operator/server-versions.js'
+
 /**
  * Every check of a start that opens no port and no data folder.
  * @throws CannotStart

@@ -1,10 +1,11 @@
 /** Sends an operator's query to every server of the cluster, and collects the answers. */
 import type { DialTls } from '@jwp/lines'
-import { serverNameOf, type Address, type ServerId, type ServerStatus } from '@jwp/protocol'
+import type { Address, ServerId, ServerStatus } from '@jwp/protocol'
 import type { ClusterAnswer } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
 import type { Job } from '../../core/broker/monitoring/job.js'
 import type { ServerAnswers, ServerQuery } from '../../core/broker/monitoring/queries.js'
+import { absentFrom } from '../watch/absent-servers.js'
 import { StatusLines } from '../watch/status-lines.js'
 import { walkNetwork, type StatusTarget, type WalkResult } from '../watch/walk-network.js'
 import { jobLimitMs, JobRunner } from './job-runner.js'
@@ -41,20 +42,28 @@ export class ClusterQueries {
   readonly answer = async (query: string): Promise<string> =>
     JSON.stringify(await this.run(this.needs.core().queries.answer(JSON.parse(query) as ServerQuery)))
 
-  async askAll<Query extends ServerQuery>(query: Query): Promise<Answers<ServerAnswers[Query['ask']]>> {
+  /** Collects the status of every server. `visit` is called as soon as one has answered. */
+  walk(visit?: (status: ServerStatus, target: StatusTarget, isSelf: boolean) => void): Promise<WalkResult> {
     const { core, self } = this.needs
     clearTimeout(this.#idle)
     this.#idle = setTimeout(() => this.#lines.close(), idleMs).unref()
+    return walkNetwork([self()], async (target) => {
+      const isSelf =
+        target.port === self().port && target.secret === self().secret && target.host === self().host
+      const status = isSelf ? core().status() : await this.#lines.ask(target)
+      visit?.(status, target, isSelf)
+      return status
+    })
+  }
+
+  async askAll<Query extends ServerQuery>(query: Query): Promise<Answers<ServerAnswers[Query['ask']]>> {
     const text = JSON.stringify(query)
     const answers = new Map<string, ServerAnswers[Query['ask']]>()
     const failures = new Map<string, string>()
     const asked = new Map<ServerId, Promise<unknown>>()
-    const ask = async (target: StatusTarget): Promise<ServerStatus> => {
-      const isSelf =
-        target.port === self().port && target.secret === self().secret && target.host === self().host
-      const status = isSelf ? core().status() : await this.#lines.ask(target)
+    const walk = await this.walk((status, target, isSelf) => {
       // A server can be known under several addresses.
-      if (asked.has(status.id)) return status
+      if (asked.has(status.id)) return
       const answer = isSelf ? this.answer(text) : this.#lines.query(target, text, jobLimitMs + 2_000)
       asked.set(
         status.id,
@@ -62,9 +71,7 @@ export class ClusterQueries {
           .then((json) => answers.set(status.name, JSON.parse(json) as ServerAnswers[Query['ask']]))
           .catch((error: unknown) => failures.set(status.name, (error as Error).message)),
       )
-      return status
-    }
-    const walk = await walkNetwork([self()], ask)
+    })
     await Promise.all(asked.values())
     const unanswered = [...new Map([...absentFrom(walk), ...failures])]
       .filter(([server]) => !answers.has(server))
@@ -76,22 +83,5 @@ export class ClusterQueries {
     clearTimeout(this.#idle)
     this.#jobs.close()
     this.#lines.close()
-  }
-}
-
-/** The servers that may have clients although the walk has not reached them, each with the reason. */
-function* absentFrom({ servers, silent }: WalkResult): Generator<readonly [string, string]> {
-  for (const { lost = [] } of servers)
-    for (const { name } of lost) yield [name, 'it has crashed or is partitioned']
-  const addresses = servers.flatMap(({ ancestry, peers = [] }) => [
-    ...ancestry.map(({ address }) => address),
-    ...peers,
-  ])
-  for (const { id, endpoint, reason } of silent) {
-    const named = addresses.find(({ host, port }) => host === endpoint.hostname && port === endpoint.port)
-    yield [
-      id === undefined ? (named?.name ?? `${endpoint.hostname}:${endpoint.port}`) : serverNameOf(id),
-      reason,
-    ]
   }
 }

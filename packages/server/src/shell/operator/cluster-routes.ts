@@ -6,6 +6,7 @@ import { withoutSecrets } from '../http-routes.js'
 import type { TreeWatch } from '../watch/tree-watch.js'
 import { oneOf, operatorNameIn } from './body-fields.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
+import { serverVersions, type ServerVersions } from './server-versions.js'
 
 export interface DrainAnswer extends DrainProgress {
   readonly server: string
@@ -52,24 +53,30 @@ const promoteRoute = ({ core, self, requests }: OperatorServer): OperatorRoute =
   },
 })
 
-/** The response of GET `/level`. */
-export interface LevelAnswer {
+/** The response of GET `/level`. Servers below feature level 6 send neither `servers` nor `unanswered`. */
+export interface LevelAnswer extends Partial<ServerVersions> {
   /** The cluster's level. */
   readonly level: number
   /** The newest that all of its servers speak. */
   readonly speaks: number
-  /** Names of some servers that speak no newer one, if this one does. */
+  /** The names of the servers that do not support `newest`. */
   readonly behind: readonly string[]
   /** The newest that this server speaks. */
   readonly newest: number
 }
 
 /** `jwp level`: GET reports the cluster's level and the newest that its servers speak; POST raises it. */
-const levelRoute = ({ core, requests }: OperatorServer): OperatorRoute => ({
+const levelRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/level',
-  read: () => {
+  read: async () => {
+    const view = await cluster.walk()
     const { log, speaks, by = [] } = core().status().levels!
-    const answer: LevelAnswer = { level: log, speaks, behind: by, newest: newestLevel }
+    const answer: LevelAnswer = {
+      level: log,
+      speaks,
+      newest: newestLevel,
+      ...serverVersions(view, newestLevel, by),
+    }
     return [200, answer]
   },
   change: ({ level, by }) => {

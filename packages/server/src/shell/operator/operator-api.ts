@@ -29,7 +29,7 @@ export interface OperatorServer {
   readonly self: () => Address
   readonly clients: ClientShell
   readonly requests: Pick<OperatorRequests, 'ask'>
-  readonly cluster: Pick<ClusterQueries, 'askAll' | 'run'>
+  readonly cluster: Pick<ClusterQueries, 'askAll' | 'run' | 'walk'>
   readonly watch: TreeWatch
 }
 

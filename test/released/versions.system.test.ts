@@ -1,0 +1,34 @@
+import { newestLevel, softwareVersion } from '@jwp/protocol'
+import test from 'ava'
+import { RealNetwork } from '../support/real-network.js'
+import { buildOf } from '../support/releases.js'
+
+test('jwp tree and jwp level show every version in a cluster with release 873154ce', async (t) => {
+  const old = { program: (await buildOf('873154ce')).jwp }
+  const network = new RealNetwork(t)
+  await network.startClock()
+  await network.startServer('a', undefined, ['--name', 'a'], old)
+  await network.startServer('b', 'a', ['--name', 'b'])
+  await network.startServer('c', 'a', ['--name', 'c'], old)
+  const run = async (server: string, argv: readonly string[], release = {}): Promise<string> => {
+    const command = network.start(
+      'jwp',
+      0,
+      [...argv, '-rp', String(network.server(server).port)],
+      {},
+      release,
+    )
+    return `${await command.ended}\n${command.printed()}`
+  }
+  const bothBehind = new RegExp(`^0\n.*without support for level ${newestLevel}: a, c\\.`, 's')
+
+  for (const server of ['a', 'b']) {
+    const level = await run(server, ['level'])
+    t.regex(level, bothBehind)
+    for (const output of [level, await run(server, ['tree']), await run(server, ['tree'], old)])
+      for (const [name, version] of Object.entries({ a: '0.1.0', b: softwareVersion, c: '0.1.0' }))
+        t.regex(output, new RegExp(`^\\W*${name} .* jwp ${version}`, 'm'))
+    t.regex(await run(server, ['level', String(newestLevel)]), /^1\n.*upgrade JWP on a, c$/ms)
+  }
+  t.regex(await run('b', ['level'], old), bothBehind)
+})
