@@ -30,6 +30,7 @@ export const suites = {
       mandoc: 'mandoc',
       mosquitto: 'mosquitto',
       mosquitto_sub: 'mosquitto-clients',
+      'musl-ldd': 'musl-tools',
       nginx: 'nginx-light libnginx-mod-stream',
       openssl: 'openssl',
       pgrep: 'procps',

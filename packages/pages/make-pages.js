@@ -32,8 +32,11 @@ const pages = [
 /** Those on demand are fetched by who looks at a world of `jwp sim`; its servers are whole. */
 const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.json`, 'utf8'))
 
+/** esbuild matches filters against native paths, which have backslashes on Windows. */
+const pathFilter = (pattern) => new RegExp(pattern.replaceAll('/', '[/\\\\]'))
+
 /** Processes of a simulation that the playground never starts, and code that only they would reach. */
-const leftOut = new RegExp(
+const leftOut = pathFilter(
   `(?:record-codec|monitoring/trace|persistent/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/mqtt/(greedy-client|mqtt-client|wire)',
@@ -113,7 +116,7 @@ const withoutThem = {
     onResolve({ filter: /^idle$/ }, ({ path }) => ({ path, namespace: path }))
     onLoad({ filter: /^idle$/ }, async () => ({ contents: await idleClass(), resolveDir: here }))
     for (const [file, name] of Object.entries(idle))
-      onLoad({ filter: new RegExp(`${file}\\.js$`) }, () => ({
+      onLoad({ filter: pathFilter(`${file}\\.js$`) }, () => ({
         contents: `export { Idle as ${name} } from 'idle'`,
       }))
     onLoad({ filter: leftOut }, ({ path }) => {
@@ -127,7 +130,7 @@ const withoutThem = {
 const optionsAsNumbers = {
   name: 'options-as-numbers',
   setup({ onLoad }) {
-    onLoad({ filter: /server\/dist\/core\/options\.js$/ }, () => ({
+    onLoad({ filter: pathFilter('server/dist/core/options\\.js$') }, () => ({
       contents: Object.entries(coreOptions)
         .map(([name, value]) => `export const ${name} = ${sourceOf(value)}`)
         .join('\n'),
@@ -156,7 +159,7 @@ const onlyDefinitions = {
 const without = ({ file, from, to }) => ({
   name: 'without-a-rule',
   setup({ onLoad }) {
-    onLoad({ filter: new RegExp(`packages/${file.replaceAll('.', '\\.')}$`) }, ({ path }) => {
+    onLoad({ filter: pathFilter(`packages/${file.replaceAll('.', '\\.')}$`) }, ({ path }) => {
       const code = readFileSync(path, 'utf8')
       if (code.split(from).length !== 2) throw new Error(`"${from}" is not in ${file}, or more than once`)
       return { contents: code.replace(from, () => to) }

@@ -18,8 +18,8 @@ export class Unpacked {
   readonly network: RealNetwork
   readonly manifest: Manifest
 
-  constructor(t: ExecutionContext, name: string) {
-    this.network = new RealNetwork(t)
+  constructor(t: ExecutionContext, name: string, environment: Readonly<Record<string, string>> = {}) {
+    this.network = new RealNetwork(t, { environment })
     this.manifest = unpack(name, this.network.folder)
   }
 

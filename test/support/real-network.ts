@@ -71,8 +71,9 @@ export class RealNetwork {
   readonly #environment: Record<string, string> = { ...steadyEnvironment, JWP_RUNTIME_DIR: this.folder }
 
   /** @param options `productTimeouts` is for tests in which a server must notice, or tolerate, silence */
-  constructor(t: ExecutionContext, { productTimeouts = false } = {}) {
+  constructor(t: ExecutionContext, { productTimeouts = false, environment = {} } = {}) {
     this.#t = t
+    Object.assign(this.#environment, environment)
     if (productTimeouts) delete this.#environment['JWP_SILENCE_LIMIT']
     t.teardown(() => this.#end())
   }

@@ -46,6 +46,7 @@ export const chapters: readonly Chapter[] = [
     title: 'Operate',
     pages: [
       'docs/operate/deployment.md',
+      'docs/operate/platforms.md',
       'docs/operate/checklist.md',
       'docs/operate/servers.md',
       'docs/operate/configuration.md',

@@ -17,8 +17,8 @@ import {
   statSync,
   writeSync,
 } from 'node:fs'
-import { createRequire } from 'node:module'
 import { hostname } from 'node:os'
+import { loadFileAddon } from './file-addon.js'
 import { liveOwnerOf } from './pid-file.js'
 
 export class LockedByProcess extends Error {
@@ -41,22 +41,19 @@ export class LockedByProcess extends Error {
   }
 }
 
-interface KernelLocks {
-  /** An exclusive lock of the open file, not of the process. False: another open file has it. */
-  tryLock(fd: number): boolean
-}
-
 /**
  * @param path what is to be locked; the lock is on the file `path.lock` beside it
  * @returns a function that gives the lock back
  * @throws LockedByProcess while another process holds it, or this one does already
  */
 export function lockForProcess(path: string): () => void {
+  // First, so that a failure leaves no lock file: a clock would conclude from it that its own file is lost.
+  loadFileAddon()
   const lockPath = `${path}.lock`
   for (let attempt = 0; attempt < attempts; attempt++) {
     const file = openSync(lockPath, constants.O_RDWR | constants.O_CREAT, 0o600)
     try {
-      if (!kernelLocks().tryLock(file)) throw new LockedByProcess(holderOf(lockPath), lockPath)
+      if (!tryLock(file)) throw new LockedByProcess(holderOf(lockPath), lockPath)
       const owner = liveOwnerOf(file)
       if (owner !== undefined) throw new LockedByProcess(`process ${owner}`, lockPath)
       if (isStillAt(lockPath, file)) return hold(file)
@@ -116,7 +113,15 @@ function whereabouts(): { host: string; space: string } {
   }
 }
 
-/** Loaded only when something is locked. */
-function kernelLocks(): KernelLocks {
-  return createRequire(import.meta.resolve('@jwp/transport'))('fs-native-extensions') as KernelLocks
+/** A lock on Windows also blocks reads, so it covers one byte far beyond the text that names the holder. */
+const windowsLockOffset = 2 ** 30
+
+function tryLock(file: number): boolean {
+  if (process.platform !== 'win32') return loadFileAddon().tryLock(file)
+  try {
+    return loadFileAddon().tryLock(file, windowsLockOffset, 1)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'EBUSY') return false
+    throw error
+  }
 }

@@ -36,7 +36,10 @@ export class ProcessLog {
       level: settings.quiet === true ? 'warn' : 'info',
       silent: settings.silent === true,
       format: format.combine(format.timestamp(), settings.json === true ? format.json() : line),
-      transports: [new transports.Stream({ stream: new LogSink(settings.stream ?? process.stderr) })],
+      // The sink would escape the carriage return that winston adds on Windows.
+      transports: [
+        new transports.Stream({ stream: new LogSink(settings.stream ?? process.stderr), eol: '\n' }),
+      ],
     })
   }
 

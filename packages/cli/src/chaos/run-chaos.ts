@@ -7,7 +7,9 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
+import { canPause } from '../network/subprocess.js'
 import { endRequests } from '../run/end-request.js'
 import { heldItsPromises } from './chaos-report.js'
 import type { ChaosSettings } from '../options/chaos-options.js'
@@ -24,6 +26,8 @@ import { drawRegions, oneWayMs } from './regions.js'
 
 /** Sets the exit code of the process to 1 when a promise was broken. @throws CliFailure when nothing could begin. */
 export async function runChaos(settings: ChaosSettings): Promise<void> {
+  if (!canPause)
+    throw CliFailure.usage('jwp chaos needs signals that Windows lacks', 'run it in WSL, or use jwp sim')
   const chosen = await chooseExtras(settings.seed, settings.extras)
   const stage = await openChaosStage(settings.json)
   const hasSeveralClocks = chosen.extras.includes('clocks')

@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { plannedVariables } from '../config/inheritance.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { supervisedMessageOf, type SupervisedMessage } from '../run/supervision.js'
+import { shutdownRequest, supervisedMessageOf, type SupervisedMessage } from '../run/supervision.js'
 import { Subprocess } from './subprocess.js'
 
 const jwpScript = fileURLToPath(import.meta.resolve('#jwp'))
@@ -62,6 +62,12 @@ export class JwpProcess extends Subprocess {
     })
     // A caller that does not wait for `listening` learns of the end from `ended`.
     this.listening.catch(() => undefined)
+  }
+
+  protected override requestShutdown(): void {
+    // Sending fails only if the child has exited.
+    if (process.platform === 'win32') this.child.send(shutdownRequest, () => undefined)
+    else super.requestShutdown()
   }
 
   #startFailure(): CliFailure {

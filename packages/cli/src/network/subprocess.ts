@@ -1,6 +1,9 @@
 /** A child process with its output and its end. The CLI, the tests and the benchmarks start theirs with this. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 
+/** Windows has no SIGSTOP or SIGCONT. */
+export const canPause: boolean = process.platform !== 'win32'
+
 export interface SubprocessOptions extends SpawnOptions {
   /** How much of the end of its output is kept. */
   readonly keptCharacters?: number
@@ -36,7 +39,7 @@ export class Subprocess {
 
   /** Shuts it down gracefully, and resolves when it is gone. After `limitMs` it is killed. */
   async leave(limitMs: number): Promise<void> {
-    this.#signal('SIGTERM')
+    this.requestShutdown()
     // A stopped process handles no signal.
     this.resume()
     const killTimer = setTimeout(() => this.kill(), limitMs)
@@ -51,11 +54,16 @@ export class Subprocess {
 
   /** It stalls, with its sockets open, until `resume`. */
   pause(): void {
+    if (!canPause) throw new Error('a process cannot be paused on Windows')
     this.#signal('SIGSTOP')
   }
 
   resume(): void {
-    this.#signal('SIGCONT')
+    if (canPause) this.#signal('SIGCONT')
+  }
+
+  protected requestShutdown(): void {
+    this.#signal('SIGTERM')
   }
 
   #signal(signal: NodeJS.Signals): void {

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { exitCodes } from '../failure/exit-codes.js'
 import { endEarlyWatch } from './early-signals.js'
 import { watchParent } from './parent-watch.js'
+import { shutdownRequest } from './supervision.js'
 
 export type EndRequest = 'SIGINT' | 'SIGTERM' | 'SIGHUP' | 'supervisor gone' | 'reader gone'
 
@@ -62,7 +63,10 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
   for (const [signal, listener] of listeners) process.on(signal, listener)
   endEarlyWatch()
   const onSupervisorGone = (): void => ask('supervisor gone')
-  if (process.channel) process.on('disconnect', onSupervisorGone)
+  const onMessage = (message: unknown): void => {
+    if (message === shutdownRequest) ask('SIGTERM')
+  }
+  if (process.channel) process.on('disconnect', onSupervisorGone).on('message', onMessage)
   watchParent(onSupervisorGone)
   const onOutputError = (): void => ask('reader gone')
   process.stdout.on('error', onOutputError)
@@ -80,7 +84,7 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
         const stays = signal !== 'SIGINT' && (isEnding || (signal === 'SIGHUP' && onSighup !== undefined))
         if (!stays) process.off(signal, listener)
       }
-      process.off('disconnect', onSupervisorGone)
+      process.off('disconnect', onSupervisorGone).off('message', onMessage)
       process.stdout.off('error', onOutputError)
     },
   }

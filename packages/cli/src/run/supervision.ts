@@ -13,6 +13,9 @@ export type SupervisedMessage =
       readonly exitCode: ExitCode
     }
 
+/** The supervisor's only message. It replaces SIGTERM on Windows, where that signal kills a process at once. */
+export const shutdownRequest = 'jwp:shutdown'
+
 export function tellSupervisor(message: SupervisedMessage): void {
   // A supervisor that has just died must not fail us; our own end follows from the closed channel.
   process.send?.(message, undefined, undefined, () => undefined)

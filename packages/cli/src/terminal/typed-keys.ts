@@ -3,6 +3,11 @@ import { stripVTControlCharacters } from 'node:util'
 
 const interrupt = '\u0003'
 
+/** On Windows, sending the signal would kill the process without running its listeners. */
+function raiseInterrupt(): void {
+  if (!process.emit('SIGINT', 'SIGINT')) process.kill(process.pid, 'SIGINT')
+}
+
 /**
  * In a pipe there are none. Ctrl-C counts as a signal, as it does elsewhere.
  * @returns gives the terminal back
@@ -10,7 +15,7 @@ const interrupt = '\u0003'
 export function onTypedKeys(input: NodeJS.ReadStream, onKey: (key: string) => void): () => void {
   if (!input.isTTY) return () => undefined
   const take = (typed: string): void => {
-    if (typed.includes(interrupt)) process.kill(process.pid, 'SIGINT')
+    if (typed.includes(interrupt)) raiseInterrupt()
     // Several come at once on a slow line. The letters in the sequence of an arrow are no keys.
     else for (const key of stripVTControlCharacters(typed)) onKey(key)
   }

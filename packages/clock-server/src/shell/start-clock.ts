@@ -15,6 +15,7 @@ import {
   unauthenticatedLimit,
   type Link,
 } from '@jwp/transport'
+import { FileAddonUnavailable } from '@jwp/transport/internal'
 import { AskerLinks } from './asker-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
@@ -204,7 +205,7 @@ class ClockShell implements RunningClock {
       if (clock.loss !== undefined) this.#log.warn(clock.loss)
     } catch (error) {
       this.#port.close()
-      const known = error instanceof CeilingFileError
+      const known = error instanceof CeilingFileError || error instanceof FileAddonUnavailable
       throw new CannotStartClock(
         'file',
         known

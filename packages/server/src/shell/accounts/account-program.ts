@@ -6,6 +6,7 @@
 import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { LineSplitter } from '@jwp/lines'
+import { signalGroup } from '../signal-group.js'
 import { longestAnswer, type AccountSource } from './account-source.js'
 
 type Check = Parameters<AccountSource['ask']>[2]
@@ -70,7 +71,13 @@ class ProgramProcess {
 
   constructor(command: string, onGone: () => void) {
     // A group of its own, so that whatever the shell has started ends with it. What it says on stderr is for people.
-    this.#child = spawn(command, { shell: true, detached: true, stdio: ['pipe', 'pipe', 'inherit'] })
+    this.#child = spawn(command, {
+      shell: true,
+      // On Windows, the programs of a detached shell would write to a new console instead of the pipe.
+      detached: process.platform !== 'win32',
+      windowsHide: true,
+      stdio: ['pipe', 'pipe', 'inherit'],
+    })
     const gone = (fate: string): void => {
       if (this.isGone) return
       this.isGone = true
@@ -130,14 +137,10 @@ class ProgramProcess {
     this.#settle?.(new Error(info))
   }
 
-  #signal(signal: NodeJS.Signals): void {
+  #signal(signal: 'SIGTERM' | 'SIGKILL'): void {
     const { pid } = this.#child
     // The shell may have ended while what it has started goes on.
     if (pid === undefined || this.isGone) return
-    try {
-      process.kill(-pid, signal)
-    } catch {
-      // It has ended in this very moment.
-    }
+    signalGroup(pid, signal)
   }
 }

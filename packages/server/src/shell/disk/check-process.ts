@@ -22,6 +22,13 @@ const releaseLine = 'release'
 
 /** Signals that end a process which follows a bad pointer. Any other signal was sent from outside. */
 const crashes = new Set<string | null>(['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL', 'SIGFPE', 'SIGTRAP'])
+/**
+ * Windows reports the same as exit codes: access violation, in-page error, illegal instruction, division by zero, stack
+ * overflow, heap corruption and abort.
+ */
+const windowsCrashes = new Set<number | null>([
+  0xc0000005, 0xc0000006, 0xc000001d, 0xc0000094, 0xc00000fd, 0xc0000374, 0xc0000409,
+])
 
 export interface CheckProcess {
   readonly verdict: Promise<Verdict>
@@ -40,7 +47,10 @@ export function startCheck(
   onRelease?: () => void,
 ): CheckProcess {
   const script = fileURLToPath(import.meta.resolve(specifier))
-  const child = spawn(process.execPath, [script, ...argv], { stdio: ['pipe', 'pipe', 'ignore'] })
+  const child = spawn(process.execPath, [script, ...argv], {
+    stdio: ['pipe', 'pipe', 'ignore'],
+    windowsHide: true,
+  })
   const kill = (): void => void child.kill('SIGKILL')
   process.once('exit', kill)
   let said: Verdict | undefined
@@ -62,6 +72,7 @@ export function startCheck(
     child.once('close', (code, signal) => {
       if (said !== undefined) resolve(said)
       else if (crashes.has(signal)) resolve({ flaw: `reading it crashes with ${signal}` })
+      else if (windowsCrashes.has(code)) resolve({ flaw: `reading it crashes with 0x${code!.toString(16)}` })
       else resolve({ failure: `exited with ${signal ?? code}` })
     })
   }).finally(() => {

@@ -15,6 +15,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { LockedByProcess, lockForProcess, makeFolder } from '@jwp/transport'
+import { FileAddonUnavailable } from '@jwp/transport/internal'
 import { CannotStart } from '../server-process-options.js'
 import { describeTrouble } from './disk-trouble.js'
 import { beginFolder, stageFile, stageOf, writeStage } from './folder-stage.js'
@@ -46,6 +47,7 @@ export class DataFolder {
       this.#unlock = lockForProcess(join(path, 'server'))
     } catch (error) {
       if (error instanceof CannotStart) throw error
+      if (error instanceof FileAddonUnavailable) throw new CannotStart('data', error.message)
       if (error instanceof LockedByProcess)
         throw new CannotStart(
           'data',

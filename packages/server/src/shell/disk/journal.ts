@@ -20,6 +20,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { flushFolderSync } from '@jwp/transport/internal'
 import { groupFrom, partsOf, type ChangeGroup } from './change-bytes.js'
 import { frameHeadBytes, framesAfter, sealAfter, sealFrame, type FramesFile } from './journal-frame.js'
 import { overwrite } from './overwrite.js'
@@ -180,9 +181,7 @@ export function makeJournal(folder: string): void {
     fsyncSync(file)
     closeSync(file)
   }
-  const entries = openSync(folder, 'r')
-  fsyncSync(entries)
-  closeSync(entries)
+  flushFolderSync(folder)
 }
 
 /**

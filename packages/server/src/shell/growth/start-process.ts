@@ -7,6 +7,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { devNull } from 'node:os'
 import { join } from 'node:path'
 import { runtimeFolder } from '../runtime-folder.js'
+import { signalGroup } from '../signal-group.js'
 
 export interface StartOrder {
   readonly file: string
@@ -61,11 +62,7 @@ export function startProcess({ file, args, shell, environment, port }: StartOrde
     lastWords: () => lastLineOf(path),
     end() {
       if (isGone || child.pid === undefined) return
-      try {
-        process.kill(-child.pid, 'SIGTERM')
-      } catch {
-        // It has ended in this very moment.
-      }
+      signalGroup(child.pid, 'SIGTERM')
     },
   }
 }

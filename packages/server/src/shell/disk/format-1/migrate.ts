@@ -14,6 +14,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
+import { flushFolderSync } from '@jwp/transport/internal'
 import { CannotStart } from '../../server-process-options.js'
 import { whyNoGrowth } from '../data-folder.js'
 import { describeTrouble } from '../disk-trouble.js'
@@ -58,7 +59,7 @@ export async function migrate(folder: string, report: Report): Promise<void> {
     makeJournal(folder)
     keepAs(data, kept)
     fsync(join(draft, 'data.mdb'))
-    fsync(folder)
+    flushFolderSync(folder)
     renameSync(join(draft, 'data.mdb'), data)
   } catch (error) {
     if (error instanceof DamagedData) throw error
@@ -71,7 +72,7 @@ export async function migrate(folder: string, report: Report): Promise<void> {
   } finally {
     rmSync(draft, { recursive: true, force: true })
   }
-  fsync(folder)
+  flushFolderSync(folder)
   report(`migrated ${folder}; the original is kept as ${kept} and can be deleted`)
 }
 
@@ -150,7 +151,8 @@ function keepAs(file: string, kept: string): void {
 }
 
 function fsync(path: string): void {
-  const handle = openSync(path, 'r')
+  // Windows flushes only handles that may write.
+  const handle = openSync(path, 'r+')
   try {
     fsyncSync(handle)
   } finally {

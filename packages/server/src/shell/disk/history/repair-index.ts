@@ -23,13 +23,8 @@ const rowsAtOnce = 4_096
 export async function repairIndex(folder: string): Promise<boolean> {
   const [path, draft] = [join(folder, 'data.mdb'), join(folder, 'repair.tmp')]
   if (!existsSync(path)) return false
-  const file = new LmdbPages(path)
-  let isRebuilt = false
   try {
-    // The transaction before the last lacks one write, whose messages are then copied again.
-    for (const directory of new Set([newestDirectory(file), ...file.metas.map(({ main }) => main.root)]))
-      isRebuilt ||= await rebuild(new Salvage(file, directory), folder, draft)
-    if (!isRebuilt) return false
+    if (!(await rebuildFrom(path, folder, draft))) return false
     const result = await open(join(draft, 'data.mdb'), 'r+')
     await result.sync().finally(() => result.close())
     rmSync(join(folder, 'lock.mdb'), { force: true })
@@ -37,8 +32,20 @@ export async function repairIndex(folder: string): Promise<boolean> {
     for (const name of markerFiles) rmSync(join(folder, name), { force: true })
     return true
   } finally {
-    file.close()
     rmSync(draft, { recursive: true, force: true })
+  }
+}
+
+/** Closes the corrupt file before it returns, because Windows cannot replace an open file. */
+async function rebuildFrom(path: string, folder: string, draft: string): Promise<boolean> {
+  const file = new LmdbPages(path)
+  try {
+    // The transaction before the last lacks one write, whose messages are then copied again.
+    for (const directory of new Set([newestDirectory(file), ...file.metas.map(({ main }) => main.root)]))
+      if (await rebuild(new Salvage(file, directory), folder, draft)) return true
+    return false
+  } finally {
+    file.close()
   }
 }
 

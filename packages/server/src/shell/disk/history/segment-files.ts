@@ -1,15 +1,11 @@
 /** The files that hold chunk contents. The index says how much of each is committed. */
 import { closeSync, constants, openSync, readdirSync, readSync } from 'node:fs'
 import { open, rm, stat, truncate } from 'node:fs/promises'
-import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { flushFolder, loadFileAddon } from '@jwp/transport/internal'
 import { overwrite, type ByteRange } from '../overwrite.js'
 import { Prefetcher } from './prefetcher.js'
 import type { Location } from './rows.js'
-
-interface SparseFiles {
-  readonly trim: (descriptor: number, offset: number, length: number) => Promise<void>
-}
 
 const maxOpenFiles = 32
 const readAheadBytes = 131_072
@@ -103,9 +99,7 @@ export class SegmentFiles {
       await file.close()
       this.#ahead = undefined
     }
-    if (offset > 0 || !this.#sync || process.platform === 'win32') return
-    const folder = await open(this.#folder)
-    await folder.sync().finally(() => folder.close())
+    if (offset === 0 && this.#sync) await flushFolder(this.#folder)
   }
 
   async erase(segment: number, ranges: readonly ByteRange[]): Promise<void> {
@@ -115,12 +109,14 @@ export class SegmentFiles {
   /** Frees the blocks of these ranges, which needs no free space. Does nothing on a file system without sparse files. */
   async punchHoles(segment: number, ranges: readonly ByteRange[]): Promise<void> {
     if ((await this.lengthOf(segment)) === 0) return
-    const { trim } = createRequire(import.meta.resolve('@jwp/server'))('fs-native-extensions') as SparseFiles
+    const addon = loadFileAddon()
     const file = await open(this.pathOf(segment), 'r+')
     try {
-      for (const [from, to] of ranges) if (from < to) await trim(file.fd, from, to - from)
+      await addon.sparse(file.fd)
+      for (const [from, to] of ranges) if (from < to) await addon.trim(file.fd, from, to - from)
     } catch (error) {
-      if (!['ENOTSUP', 'ENOSYS', 'ENOSPC'].includes(codeOf(error))) throw error
+      // Node reports the "invalid function" of Windows as EISDIR.
+      if (!['ENOTSUP', 'ENOSYS', 'EISDIR', 'ENOSPC'].includes(codeOf(error))) throw error
     } finally {
       await file.close()
     }

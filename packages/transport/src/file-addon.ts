@@ -1,0 +1,46 @@
+/** Loads `fs-native-extensions`, which provides the file locks and sparse files that Node lacks. */
+import { createRequire } from 'node:module'
+
+interface FileAddon {
+  /** Takes an exclusive lock that belongs to the open file, not to the process. False: another open file has it. */
+  tryLock(descriptor: number, offset?: number, length?: number): boolean
+  /** Marks the file as sparse, without which `trim` frees nothing on Windows. */
+  sparse(descriptor: number): Promise<void>
+  trim(descriptor: number, offset: number, length: number): Promise<void>
+}
+
+const name = 'fs-native-extensions'
+const host = `${process.platform}-${process.arch}`
+
+/** The platform or the installation is at fault, so another path would not help. */
+export class FileAddonUnavailable extends Error {
+  constructor(cause: Error) {
+    super(
+      `file locks are unavailable, because ${name} does not load on ${host} (${cause.message.split('\n')[0]}): ` +
+        'reinstall JWP, on Linux, macOS or Windows for x64 or arm64',
+      { cause },
+    )
+  }
+}
+
+/** @throws FileAddonUnavailable */
+export function loadFileAddon(): FileAddon {
+  const require = createRequire(import.meta.resolve('@jwp/transport'))
+  try {
+    if (process.platform === 'linux') selectLinuxBinary(require)
+    return require(name) as FileAddon
+  } catch (error) {
+    throw new FileAddonUnavailable(error as Error)
+  }
+}
+
+/**
+ * On Alpine, the package looks for a musl binary that it does not ship. Its one Linux binary needs only functions that
+ * musl also has, as `test/platforms` verifies, so that binary replaces the module that does the search. Processes on
+ * musl and on glibc therefore take the same lock, and exclude each other on a shared volume.
+ */
+function selectLinuxBinary(require: NodeJS.Require): void {
+  const binary = require.resolve(`${name}/prebuilds/${host}/${name}.node`)
+  require(binary)
+  require.cache[require.resolve(`${name}/binding.js`)] ??= require.cache[binary]
+}
