@@ -22,6 +22,8 @@ export interface ModelUser {
   readonly windows: { readonly after: number; upTo: number }[]
   /** Of the backlog, the user has received everything up to here. */
   cursor: number
+  /** The cursor before a durable subscription moved it back. The windows that it had passed stay delivered. */
+  rewoundFrom?: number
   /** What was sent up to here is owed to it no more: its first login, or the first since it was forgotten. */
   since: number
   /** When its last connection ended, by the log's time. */
@@ -65,8 +67,8 @@ const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'
 const mostWindows = 16
 
 /** Of too many times with something undelivered the two oldest become one: what lay between them is owed, too. */
-function joinOldestWindows({ windows, cursor, since }: ModelUser): void {
-  const owed = windows.filter(({ after, upTo }) => upTo > cursor && after >= since)
+function joinOldestWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUser): void {
+  const owed = windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
   if (owed.length <= mostWindows) return
   owed[0]!.upTo = owed[1]!.upTo
   windows.splice(windows.indexOf(owed[1]!), 1)
@@ -186,15 +188,18 @@ export class PresenceModel {
       return
     }
     const place = this.#resolve(after)
+    const hadNoFilters = user.durable.size === 0
     const isNew = filters.some((filter) => !user.durable.has(filter))
     for (const filter of filters) if (!user.durable.has(filter)) user.durable.set(filter, place)
-    // Its first login came to stand behind that.
+    // The cursor moves back to the subscription's start if it only reflects a login that was ordered later.
+    const lastLogin = user.windows.at(-1)!.after
     if (
       isNew &&
       place < user.cursor &&
-      user.cursor === user.since &&
-      user.windows.at(-1)!.after === user.since
+      user.cursor === lastLogin &&
+      (lastLogin === user.since || hadNoFilters)
     ) {
+      user.rewoundFrom = user.cursor
       user.cursor = place
       for (const connection of user.connections) connection.from = Math.min(connection.from, place)
     }

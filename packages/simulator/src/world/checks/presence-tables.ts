@@ -90,12 +90,12 @@ function expectedRows(model: PresenceModel): Map<string, Row> {
   const rows = new Map<string, Row>()
   for (const [
     name,
-    { cursor, since, windows, connections, onTheWayFrom, wentAt, durable, held },
+    { cursor, rewoundFrom = 0, since, windows, connections, onTheWayFrom, wentAt, durable, held },
   ] of model.users)
     rows.set(name, {
       cursor,
       windows: windows
-        .filter(({ after, upTo }) => upTo > cursor && after >= since)
+        .filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
         .map(({ after, upTo }) => [after, upTo === Infinity ? 0 : upTo] as const),
       connections: connections
         .map((connection) => [connection.home, connection.number, model.positionOf(connection)] as const)
