@@ -10,7 +10,8 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 
 /** The files of `npm test` that mention special files, other loopback addresses or figures that come from /proc. */
 function systemDependentTests(): string[] {
-  const dependent = /\/proc\b|['"`]\/(dev|sys)\/|127\.(?!0\.0\.1\b)|process\.platform|_fds|OpenDescriptors/
+  const dependent =
+    /\/proc\b|['"`]\/(dev|sys)\/|127\.(?!0\.0\.1\b)|process\.platform|_fds|OpenDescriptors|openFiles|process\.ppid/
   return ['test', ...readdirSync(join(root, 'packages')).map((name) => `packages/${name}/test`)]
     .filter((folder) => existsSync(join(root, folder)))
     .flatMap((folder) =>

@@ -28,11 +28,20 @@ const additions: Surface = {
   '@jwp/socket.io-adapter': ['ClusterAdapter', 'Emitter', 'createEmitter'],
 }
 
+/** Every release reads these from /proc, so none has offered them on another system. */
+const onlyOnLinux = [
+  'process_max_fds gauge',
+  'process_heap_bytes gauge',
+  'process_virtual_memory_bytes gauge',
+  '.servers[].machine.openFiles',
+]
+const isExpected = (name: string): boolean => process.platform === 'linux' || !onlyOnLinux.includes(name)
+
 function expectAll(t: ExecutionContext, category: string, offered: Iterable<string>): void {
   unchecked.delete(category)
   const today = new Set(offered)
   t.deepEqual(
-    released(category).filter((name) => !today.has(name)),
+    released(category).filter((name) => isExpected(name) && !today.has(name)),
     [],
     `missing from ${category}`,
   )
@@ -185,15 +194,8 @@ test.serial('status, metrics and JSON output of a running cluster', async (t) =>
     ...pathsIn(await network.status('b')),
   ])
   expectAll(t, 'status clock', pathsIn(JSON.parse(await get(clock.port, '/status'))))
-  // Every release reads these metrics from /proc, so none has offered them elsewhere.
-  const neverOffered = existsSync('/proc/self/limits')
-    ? []
-    : ['process_max_fds gauge', 'process_heap_bytes gauge', 'process_virtual_memory_bytes gauge']
   for (const [name, { port }] of Object.entries({ server: a, clock }))
-    expectAll(t, `metrics ${name}`, [
-      ...((await get(port, '/metrics')).match(/(?<=^# TYPE ).*/gm) ?? []),
-      ...neverOffered,
-    ])
+    expectAll(t, `metrics ${name}`, (await get(port, '/metrics')).match(/(?<=^# TYPE ).*/gm) ?? [])
   expectAll(
     t,
     'json log',

@@ -11,7 +11,7 @@ test.serial(
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-opener-'))
     const path = process.env['PATH']
-    const opener = join(folder, 'xdg-open')
+    const opener = join(folder, process.platform === 'darwin' ? 'open' : 'xdg-open')
     const pid = join(folder, 'pid')
     t.teardown(() => {
       process.env['PATH'] = path

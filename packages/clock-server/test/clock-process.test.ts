@@ -263,12 +263,6 @@ test('the lock of a clock that was killed is no obstacle', async (t) => {
   await t.notThrowsAsync(start(t, file))
 })
 
-test('nor is a lock whose number another process has got since', async (t) => {
-  const file = join(folder(t), 'clock.json')
-  writeFileSync(`${file}.lock`, `${process.ppid} 1`)
-  await t.notThrowsAsync(start(t, file))
-})
-
 test('a port in use is told', async (t) => {
   const place = folder(t)
   const first = await start(t, join(place, 'a.json'))

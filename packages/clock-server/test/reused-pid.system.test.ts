@@ -1,0 +1,16 @@
+/** The first release's lock file names a process and its start time, which only /proc can confirm. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { startClock } from '@jwp/clock-server'
+import test from 'ava'
+
+test('a lock file whose process id has been reused does not block a clock', async (t) => {
+  const folder = mkdtempSync(join(tmpdir(), 'jwp-clock-test-'))
+  t.teardown(() => rmSync(folder, { recursive: true, force: true }))
+  const file = join(folder, 'clock.json')
+  writeFileSync(`${file}.lock`, `${process.ppid} 1`)
+  await t.notThrowsAsync(
+    startClock({ listenPort: 0, file, log: { silent: true } }).then((clock) => clock.stop()),
+  )
+})
