@@ -28,6 +28,7 @@ export const chapters: readonly Chapter[] = [
     pages: [
       'docs/build/client.md',
       'docs/build/topics.md',
+      'docs/build/retained.md',
       'docs/build/rooms.md',
       'docs/build/groups.md',
       'docs/build/requests.md',

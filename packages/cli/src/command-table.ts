@@ -17,6 +17,7 @@ import DoctorCommand from './commands/doctor.js'
 import DrainCommand from './commands/drain.js'
 import LevelCommand from './commands/level.js'
 import EventsCommand from './commands/events.js'
+import GetCommand from './commands/get.js'
 import GroupsCommand from './commands/groups.js'
 import HistoryCommand from './commands/history.js'
 import LogCommand from './commands/log.js'
@@ -46,6 +47,7 @@ export const commandGroups: Readonly<Record<string, Commands>> = {
     client: ClientCommand,
     sub: SubCommand,
     pub: PubCommand,
+    get: GetCommand,
     history: HistoryCommand,
   },
   MONITOR: {

@@ -86,7 +86,7 @@ test('send and close name their bad options in the same way, and have done nothi
     [null, /^send takes an options object/],
     [
       { within: 5 },
-      /^send has no option within; it has topic, retain, ifLast, withinMs, contentType, userProperties$/,
+      /^send has no option within; it has topic, retain, ifLast, withinMs, contentType, userProperties, expirySeconds$/,
     ],
     [{ withinMs: 'x' }, /^withinMs must be a number of milliseconds/],
   ] as const)

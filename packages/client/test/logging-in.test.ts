@@ -35,6 +35,7 @@ test('the first login asks for the features and shows no session', (t) => {
         'logout',
         'rooms',
         'properties',
+        'retained',
       ],
       versions: [1, 1],
       ackLevel: 'held',

@@ -26,6 +26,7 @@ export const features = [
   'logout',
   'rooms',
   'properties',
+  'retained',
 ] as const
 export type Feature = (typeof features)[number]
 
@@ -68,6 +69,8 @@ export interface MessagePlace {
   readonly timestamp: Timestamp
   /** Their `ifLast` did not hold, so no subscriber gets them. */
   readonly conflict?: boolean
+  /** With `conflict`: the cursor of the topic's retained message, or null if it has none. */
+  readonly current?: string | null
 }
 
 export type Activity = Readonly<Record<string, unknown>>
@@ -155,6 +158,8 @@ export type ClientCommand =
       readonly properties?: MessageProperties
       /** With `retain`, `ack` and `places`, in strict mode: only if this is the retained message's cursor; null: if there is none. */
       readonly ifLast?: string | null
+      /** With the feature `retained` and a topic: MQTT's Message Expiry Interval. */
+      readonly expirySeconds?: number
     }
   /** With `raw` and `topics`: publishes any bytes. An empty payload clears a retained message. */
   | {
@@ -165,6 +170,9 @@ export type ClientCommand =
       readonly timeoutMs?: number
       readonly properties?: MessageProperties
       readonly base64: string
+      /** These two need the feature `retained`. */
+      readonly ifLast?: string | null
+      readonly expirySeconds?: number
     }
   /** With `refusals` and `ack`: no message comes under this number. The answer to NOT_PUBLISHED. */
   | { readonly command: 'WITHDRAW'; readonly id: number }
@@ -195,6 +203,18 @@ export type ClientCommand =
       readonly after?: string | number
       readonly limit?: number
     }
+  /**
+   * With `retained`. Answered by the topic's retained message, if any, and RETAINED_END; or by HISTORY_FAILED. The server
+   * first waits for this session's messages up to `afterId`.
+   */
+  | {
+      readonly command: 'READ_RETAINED'
+      readonly id: number
+      readonly topic: string
+      readonly afterId?: number
+    }
+  /** With `retained`: asks which of these topics have no retained message. Answered by RETAINED_END or HISTORY_FAILED. */
+  | { readonly command: 'CHECK_RETAINED'; readonly id: number; readonly topics: readonly string[] }
   /**
    * With `groups`: joins a consumer group until UNCONSUME or the end of the connection. Answered by CONSUMING or
    * CONSUME_FAILED. Repeated with the same id, it changes only `concurrency`; 0 stops new jobs.
@@ -404,6 +424,17 @@ export type ServerCommand =
       readonly info: string
       readonly code: RefusalCode
     }
+  /** `absent`: the requested topics that have no retained message. */
+  | { readonly command: 'RETAINED_END'; readonly id: number; readonly absent: readonly string[] }
+  /** With `retained`, in log order: the retained message with this timestamp was removed, but not by a message. */
+  | {
+      readonly command: 'RETAINED_REMOVED'
+      readonly topic: string
+      readonly timestamp: Timestamp
+      readonly cause: 'expired' | 'cleared'
+    }
+  /** With `retained`: an operator has purged some topics. CHECK_RETAINED tells which. */
+  | { readonly command: 'RETAINED_PURGED' }
   | { readonly command: 'CONSUMING' | 'UNCONSUMED'; readonly id: number }
   /** The membership was refused or has ended. With a temporary code, the client may join again. */
   | {
@@ -461,6 +492,8 @@ export type ServerCommand =
 
 export interface ActivityBroadcast {
   readonly command: 'ACTIVITY_BROADCAST'
+  /** With `resume`: it was published to become its topic's retained message, or to clear it. */
+  readonly retain?: 'keep' | 'clear'
   /** With `authenticated_user` set by the server. */
   readonly activity: Activity
   /** With `topics`; absent: it is for everybody. */

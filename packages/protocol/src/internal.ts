@@ -54,3 +54,4 @@ export {
 } from './message-properties.js'
 export * from './operator-api.js'
 export { clientsTopic, isSystemTopic } from './system-topics.js'
+export { whyNoExpiry } from './message-expiry.js'

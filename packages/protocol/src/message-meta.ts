@@ -17,7 +17,7 @@ export interface MessageMeta {
   readonly received?: number
   /** A request: its caller waits for this long after its timestamp. */
   readonly timeoutMs?: number
-  /** Compare-and-set: the timestamp of the retained message that it replaces (0: none), and its own topic and mark. */
+  /** Compare-and-set: the timestamp of the retained message that it replaces (0: none; -1: any), and its own topic and mark. */
   readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
   /**
    * A change of a room member: the publisher and number of the retained message that it replaces, or without one,

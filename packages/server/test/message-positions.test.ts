@@ -11,7 +11,7 @@ function run(firstN: number, count: number, timestamp: number): LogRun {
 }
 
 test('consecutive messages in the log form one range, which can be reported in parts', (t) => {
-  const places = new MessagePositions()
+  const places = new MessagePositions(() => undefined)
   places.add(run(1, 2, 100), 11)
   places.add(run(3, 1, 102), 13)
   places.add(run(4, 3, 200), 20)
@@ -28,7 +28,7 @@ test('consecutive messages in the log form one range, which can be reported in p
 })
 
 test('a truncated message gets the index at which it is logged again', (t) => {
-  const places = new MessagePositions()
+  const places = new MessagePositions(() => undefined)
   places.add(run(1, 3, 100), 11)
   places.truncateTo(12)
   places.add(run(3, 1, 300), 15)
@@ -39,7 +39,7 @@ test('a truncated message gets the index at which it is logged again', (t) => {
 })
 
 test('a client that never reads its replies costs no more than its window', (t) => {
-  const places = new MessagePositions()
+  const places = new MessagePositions(() => undefined)
   for (let n = 1; n <= 5_000; n++) places.add(run(n, 1, 10 * n), 2 * n)
   t.is(places.between(0, 5_000).length, 1_000)
   t.is(places.between(0, 5_000).at(-1)!.id, 5_000)

@@ -15,6 +15,8 @@ export function broadcastLine(broadcast: Broadcast): string {
     index,
     publisher,
     n,
+    retain: broadcast.retain,
+    removed: broadcast.removed,
     deadLetter,
   })
   return visibleJson(`${head.slice(0, -1)},"activity":${exactJsonOf(activity, true)}}`)

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline'
 import { Transform, type Readable } from 'node:stream'
 
 /** `whyNot` completes "line N is …". */
-export type InputLine = { readonly text: string } | { readonly whyNot: string }
+export type InputLine = { readonly text: string } | { readonly whyNot: string; readonly latin1: string }
 
 export async function* inputLines(input: Readable, stop: AbortSignal): AsyncGenerator<InputLine> {
   // As Latin-1, a line keeps its bytes, and ends only at CR or LF.
@@ -16,9 +16,16 @@ export async function* inputLines(input: Readable, stop: AbortSignal): AsyncGene
   for await (const line of lines) {
     const bytes = Buffer.from(line, 'latin1')
     if (bytes.includes(0))
-      yield { whyNot: 'binary, or UTF-16 without a byte order mark (convert it with iconv, or use --raw)' }
+      yield {
+        whyNot: 'binary, or UTF-16 without a byte order mark (convert it with iconv, or use --raw)',
+        latin1: line,
+      }
     else if (isUtf8(bytes)) yield { text: bytes.toString() }
-    else yield { whyNot: 'not valid UTF-8 (convert it with iconv -f WINDOWS-1252 -t UTF-8, or use --raw)' }
+    else
+      yield {
+        whyNot: 'not valid UTF-8 (convert it with iconv -f WINDOWS-1252 -t UTF-8, or use --raw)',
+        latin1: line,
+      }
   }
 }
 

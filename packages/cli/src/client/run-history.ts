@@ -1,6 +1,5 @@
 /** `jwp history`: prints pages of past messages. */
-import { BadOption, NotAllowed, Refused, type Connection, type HistoryOptions } from '@jwp/client'
-import type { Broadcast, HistoryPage } from '@jwp/client'
+import type { Broadcast, Connection, HistoryOptions, HistoryPage } from '@jwp/client'
 import { maxHistoryLimit } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -8,7 +7,8 @@ import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
 import { drawActivity } from './draw-activity.js'
 import { drawDeadLetter } from './draw-dead-letter.js'
-import { logIn, type LoginSettings } from './log-in.js'
+import type { LoginSettings } from './log-in.js'
+import { readTimeoutMs, readWith } from './read-with.js'
 
 export interface HistorySettings extends Omit<HistoryOptions, 'signal'> {
   readonly filters: readonly string[]
@@ -16,21 +16,12 @@ export interface HistorySettings extends Omit<HistoryOptions, 'signal'> {
   readonly json: boolean
 }
 
-/** For one page, including a failover. */
-const pageTimeoutMs = 30_000
-
 export async function runHistory(
   login: Omit<LoginSettings, 'presence'>,
   settings: HistorySettings,
 ): Promise<void> {
-  // As a device, it would be sent that device's backlog.
-  const connection = await logIn({ ...login, device: undefined, presence: false, broadcasts: false })
   // The page is printed even if it has a gap.
-  const gap = await printPages(connection, settings)
-    .catch((error: unknown) => {
-      throw explained(error)
-    })
-    .finally(() => connection.close())
+  const gap = await readWith(login, 'history', (connection) => printPages(connection, settings))
   if (gap === undefined) return
   const [why, advice] =
     gap === 'removed'
@@ -44,7 +35,7 @@ async function printPages(
   { filters, all, json, before, after, limit, broadcasts }: HistorySettings,
 ): Promise<HistoryPage['gap']> {
   const read = (options: HistoryOptions): Promise<HistoryPage> =>
-    connection.history(filters, { broadcasts, signal: AbortSignal.timeout(pageTimeoutMs), ...options })
+    connection.history(filters, { broadcasts, signal: AbortSignal.timeout(readTimeoutMs), ...options })
   if (!all) {
     const page = await read({ before, after, limit })
     if (!(await print(page.messages, json))) return undefined
@@ -82,14 +73,4 @@ function print(messages: readonly Broadcast[], json: boolean): Promise<boolean> 
 
 function hint(which: string, flag: string): void {
   process.stderr.write(`${which} messages: ${flag}\n`)
-}
-
-function explained(error: unknown): unknown {
-  if (error instanceof BadOption) return CliFailure.usage(error.message, 'jwp history --help')
-  if (error instanceof NotAllowed)
-    return CliFailure.refused(error.message, 'log in (-u, -s) as a user with subscribe permission')
-  if (error instanceof Refused) return CliFailure.refused(error.message)
-  if (error instanceof Error && error.name === 'TimeoutError')
-    return CliFailure.unreachable(`no answer within ${pageTimeoutMs / 1_000} seconds`, 'jwp tree')
-  return error
 }

@@ -2,51 +2,93 @@
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
-import type { Receipt } from '@jwp/client'
+import { MessageRefused, type Activity, type Receipt } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
+import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
 import { logIn, type LoginSettings } from './log-in.js'
-import { complain, publishInput, sendExactly } from './publish-input.js'
+import { complain, publishInput, sendExactly, standardInput } from './publish-input.js'
 import { activityOfTypedLine } from './typed-line.js'
 
 export interface PubSettings extends Omit<LoginSettings, 'presence'> {
   readonly topic: string
   /** Keep it as the last one of its topic. */
   readonly retain: boolean
+  /** As for `connection.send`. */
+  readonly ifLast: string | null | undefined
+  readonly expirySeconds: number | undefined
   /** The text, or else the whole input, is the payload. */
   readonly raw: boolean
-  /** Undefined: each line of the input is one. */
+  /** Undefined: the messages come from standard input. */
   readonly text: string | undefined
   /** Print the place of each. */
   readonly json: boolean
 }
 
 /** @throws CliFailure for what is no activity, and when it cannot connect */
-export async function runPub({ topic, retain, raw, text, json, ...login }: PubSettings): Promise<void> {
+export async function runPub({
+  topic,
+  retain,
+  ifLast,
+  expirySeconds,
+  raw,
+  text,
+  json,
+  ...login
+}: PubSettings): Promise<void> {
   if (text?.includes('\ufffd') === true && !areArgumentsUtf8())
     throw CliFailure.usage('the message is not valid UTF-8', `jwp pub ${topic} --raw <FILE`)
   const payload = raw ? (text ?? (await buffer(process.stdin))) : undefined
-  const activity = raw || text === undefined ? undefined : activityOfTypedLine(text)
-  if (!raw && text !== undefined && activity === undefined)
-    throw CliFailure.usage(
-      `neither plain text nor a JSON object: ${text}`,
-      `jwp pub ${topic} '{"text":"hello"}'`,
-    )
+  const isSingle = !raw && (text !== undefined || ifLast !== undefined)
+  const single = isSingle ? await singleMessage(topic, text) : undefined
   const connection = await logIn({ ...login, presence: false, broadcasts: false })
   const requests = endRequests()
   connection.once('closed', () => requests.end())
-  const show = ({ epoch, index, timestamp }: Receipt): void => {
-    if (json) process.stdout.write(`${JSON.stringify({ epoch, index, timestamp })}\n`)
+  const show = ({ epoch, index, timestamp, cursor }: Receipt): void => {
+    if (json) process.stdout.write(`${JSON.stringify({ epoch, index, timestamp, cursor })}\n`)
   }
-  const fail = (error: Error): void => complain(error.message)
-  if (payload !== undefined) await connection.sendRaw(topic, payload, { retain }).then(show, fail)
-  else if (activity === undefined) {
-    const { underWay } = await publishInput(connection, { topic, retain }, requests.signal, show)
+  const options = {
+    retain,
+    ...(ifLast !== undefined && { ifLast }),
+    ...(expirySeconds !== undefined && { expirySeconds }),
+  }
+  if (payload !== undefined) await connection.sendRaw(topic, payload, options).then(show, fail)
+  else if (single === undefined) {
+    const { underWay } = await publishInput(connection, { topic, ...options }, requests.signal, show)
     if (!requests.signal.aborted) await Promise.all(underWay)
-  } else await sendExactly(connection, activity, text!, { topic, retain }).then(show, fail)
+  } else await sendExactly(connection, single.activity, single.text, { topic, ...options }).then(show, fail)
   await connection.close()
   requests.ignore()
   if (connection.error) throw connection.error
+}
+
+/** The argument, or else the only message of standard input. @throws CliFailure */
+async function singleMessage(
+  topic: string,
+  text: string | undefined,
+): Promise<{ readonly activity: Activity; readonly text: string }> {
+  const example = `jwp pub ${topic} '{"text":"hello"}'`
+  if (text !== undefined) {
+    const activity = activityOfTypedLine(text)
+    if (activity === undefined)
+      throw CliFailure.usage(`neither plain text nor a JSON object: ${text}`, example)
+    return { activity, text }
+  }
+  const messages = []
+  for await (const message of standardInput(new AbortController().signal)) {
+    if ('error' in message) throw CliFailure.failed(message.error)
+    if (messages.push(message) > 1) break
+  }
+  if (messages.length !== 1)
+    throw CliFailure.usage('with --if-last, the input must be exactly one message', example)
+  return messages[0]!
+}
+
+function fail(error: Error): void {
+  const text = error.message.replace('ifLast', '--if-last')
+  if (!(error instanceof MessageRefused && error.reason === 'conflict')) return complain(text)
+  complain(error.cursor === undefined ? text : `${text}; the current cursor is ${error.cursor ?? 'none'}`)
+  process.exitCode = exitCodes.conflict
 }
 
 /** Node has replaced the invalid bytes of its arguments. Only Linux shows the original ones. */

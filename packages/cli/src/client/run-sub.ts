@@ -25,6 +25,7 @@ export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly forget: boolean
   /** Join this consumer group, with the only filter. */
   readonly group: string | undefined
+  readonly removals: boolean
 }
 
 /** Ends when it has printed enough, at a signal, or with its reader. */
@@ -36,6 +37,7 @@ export async function runSub({
   from,
   forget,
   group,
+  removals,
   ...login
 }: SubSettings): Promise<void> {
   // A device has its filters for good: what comes while this program does not run is printed by the next one.
@@ -52,8 +54,10 @@ export async function runSub({
   connection.on('warning', complain)
   const palette = paletteFor(process.stdout, process.env)
   const lineOf = (broadcast: Broadcast): string | Uint8Array => {
-    if (raw) return rawLine(payloadOf(broadcast))
-    const { activity, time, topic } = broadcast
+    if (raw) return rawLine(removals && broadcast.removed ? new Uint8Array() : payloadOf(broadcast))
+    const { activity, time, topic, removed } = broadcast
+    if (removals && removed !== undefined && !json)
+      return `${visibleText(topic!)}: retained message removed (${removed})\n`
     return `${json ? broadcastLine(broadcast) : drawActivity(activity, time.getTime(), palette, topic) + drawDeadLetter(broadcast)}\n`
   }
   const announce = (): void => {
@@ -69,7 +73,11 @@ export async function runSub({
     })
     return checkCount(requests.received, jobs, count)
   }
-  const subscription = connection.subscribe(filters, { durable, ...(from === undefined ? {} : { from }) })
+  const subscription = connection.subscribe(filters, {
+    durable,
+    removals,
+    ...(from === undefined ? {} : { from }),
+  })
   const end = (): void => (durable && !forget ? void connection.close() : subscription.unsubscribe())
   done.signal.addEventListener('abort', end)
   await subscription.ready.catch(() => undefined)

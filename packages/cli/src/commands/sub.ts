@@ -50,6 +50,12 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       excludes: ['last', 'from', 'device'],
       help: 'Join this consumer group, and print only a share of the messages',
     },
+    removals: {
+      flag: 'removals',
+      kind: toggle,
+      excludes: ['group'],
+      help: 'Also print a line when a retained message expires or is purged',
+    },
     forget: {
       flag: 'forget',
       kind: toggle,
@@ -63,7 +69,10 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
       help: 'Exit after this many messages',
     },
   },
-  async run({ json, raw, count, forget, group, last, from: time, ...login }, { flags, argv: filters }) {
+  async run(
+    { json, raw, count, forget, group, removals, last, from: time, ...login },
+    { flags, argv: filters },
+  ) {
     for (const filter of filters) {
       const whyNot = whyNoFilter(filter)
       if (whyNot !== undefined)
@@ -81,6 +90,16 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     const from = last !== undefined ? { last } : time !== undefined ? { time } : undefined
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { runSub } = await import('../client/run-sub.js')
-    await runSub({ ...loginFromFlags(login, flags), filters, json, raw, count, from, forget, group })
+    await runSub({
+      ...loginFromFlags(login, flags),
+      filters,
+      json,
+      raw,
+      count,
+      from,
+      forget,
+      group,
+      removals,
+    })
   },
 })

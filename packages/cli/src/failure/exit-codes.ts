@@ -16,6 +16,10 @@ export const exitCodes = {
   unreachable: 5,
   /** `jwp history` printed what the server has, but messages may be missing. */
   incomplete: 6,
+  /** The condition of `jwp pub --if-last` did not hold. Nothing was published. */
+  conflict: 7,
+  /** `jwp get`: the topic has no retained message. */
+  notFound: 8,
   /** A second Ctrl-C (128 + SIGINT). */
   interrupted: 130,
 } as const

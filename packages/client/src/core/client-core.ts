@@ -23,6 +23,7 @@ import { Publishing } from './publishing.js'
 import { ReadFlow } from './read-flow.js'
 import { Receiving } from './receiving.js'
 import { refusalCodeOf } from './refusal-code.js'
+import { RemovalWatches } from './removal-watches.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
 import { ReturnedLines } from './returned-lines.js'
@@ -59,6 +60,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #presence: Presence
   readonly #renewal: Renewal
   readonly #history: HistoryPages
+  readonly #removals: RemovalWatches
   readonly #consuming: Consuming
   readonly #rooms: Rooms
   readonly #login: Login
@@ -84,6 +86,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       liveness: this.#liveness,
       own: this.#own,
       serverHasTopics: () => this.#login.serverHasTopics,
+      serverHasRetained: () => this.#login.serverHasRetained,
       publisher: () => this.#login.session?.publisher,
     }
     const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#lineIsOver() }))
@@ -104,14 +107,15 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     }))
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
     const rooms = (this.#rooms = new Rooms({ ...shared, subscribing }))
-    this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing, rooms })
+    const history = (this.#history = new HistoryPages(shared))
+    const removals = (this.#removals = new RemovalWatches({ ...shared, history }))
+    this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing, rooms, removals })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
     const renewal = (this.#renewal = new Renewal({
       ...shared,
       isOnline: () => this.isOnline,
       logInAgain: (why) => search.comeBack(why),
     }))
-    const history = (this.#history = new HistoryPages(shared))
     const consuming = (this.#consuming = new Consuming(shared))
     this.#login = new Login({
       ...shared,
@@ -168,11 +172,16 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     else if (input.type === 'renew') {
       this.#renewal.request(input.call)
       this.#renewal.stop('the connection is closed')
-    } else if (input.type === 'history') {
+    } else if (input.type === 'history' || input.type === 'retained') {
       const outcome = { info: 'the connection is closed', code: undefined }
-      this.#outbox.push({ type: 'history', id: input.request.id, outcome })
+      this.#outbox.push({
+        type: 'history',
+        id: input.type === 'history' ? input.request.id : input.id,
+        outcome,
+      })
     }
     if (!this.#closing.hasLoggedOut && this.#search.phase.is !== 'stopped') this.#rooms.flush()
+    this.#removals.flush(this.isOnline && !this.#closing.hasLoggedOut)
     this.#adjustReading()
     this.#returnLines()
     this.#promisedMs = this.nextDeadlineMs()
@@ -190,6 +199,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
           this.#liveness.nextDeadlineMs(),
           this.#progress.nextDeadlineMs(),
           this.#renewal.nextDeadlineMs(),
+          this.#removals.nextDeadlineMs(),
           consumingMs,
         )
     return deadlineMs === Infinity ? undefined : deadlineMs
@@ -224,7 +234,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         if (this.#consuming.expectsJob) return this.#consuming.job(undefined)
         return input.isHistory === true ? this.#history.unreadable() : this.#receiving.unreadable(input)
       case 'history':
-        return this.#history.request(input.request)
+        return this.#history.request({ command: 'HISTORY', ...input.request })
+      case 'retained':
+        return this.#history.request({ command: 'READ_RETAINED', id: input.id, topic: input.topic })
+      case 'watch-removals':
+        return this.#removals.watch(input.subscription, input.filters)
       case 'cancel-history':
         return this.#history.cancel(input.id)
       case 'publish':
@@ -232,9 +246,12 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
           ? this.#outbox.failed(input.ticket, false, 'the connection is closing')
           : this.#publishing.publish(input)
       case 'subscribe':
+        return this.#subscribing.choose(input)
       case 'unsubscribe':
+        if (input.subscription !== undefined) this.#removals.end(input.subscription)
         return this.#subscribing.choose(input)
       case 'suspend':
+        this.#removals.suspend(input.subscription)
         return this.#subscribing.suspend(input.subscription)
       case 'resume':
         return this.#subscribing.resume(input.subscription)
@@ -283,7 +300,12 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#rooms.answered(name, fields)
       case 'ROOMS_RESET':
         return this.#rooms.reset()
+      case 'RETAINED_REMOVED':
+        return this.#removals.removed(fields)
+      case 'RETAINED_PURGED':
+        return this.#removals.checkAll('purged')
       case 'HISTORY_END':
+      case 'RETAINED_END':
         return this.#history.ended(fields)
       case 'HISTORY_FAILED':
         return this.#history.failed(fields)

@@ -11,6 +11,7 @@ import type {
   NotPublishedReason,
   PastMark,
   PublisherId,
+  RetainMark,
   Timestamp,
   Refusal,
   RefusalCode,
@@ -36,6 +37,10 @@ export interface Broadcast {
   readonly own: boolean
   /** Why it comes although it was said before the subscription began; undefined: it is new. */
   readonly past: PastMark | undefined
+  /** It was published to become its topic's retained message, or to clear it. */
+  readonly retain?: RetainMark
+  /** It is no message, but reports that the retained message with this position is gone. */
+  readonly removed?: 'cleared' | 'expired' | 'purged' | 'unknown'
   readonly deadLetter?: DeadLetter
   /** Its encoded properties, and the verdict on their response topic, as in `MessageMeta`. */
   readonly props?: string
@@ -56,6 +61,8 @@ export type HistoryOutcome =
       readonly after: string
       readonly more: boolean
       readonly gap: HistoryGap | undefined
+      /** For a request for retained messages: the topics that have none. */
+      readonly absent?: readonly string[]
     }
   /** `code` undefined: the connection has ended. */
   | { readonly info: string; readonly code: RefusalCode | undefined }
@@ -161,6 +168,8 @@ export type ClientEffect =
       /** Of the refusal that stopped the client. */
       readonly code?: RefusalCode
       readonly reason?: NotPublishedReason | 'conflict'
+      /** With a conflict: as in `MessagePlace`. */
+      readonly current?: string | null
     }
   /** To `change-secret`. `failure` undefined: the new one counts. `mayHaveHappened`: or it may count later. */
   | {

@@ -1,12 +1,17 @@
-/** Requests for pages of history. They bypass the stream, and are repeated at the next server after a failover. */
-import type { PublisherId, RefusalCode } from '@jwp/protocol'
+/**
+ * Requests for pages of history and for retained messages. They bypass the stream, and are repeated at the next server
+ * after a failover.
+ */
+import type { ClientCommand, PublisherId, RefusalCode } from '@jwp/protocol'
 import type { Broadcast, HistoryOutcome } from './effects.js'
-import type { HistoryRequest } from './inputs.js'
 import type { Outbox } from './outbox.js'
 import { refusalCodeOf } from './refusal-code.js'
-import { broadcastOf, infoOf, type Fields } from './server-lines.js'
+import { broadcastOf, filtersOf, infoOf, type Fields } from './server-lines.js'
+
+type Request = Extract<ClientCommand, { command: 'CHECK_RETAINED' | 'HISTORY' | 'READ_RETAINED' }>
 
 export interface HistoryPagesNeeds {
+  readonly own: { readonly settledUpTo: number }
   readonly outbox: Pick<Outbox, 'push' | 'send'>
   readonly publisher: () => PublisherId | undefined
 }
@@ -16,10 +21,13 @@ const maxInFlight = 16
 
 export class HistoryPages {
   readonly #needs: HistoryPagesNeeds
-  readonly #open = new Map<number, HistoryRequest>()
+  readonly #open = new Map<number, Request>()
+  /** For the core's own requests, whose outcome is no effect. */
+  readonly #callbacks = new Map<number, (outcome: HistoryOutcome) => void>()
   /** Sent on this connection and unanswered, including cancelled ones. */
   readonly #inFlight = new Set<number>()
-  #server: 'none' | 'without-history' | 'with-history' = 'none'
+  /** Undefined while offline. */
+  #server: { readonly hasHistory: boolean; readonly hasRetained: boolean } | undefined
   /** Of the page that the next HISTORY_END ends. */
   #messages: Broadcast[] = []
   #hasUnreadable = false
@@ -28,11 +36,13 @@ export class HistoryPages {
     this.#needs = needs
   }
 
+  /** The program waits for an answer. */
   get isAwaiting(): boolean {
-    return this.#open.size > 0
+    return this.#open.size > this.#callbacks.size
   }
 
-  request(request: HistoryRequest): void {
+  request(request: Request, onOutcome?: (outcome: HistoryOutcome) => void): void {
+    if (onOutcome !== undefined) this.#callbacks.set(request.id, onOutcome)
     this.#open.set(request.id, request)
     this.#send()
   }
@@ -41,13 +51,13 @@ export class HistoryPages {
     this.#open.delete(id)
   }
 
-  loggedIn(hasHistory: boolean): void {
-    this.#server = hasHistory ? 'with-history' : 'without-history'
+  loggedIn(hasHistory: boolean, hasRetained: boolean): void {
+    this.#server = { hasHistory, hasRetained }
     this.#send()
   }
 
   disconnected(): void {
-    this.#server = 'none'
+    this.#server = undefined
     this.#inFlight.clear()
     this.#messages = []
     this.#hasUnreadable = false
@@ -63,7 +73,7 @@ export class HistoryPages {
     this.#hasUnreadable = true
   }
 
-  ended({ id, before, after, more, gap }: Fields): void {
+  ended({ id, before, after, more, gap, absent }: Fields): void {
     const isShort = gap !== undefined || this.#hasUnreadable
     this.#hasUnreadable = false
     this.#answered(id, {
@@ -72,6 +82,7 @@ export class HistoryPages {
       after: String(after),
       more: more === true,
       gap: gap === 'catching-up' ? gap : isShort ? 'removed' : undefined,
+      ...(absent !== undefined && { absent: filtersOf({ filters: absent }) }),
     })
   }
 
@@ -91,18 +102,28 @@ export class HistoryPages {
   }
 
   #settle(id: number, outcome: HistoryOutcome): void {
-    if (this.#open.delete(id)) this.#needs.outbox.push({ type: 'history', id, outcome })
+    if (!this.#open.delete(id)) return
+    const callback = this.#callbacks.get(id)
+    this.#callbacks.delete(id)
+    if (callback === undefined) this.#needs.outbox.push({ type: 'history', id, outcome })
+    else callback(outcome)
   }
 
   #send(): void {
-    if (this.#server === 'none') return
-    if (this.#server === 'without-history')
-      return this.fail('this server does not support history: upgrade it', 'unknown-command')
+    if (this.#server === undefined) return
+    const { outbox, own } = this.#needs
+    const { hasHistory, hasRetained } = this.#server
     for (const [id, request] of this.#open) {
       if (this.#inFlight.size >= maxInFlight) return
       if (this.#inFlight.has(id)) continue
-      this.#inFlight.add(id)
-      this.#needs.outbox.send({ command: 'HISTORY', ...request })
+      const isHistory = request.command === 'HISTORY'
+      if (isHistory ? hasHistory : hasRetained) {
+        this.#inFlight.add(id)
+        outbox.send(request.command === 'READ_RETAINED' ? { ...request, afterId: own.settledUpTo } : request)
+      } else {
+        const info = `this server does not support ${isHistory ? 'history' : 'reading retained messages'}: upgrade it`
+        this.#settle(id, { info, code: 'unknown-command' })
+      }
     }
   }
 }

@@ -71,6 +71,8 @@ export type ClientInput =
     }
   /** Answered by `history` with the same id, unless it is cancelled. */
   | { readonly type: 'history'; readonly request: HistoryRequest }
+  /** Reads a retained message. It is answered and cancelled like `history`, and shares its ids. */
+  | { readonly type: 'retained'; readonly id: number; readonly topic: string }
   | { readonly type: 'cancel-history'; readonly id: number }
   /** `topic` undefined: it is for everybody. */
   | {
@@ -84,6 +86,8 @@ export type ClientInput =
       readonly isRaw?: boolean
       /** With `retain`: only if this is the cursor of the retained message; null: if there is none. */
       readonly ifLast?: string | null | undefined
+      /** With a topic: MQTT's Message Expiry Interval. */
+      readonly expirySeconds?: number | undefined
       /** With a topic: it is a request, whose caller waits for this long. */
       readonly timeoutMs?: number | undefined
       /** With a topic. The caller must not change them afterwards. */
@@ -105,6 +109,8 @@ export type ClientInput =
       /** Of `subscribe`: these go on where an earlier program was, so what they match comes by itself. */
       readonly ongoing?: readonly string[]
     }
+  /** Precedes `subscribe`: that subscription is also told when a retained message that it has received is removed. */
+  | { readonly type: 'watch-removals'; readonly subscription: number; readonly filters: readonly string[] }
   /** Its user wants another secret. Answered by `secret-answered`. */
   | { readonly type: 'change-secret'; readonly secret: string; readonly newSecret: string }
   /** Renews the login with fresh credentials. Answered by `renewed`. */

@@ -44,6 +44,7 @@ export interface LoginNeeds {
     | 'hasRawFrom'
     | 'hasPropertiesFrom'
     | 'hasWithdrawnFrom'
+    | 'needsRetainedFrom'
     | 'settledUpTo'
     | 'canResumeAt'
     | 'resumeAt'
@@ -75,6 +76,7 @@ export class Login {
   #serverHasTopics = false
   #serverHasRaw = false
   serverHasProperties = false
+  serverHasRetained = false
   isServerStrict = false
   serverConfirmsLogout = false
 
@@ -139,6 +141,7 @@ export class Login {
     this.#serverHasTopics = welcome.hasTopics
     this.#serverHasRaw = welcome.hasRaw
     this.serverHasProperties = welcome.hasProperties === true
+    this.serverHasRetained = welcome.hasRetained === true
     this.serverConfirmsLogout = welcome.hasLogout === true
     this.isServerStrict = welcome.isStrict === true
     const lacking = this.#lacking(welcome)
@@ -154,11 +157,19 @@ export class Login {
   }
 
   /** What we cannot do without, and this server does not know. */
-  #lacking({ hasTopics, hasRefusals, hasRaw, hasProperties, expect }: Welcome): string | undefined {
+  #lacking({
+    hasTopics,
+    hasRefusals,
+    hasRaw,
+    hasProperties,
+    hasRetained,
+    expect,
+  }: Welcome): string | undefined {
     const { own, subscribing, options } = this.#needs
     if (!hasRefusals && own.hasWithdrawnFrom(expect)) return 'refusals'
     if (!hasRaw && own.hasRawFrom(expect)) return 'raw payloads'
     if (!hasProperties && own.hasPropertiesFrom(expect)) return 'message properties'
+    if (!hasRetained && own.needsRetainedFrom(expect)) return 'expirySeconds, or ifLast with a raw payload'
     if (hasTopics) return undefined
     // There, a message for a few would go to everybody.
     if (own.hasTopics || !subscribing.isEmpty) return 'topics'
@@ -194,7 +205,7 @@ export class Login {
     this.#beforeRestore = undefined
     this.#wasOnline = true
     this.#needs.ownSecret.loggedIn()
-    this.#needs.history.loggedIn(welcome.hasHistory)
+    this.#needs.history.loggedIn(welcome.hasHistory, this.serverHasRetained)
     this.#needs.consuming.loggedIn(welcome.hasGroups)
     this.#needs.rooms.loggedIn(welcome.hasRooms === true)
     // Else the next login would be told of the same loss.

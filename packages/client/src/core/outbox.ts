@@ -6,6 +6,10 @@ import type { Ticket } from './inputs.js'
 export class Outbox {
   #effects: ClientEffect[] = []
 
+  get pending(): readonly ClientEffect[] {
+    return this.#effects
+  }
+
   push(effect: ClientEffect): void {
     this.#effects.push(effect)
   }

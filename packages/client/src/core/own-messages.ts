@@ -31,6 +31,7 @@ export interface OwnMessage {
   /** A request: when its caller stops waiting. */
   readonly untilMs?: number | undefined
   readonly ifLast?: string | null | undefined
+  readonly expirySeconds?: number | undefined
   readonly properties?: MessageProperties | undefined
   /** Length of its JSON. */
   readonly bytes: number
@@ -45,6 +46,7 @@ export interface NumberedMessage {
   readonly isRaw?: true
   readonly untilMs?: number
   readonly ifLast?: string | null
+  readonly expirySeconds?: number
   readonly properties?: MessageProperties
   /** Nothing is published under this number any more. */
   readonly isWithdrawn: boolean
@@ -113,6 +115,11 @@ export class OwnMessages {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ properties }) => properties)
   }
 
+  /** Such a server must have the feature `retained`. */
+  needsRetainedFrom(expect: number): boolean {
+    return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(needsRetainedFeature)
+  }
+
   /** All up to here are acknowledged. */
   get settledUpTo(): number {
     return this.#settledUpTo
@@ -165,6 +172,7 @@ export class OwnMessages {
         isRaw,
         untilMs,
         ifLast,
+        expirySeconds,
         properties,
         bytes,
         refusal,
@@ -182,6 +190,7 @@ export class OwnMessages {
         isWithdrawn: refusal !== undefined,
         ...(isRaw && { isRaw }),
         ...(properties && { properties }),
+        ...(expirySeconds !== undefined && { expirySeconds }),
         ...(untilMs !== undefined && { untilMs }),
         ...(ifLast !== undefined && { ifLast }),
       })
@@ -337,6 +346,14 @@ export class OwnMessages {
     this.#firstId += count
   }
 }
+
+/** A server without that feature would ignore the expiry or the condition. */
+export const needsRetainedFeature = ({
+  expirySeconds,
+  ifLast,
+  isRaw,
+}: Pick<OwnMessage, 'expirySeconds' | 'ifLast' | 'isRaw'>): boolean =>
+  expirySeconds !== undefined || (isRaw === true && ifLast !== undefined)
 
 /** Its publisher has been told. */
 const isSurelyRefused = (message: OwnMessage | undefined): boolean => message?.refusal?.isDoubtful === false

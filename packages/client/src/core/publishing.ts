@@ -14,7 +14,7 @@ import type { ClientInput, Ticket } from './inputs.js'
 import type { Liveness } from './liveness.js'
 import type { ClientOptions } from './options.js'
 import type { Outbox } from './outbox.js'
-import type { Abandoned, OwnMessages } from './own-messages.js'
+import { needsRetainedFeature, type Abandoned, type OwnMessages } from './own-messages.js'
 import type { RetryBudget } from './retry-budget.js'
 import { isCount, messagePlacesOf, refusalOf, type Fields } from './server-lines.js'
 import type { ServerSearch } from './server-search.js'
@@ -31,6 +31,7 @@ export interface PublishingNeeds {
   readonly serverHasTopics: () => boolean
   readonly serverHasRaw: () => boolean
   readonly serverHasProperties: () => boolean
+  readonly serverHasRetained: () => boolean
   readonly isServerStrict: () => boolean
   /** The session is given up, and another one begins. */
   readonly beginAnew: () => void
@@ -57,10 +58,11 @@ export class Publishing {
     retain = false,
     isRaw,
     ifLast,
+    expirySeconds,
     timeoutMs,
     properties,
   }: Extract<ClientInput, { type: 'publish' }>): void {
-    const { outbox, own, time } = this.#needs
+    const { outbox, own, time, search, serverHasRetained } = this.#needs
     const untilMs = timeoutMs === undefined ? undefined : time.nowMs + Math.min(timeoutMs, maxTimeoutMs)
     const copy = copyActivity(
       activity,
@@ -72,6 +74,16 @@ export class Publishing {
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
     else if (
+      search.isOnline &&
+      !serverHasRetained() &&
+      needsRetainedFeature({ expirySeconds, ifLast, isRaw })
+    )
+      outbox.failed(
+        ticket,
+        false,
+        'this server does not support expirySeconds, or ifLast with a raw payload: upgrade it',
+      )
+    else if (
       !own.add({
         ticket,
         activity: copy.activity,
@@ -80,6 +92,7 @@ export class Publishing {
         isRaw,
         untilMs,
         ifLast,
+        expirySeconds,
         properties,
         bytes: copy.bytes,
       })
@@ -113,6 +126,8 @@ export class Publishing {
         ...(topic === undefined ? {} : { topic }),
         ...(retain ? { retain } : {}),
         ...(properties && { properties }),
+        ...(ifLast !== undefined && { ifLast }),
+        ...(message.expirySeconds !== undefined && { expirySeconds: message.expirySeconds }),
       }
       // What is left of the wait, so that no clocks need to agree.
       const timeout = untilMs !== undefined && { timeoutMs: Math.max(0, Math.ceil(untilMs - time.nowMs)) }
@@ -131,7 +146,6 @@ export class Publishing {
               id,
               ...about,
               ...timeout,
-              ...(ifLast !== undefined && { ifLast }),
               activity,
             },
       )
@@ -189,7 +203,8 @@ export class Publishing {
     if (ackLevels.indexOf(level) >= ackLevels.indexOf(options.ackLevel))
       for (const { ticket, id: settled, refusal, isConditional } of own.settle(id)) {
         const place = placeOf(settled, places)
-        const isConflict = isConditional && pieceOf(settled, places)?.conflict === true
+        const piece = isConditional && pieceOf(settled, places)
+        const isConflict = piece?.conflict === true
         if (isConditional && place !== undefined) own.decided(settled, isConflict ? conflictInfo : undefined)
         // What has a place was published, by an earlier server.
         if (refusal !== undefined && place === undefined) outbox.failed(ticket, true, refusal.info)
@@ -202,6 +217,7 @@ export class Publishing {
             mayHaveHappened: false,
             info: conflictInfo,
             reason: 'conflict',
+            ...(piece.current !== undefined && { current: piece.current }),
           })
         else outbox.push({ type: 'settled', ticket, id: settled, level, place })
       }

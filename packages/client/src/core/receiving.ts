@@ -8,6 +8,7 @@ import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
 import type { Publishing } from './publishing.js'
 import type { ReadFlow } from './read-flow.js'
+import type { RemovalWatches } from './removal-watches.js'
 import type { Subscribing } from './subscribing.js'
 import type { ReturnedLines } from './returned-lines.js'
 import { broadcastOf, epochOf, isCount, lineageOf, linePositionOf, type Fields } from './server-lines.js'
@@ -24,6 +25,7 @@ export interface ReceivingNeeds {
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'cameBack'>
   readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'missed' | 'takerOf'>
+  readonly removals: Pick<RemovalWatches, 'checkAll' | 'repeated'>
   readonly rooms: Pick<Rooms, 'live' | 'reset' | 'retained'>
   /** Under which name the log knows what we publish. */
   readonly publisher: () => PublisherId | undefined
@@ -70,6 +72,7 @@ export class Receiving {
             ...{ type: 'deliver', broadcast: { ...broadcast, past: 'replayed' }, bytes },
             subscription,
           })
+      if (!isNew && broadcast.retain === 'keep') this.#needs.removals.repeated(broadcast)
       if (isNew) {
         progress.handedOut(broadcast)
         outbox.push({ type: 'deliver', broadcast, bytes })
@@ -101,6 +104,7 @@ export class Receiving {
     if (!isCount(from) || !isCount(to) || !isCount(missed) || standing === undefined)
       return search.leave('a gap without a log index')
     this.#needs.rooms.reset()
+    this.#needs.removals.checkAll('unknown')
     if (readFlow.hasSkipped) return
     progress.jumpTo(standing, from)
     if (missed > 0) this.#needs.subscribing.missed(from, to, false)

@@ -55,6 +55,7 @@ export interface Welcome {
   readonly hasLogout?: true
   readonly hasRooms?: true
   readonly hasProperties?: true
+  readonly hasRetained?: true
   readonly isStrict?: true
   /** Backlog to us, and kept no longer. */
   readonly missed: number
@@ -101,6 +102,7 @@ export function welcomeOf(fields: Fields): Welcome | undefined {
     ...(has('logout') && { hasLogout: true }),
     ...(has('rooms') && { hasRooms: true }),
     ...(has('properties') && { hasProperties: true }),
+    ...(has('retained') && { hasRetained: true }),
     ...(fields['strict'] === true && { isStrict: true }),
     missed: isCount(missed) ? missed : 0,
     missedAfter: isCount(missedAfter) ? missedAfter : 0,
@@ -127,7 +129,7 @@ export function refusalOf(
 }
 
 export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broadcast | undefined {
-  const { activity, topic, epoch, index, timestamp, publisher, n } = fields
+  const { activity, topic, epoch, index, timestamp, publisher, n, retain } = fields
   if (typeof activity !== 'object' || activity === null || Array.isArray(activity)) return undefined
   if (
     typeof epoch !== 'string' ||
@@ -151,6 +153,7 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
     index,
     own: own !== undefined && isSameSession(publisher, own),
     past: pastMarkOf(fields),
+    ...((retain === 'keep' || retain === 'clear') && { retain }),
     ...(deadLetter && { deadLetter }),
     ...(typeof props === 'string' && { props, ...(typeof mayReply === 'boolean' && { mayReply }) }),
   }

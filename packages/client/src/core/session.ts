@@ -43,6 +43,7 @@ export function loginCommand(
       'logout',
       'rooms',
       'properties',
+      'retained',
       ...(presence ? (['presence'] as const) : []),
       ...(cursors === true && device !== undefined ? (['cursors'] as const) : []),
     ],

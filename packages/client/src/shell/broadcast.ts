@@ -37,6 +37,14 @@ export interface Broadcast<T = Activity> extends MessageProperties {
    * `retained` if it is the topic's retained message. Undefined for a live message.
    */
   readonly past: 'replayed' | 'retained' | undefined
+  /** It was published with `retain`, to set or clear its topic's retained message. Absent for a plain message. */
+  readonly retain?: true
+  /**
+   * The topic no longer has a retained message. Every subscriber gets a message that has `cleared` it. With the option
+   * `removals`, a subscription also hears of other removals: their `activity` is empty, `past` is `retained`, and the
+   * other fields describe the message that is gone.
+   */
+  readonly removed?: 'cleared' | 'expired' | 'purged' | 'unknown'
   /** Only under `$dead/`: why the job has failed, and which message it was. */
   readonly deadLetter?: DeadLetter
   /** Only on a request: where `respond` sends the reply. */
@@ -61,6 +69,8 @@ export function shownBroadcast(positioned: PositionedBroadcast): Broadcast {
     n,
     own,
     past,
+    ...((positioned.retain !== undefined || past === 'retained') && { retain: true }),
+    ...(positioned.retain === 'clear' && { removed: positioned.removed ?? 'cleared' }),
     ...(deadLetter && { deadLetter }),
     ...(positioned.props !== undefined && receivedProperties(positioned.props, positioned.mayReply)),
   }

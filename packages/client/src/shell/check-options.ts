@@ -12,7 +12,7 @@ import {
   whyNoTopic,
 } from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
-import { parseCursor, roomLimits, whyNoRoom } from '@jwp/protocol/internal'
+import { parseCursor, roomLimits, whyNoExpiry, whyNoRoom } from '@jwp/protocol/internal'
 import type { ConnectOptions } from './connect-options.js'
 import type { ConsumeOptions } from './consume-options.js'
 import { BadOption } from './errors.js'
@@ -46,29 +46,33 @@ export const checkRegisterOptions = (options: unknown): void => {
 
 /** @throws BadOption */
 export const checkSendOptions = (options: unknown): void => {
-  checkAll(
-    'send',
-    { withinMs: 5_000 },
-    { topic: topicName, retain: flag, ifLast: condition, withinMs: milliseconds, ...propertyChecks },
-    options,
-  )
-  const { topic, retain, ifLast } = options as { topic?: string; retain?: boolean; ifLast?: unknown }
-  // An undefined cursor must not turn a compare-and-set into a plain write.
-  if ('ifLast' in (options as object)) condition(ifLast, 'ifLast')
-  if (ifLast !== undefined && retain !== true) throw new BadOption('ifLast requires a topic and retain: true')
+  checkAll('send', { withinMs: 5_000 }, { topic: topicName, ...sendChecks }, options)
+  checkCondition(options)
+  const { topic, retain, expirySeconds } = options as Record<string, unknown>
   if (retain === true && topic === undefined)
     throw new BadOption(`retain requires a topic: send(activity, ${shown({ topic: 'lamp', retain: true })})`)
+  if (expirySeconds !== undefined && topic === undefined)
+    throw new BadOption('expirySeconds requires a topic')
 }
 
 /** @throws BadOption */
 export function checkRawOptions(topic: unknown, options: unknown): void {
   topicName(topic, 'sendRaw')
-  checkAll(
-    'sendRaw',
-    { withinMs: 5_000 },
-    { retain: flag, withinMs: milliseconds, ...propertyChecks },
-    options,
-  )
+  checkAll('sendRaw', { withinMs: 5_000 }, sendChecks, options)
+  checkCondition(options)
+}
+
+function checkCondition(options: { readonly retain?: unknown; readonly ifLast?: unknown }): void {
+  if (!('ifLast' in options)) return
+  // An undefined cursor must not turn a compare-and-set into a plain write.
+  condition(options.ifLast, 'ifLast')
+  if (options.retain !== true) throw new BadOption('ifLast requires a topic and retain: true')
+}
+
+/** @throws BadOption */
+export function checkRetainedRead(topic: unknown, options: unknown): void {
+  topicName(topic, 'retained')
+  checkAll('retained', {}, { signal }, options)
 }
 
 /** @throws BadOption */
@@ -96,7 +100,7 @@ export function checkSubscribeOptions(
   username: string,
   device: string | undefined,
 ): boolean {
-  checkAll('subscribe', { from: { last: 10 } }, { durable: flag, from: replayStart }, options)
+  checkAll('subscribe', { from: { last: 10 } }, { durable: flag, from: replayStart, removals: flag }, options)
   if (options.durable !== true) return false
   if (username === anonymous || device === undefined)
     throw new BadOption(
@@ -224,6 +228,19 @@ const isCursor = (value: unknown): boolean => typeof value === 'string' && parse
 const condition: Check = (value, option) => {
   if (value !== null && !isCursor(value))
     throw new BadOption(`${option} must be a message's cursor, or null for none, not ${shown(value)}`)
+}
+
+const expirySeconds: Check = (value, option) => {
+  const whyNot = whyNoExpiry(value)
+  if (whyNot !== undefined) throw new BadOption(`${option} ${whyNot}, not ${shown(value)}`)
+}
+
+const sendChecks = {
+  retain: flag,
+  ifLast: condition,
+  withinMs: milliseconds,
+  ...propertyChecks,
+  expirySeconds,
 }
 
 const replayStart: Check = (value, option) => {

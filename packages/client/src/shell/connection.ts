@@ -11,6 +11,7 @@ import {
   checkFilters,
   checkHistory,
   checkRawOptions,
+  checkRetainedRead,
   checkRoom,
   checkSecrets,
   checkRequestOptions,
@@ -54,6 +55,7 @@ interface SendOptions extends MessageProperties {
   topic?: string
   retain?: boolean
   ifLast?: string | null
+  expirySeconds?: number
   withinMs?: number
 }
 
@@ -240,7 +242,10 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * @param options.retain store it as the topic's retained message, for later subscribers; `{}` clears it (default:
    * false)
    * @param options.ifLast in strict mode, with `retain`: publish only if this is the cursor of the topic's retained
-   * message, or with null if there is none. Otherwise it throws MessageRefused with the reason `conflict`
+   * message, or with null if there is none. Otherwise it throws MessageRefused with the reason `conflict`, and the
+   * current `cursor`
+   * @param options.expirySeconds with `topic`: after this time the message is no longer retained, replayed or delivered
+   * from a backlog, as with MQTT's Message Expiry Interval (default: never)
    * @param options.contentType with `topic`: describes the payload, as in MQTT 5
    * @param options.userProperties with `topic`: application headers, as in MQTT 5
    * @param options.withinMs the timeout in milliseconds (default: none). On expiry it throws NotPublished if the
@@ -267,7 +272,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   sendRaw(
     topic: string,
     payload: string | Uint8Array,
-    options: MessageProperties & { retain?: boolean; withinMs?: number } = {},
+    options: Omit<SendOptions, 'topic'> = {},
   ): Promise<Receipt> {
     return new Promise((resolve, reject) => {
       checkRawOptions(topic, options)
@@ -281,7 +286,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     options: SendOptions & { timeoutMs?: number; correlationData?: string | undefined },
     isRaw: boolean,
   ): void {
-    const { topic, retain = false, ifLast, withinMs = Infinity, timeoutMs } = options
+    const { topic, retain = false, ifLast, expirySeconds, withinMs = Infinity, timeoutMs } = options
     const activity = isRaw ? rawActivityOf(payload) : (payload as Activity)
     const properties = wirePropertiesOf(options, options.correlationData)
     if (properties !== undefined && topic === undefined)
@@ -297,6 +302,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       topic,
       retain,
       ifLast,
+      expirySeconds,
       isRaw,
       timeoutMs,
       properties,
@@ -318,6 +324,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
    * a `{ time }`, a Date or Unix milliseconds; or those after a `{ cursor }` or a log position, `{ epoch, index }`,
    * such as a received broadcast. An existing durable subscription, or one restored by `resume`, ignores `from` and
    * continues from its own position
+   * @param options.removals also deliver a notice, with `removed` set, when a retained message that this subscription
+   * has received expires or is purged (default: false)
    * @throws BadOption for an invalid filter, or more than 1,024 filters
    * @example for await (const { topic, activity } of connection.subscribe('team/#')) console.log(topic, activity)
    * @example await connection.subscribe('orders/#', { durable: true }).forEach(({ activity }) => charge(activity))
@@ -330,7 +338,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const from = replayStartFrom(options.from)
     const chosen = checkFilters(filters, this.#readers.filters, 'subscribe', this.#rooms.size)
     if (durable && chosen.some(isMemberTopic)) throw new BadOption('subscribe: presence cannot be durable')
-    const subscription = this.#readers.subscribe(chosen, durable, from)
+    const subscription = this.#readers.subscribe(chosen, durable, from, options.removals)
     // A program that reads topics need not read the rest, and must not wait for it.
     this.#readers.endWait()
     return subscription as Subscription<T>
@@ -368,6 +376,24 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     options: HistoryOptions = {},
   ): Promise<HistoryPage<T>> {
     return this.#pages.read(checkHistory(filters, options), options) as Promise<HistoryPage<T>>
+  }
+
+  /**
+   * The topic's retained message, or undefined if it has none. Its `cursor` is the value for `ifLast`. The read sees this
+   * connection's acknowledged writes, and is linearizable in strict mode. It waits while the cluster cannot commit, and
+   * is repeated after a failover.
+   *
+   * @param options.signal cancels the read, which then rejects with the signal's reason
+   * @throws BadOption for an invalid topic, NotAllowed without permission to subscribe to it, Refused if the server is
+   * too old, NotConnected if the connection ends first
+   * @example const lamp = await connection.retained('lamp/kitchen')
+   */
+  async retained<T = Activity>(
+    topic: string,
+    options: Pick<HistoryOptions, 'signal'> = {},
+  ): Promise<Broadcast<T> | undefined> {
+    checkRetainedRead(topic, options)
+    return this.#pages.readRetained(topic, options.signal) as Promise<Broadcast<T> | undefined>
   }
 
   /**

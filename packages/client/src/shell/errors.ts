@@ -77,10 +77,13 @@ export class MessageRefused extends NotPublished {
   /**
    * @param reason `forbidden`: no permission to publish to the topic; `no-room`: a storage limit is reached;
    * `malformed`: the message is too large; `conflict`: its `ifLast` was not the topic's retained message
+   * @param cursor with `conflict`: the cursor of the topic's retained message, or null if it has none. It is undefined
+   * if the server is too old to tell
    */
   constructor(
     message: string,
     readonly reason: NotPublishedReason | 'conflict',
+    readonly cursor?: string | null,
   ) {
     super(message)
   }
@@ -101,7 +104,7 @@ export class NotAllowed extends ClientError {
   override readonly name = 'NotAllowed'
 }
 
-/** The servers repeatedly rejected this client's commands, or a server rejected `history`, `consume` or a room. */
+/** The servers repeatedly rejected this client's commands, or a server rejected a read, `consume` or a room. */
 export class Refused extends RefusalError {
   override readonly name = 'Refused'
 }

@@ -1,4 +1,4 @@
-/** The promises of `connection.history()`. */
+/** The promises of `connection.history()` and `connection.retained()`. */
 import type { Activity, HistoryGap } from '@jwp/protocol'
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
 import { shownBroadcast, type Broadcast } from './broadcast.js'
@@ -37,8 +37,33 @@ export class OpenPages {
 
   async read(filters: readonly string[], options: HistoryOptions): Promise<HistoryPage> {
     const { before, after, limit, broadcasts = false, signal } = options
-    signal?.throwIfAborted()
     const id = ++this.#lastId
+    const request = {
+      id,
+      filters,
+      broadcasts,
+      ...(limit && { limit }),
+      ...(before !== undefined && { before: boundOf(before) }),
+      ...(after !== undefined && { after: boundOf(after) }),
+    }
+    const { messages, gap, ...rest } = await this.#ask(id, { type: 'history', request }, signal)
+    const cursor = after === undefined ? rest.before : rest.after
+    return { messages: messages.map(shownBroadcast), cursor, ...rest, ...(gap && { gap }) }
+  }
+
+  async readRetained(topic: string, signal: HistoryOptions['signal']): Promise<Broadcast | undefined> {
+    const id = ++this.#lastId
+    const { messages, gap } = await this.#ask(id, { type: 'retained', id, topic }, signal)
+    if (gap !== undefined) throw new Refused('retained: the message cannot be parsed')
+    return messages[0] && shownBroadcast({ ...messages[0], past: 'retained' })
+  }
+
+  async #ask(
+    id: number,
+    input: ClientInput,
+    signal: HistoryOptions['signal'],
+  ): Promise<Exclude<Answer['outcome'], { info: string }>> {
+    signal?.throwIfAborted()
     const abort = (): void => {
       this.#handle({ type: 'cancel-history', id })
       this.#open.get(id)?.(undefined)
@@ -46,29 +71,17 @@ export class OpenPages {
     const outcome = await new Promise<Answer['outcome'] | undefined>((resolve) => {
       this.#open.set(id, resolve)
       signal?.addEventListener('abort', abort)
-      const request = {
-        id,
-        filters,
-        broadcasts,
-        ...(limit && { limit }),
-        ...(before !== undefined && { before: boundOf(before) }),
-        ...(after !== undefined && { after: boundOf(after) }),
-      }
-      this.#handle({ type: 'history', request })
+      this.#handle(input)
     })
     this.#open.delete(id)
     signal?.removeEventListener('abort', abort)
     if (outcome === undefined) throw signal!.reason
-    if ('info' in outcome) {
-      const { code } = outcome
-      const info = `history: ${outcome.info}`
-      if (code === undefined) throw new NotConnected(info)
-      if (code === 'malformed') throw new BadOption(info)
-      throw code === 'forbidden' ? new NotAllowed(info) : new Refused(info, { code })
-    }
-    const { messages, gap, ...rest } = outcome
-    const cursor = after === undefined ? rest.before : rest.after
-    return { messages: messages.map(shownBroadcast), cursor, ...rest, ...(gap && { gap }) }
+    if (!('info' in outcome)) return outcome
+    const { code } = outcome
+    const info = `${input.type}: ${outcome.info}`
+    if (code === undefined) throw new NotConnected(info)
+    if (code === 'malformed') throw new BadOption(info)
+    throw code === 'forbidden' ? new NotAllowed(info) : new Refused(info, { code })
   }
 
   answered({ id, outcome }: Answer): void {

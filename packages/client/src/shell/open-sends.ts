@@ -50,12 +50,19 @@ export class OpenSends {
     this.#take(effect.ticket)?.resolve(receiptOf(effect))
   }
 
-  failed({ ticket, mayHaveHappened, info, reason, code }: Extract<ClientEffect, { type: 'failed' }>): void {
+  failed({
+    ticket,
+    mayHaveHappened,
+    info,
+    reason,
+    code,
+    current,
+  }: Extract<ClientEffect, { type: 'failed' }>): void {
     const error = mayHaveHappened
       ? new MaybePublished(info, { code })
       : reason === undefined
         ? new NotPublished(info)
-        : new MessageRefused(info, reason)
+        : new MessageRefused(info, reason, current)
     this.#take(ticket)?.reject(error)
   }
 

@@ -122,12 +122,18 @@ export class Readers {
     this.#letGoIfFull()
   }
 
-  subscribe(filters: readonly string[], durable: boolean, from?: ReplayStart): Subscription {
+  subscribe(
+    filters: readonly string[],
+    durable: boolean,
+    from?: ReplayStart,
+    removals = false,
+  ): Subscription {
     const left = durable ? this.#subscriptions.reopen(filters) : undefined
     if (left !== undefined) return left
     const { subscription, number } = this.#subscriptions.add(filters, durable)
     this.#hasSubscribed = true
     const ongoing = filters.filter((filter) => this.#resumed.filters.has(filter))
+    if (removals) this.#needs.handle({ type: 'watch-removals', subscription: number, filters })
     if (this.#end !== undefined) this.#subscriptions.end(this.#end.error)
     else this.#needs.handle({ type: 'subscribe', filters, durable, subscription: number, from, ongoing })
     this.#resumed.release(filters)

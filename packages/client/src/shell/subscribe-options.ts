@@ -16,6 +16,7 @@ export type PastStart =
 export interface SubscribeOptions {
   readonly durable?: boolean
   readonly from?: PastStart
+  readonly removals?: boolean
 }
 
 /** Converts a validated start to its wire format. */

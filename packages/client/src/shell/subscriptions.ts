@@ -126,7 +126,8 @@ export class Subscriptions {
   deliverPast(number: number, broadcast: Broadcast, bytes: number): void {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
-    reader.isInHistory = broadcast.past !== undefined
+    if (broadcast.removed === undefined || broadcast.past !== 'retained')
+      reader.isInHistory = broadcast.past !== undefined
     reader.queue.push(broadcast, bytes)
   }
 

@@ -28,6 +28,7 @@ import { Account } from './processes/account.js'
 import type { ClientProcess } from './processes/client-process.js'
 import { ClockProcess } from './processes/clock-process.js'
 import { CounterClient } from './processes/counter-client.js'
+import { LeaseClient } from './processes/lease-client.js'
 import { Dialler } from './processes/dialler.js'
 import type { Directory } from './processes/directory.js'
 import { ForeignServer, type ForeignEra } from './processes/foreign-server.js'
@@ -79,6 +80,7 @@ export class World implements FaultScene {
   readonly workers: Worker[] = []
   readonly occupants: Occupant[] = []
   readonly counters: CounterClient[] = []
+  readonly leaseClients: LeaseClient[] = []
   readonly historyReader: HistoryReader | undefined
   /** Those whose accounts are changed. */
   readonly members: MemberClient[] = []
@@ -155,6 +157,12 @@ export class World implements FaultScene {
       )
     this.#startEventSource(plan.rooms?.eventSource)
     this.#startMembers(plan.members)
+    for (let k = 0; k < (plan.leaseClients ?? 0); k++) {
+      const servers = [...this.#endpointsOf(plan.servers.map(({ name }) => name))]
+      // Each starts at another server.
+      servers.push(...servers.splice(0, k))
+      this.leaseClients.push(new LeaseClient(this.#parts, `v${k}`, servers, plan.minInSync !== undefined))
+    }
     for (let k = 0; k < (plan.counters ?? 0); k++)
       this.counters.push(
         new CounterClient(this.#parts, `k${k}`, this.#endpointsOf(plan.servers.map(({ name }) => name))),
@@ -205,6 +213,7 @@ export class World implements FaultScene {
       ...this.members,
       ...this.mqttClients,
       ...this.counters,
+      ...this.leaseClients,
       ...this.occupants,
     ])
       client.stopPublishing()

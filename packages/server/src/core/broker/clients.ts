@@ -161,6 +161,7 @@ export class Clients {
       case 'unsubscribe':
         return needs.subscribing.unsubscribe(client, command.filters)
       case 'history':
+      case 'retained':
         return needs.pages.request(client, command)
       case 'consume':
         return needs.consumers.consume(client, command)

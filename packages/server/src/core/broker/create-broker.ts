@@ -288,6 +288,7 @@ export function createBroker(
   const clients = new Clients({ ...all, logouts, loginGate: new LoginGate(all) })
   const accessChanges = new AccessChanges(base)
   const retentionChanges = new RetentionChanges({ ...base, droppedBacklogs })
+  const retainedExpiry = new RetainedExpiry(base)
   const accountChanges = new AccountChanges(all)
   /** The adapter and the tracker must read a client's offset before its stream is removed. */
   const sessionListeners: readonly SessionListener[] = [
@@ -429,7 +430,7 @@ export function createBroker(
       logouts,
       new IdleConnections(base),
       sessionDeadlines,
-      new RetainedExpiry(base),
+      retainedExpiry,
       roomMembers.gracePeriods,
       work.groupReports,
       members,
@@ -442,6 +443,7 @@ export function createBroker(
       tracker,
       fanOut,
       sessionDeadlines,
+      retainedExpiry,
       members,
       dispatcher,
       past.remoteReads,

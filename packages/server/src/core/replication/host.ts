@@ -70,7 +70,7 @@ export interface ReplicationHost {
   readonly conditions?:
     | {
         /** The root asks it before it appends a run, and appends what it returns instead: the run's beginning. */
-        nextOf(run: EntryRun): EntryRun
+        nextOf(run: EntryRun, firstTimestamp: number): EntryRun
         /** What to requeue for the runs that a promotion has truncated. */
         afterPromotion(runs: readonly LogRun[], isAnyCommitted: boolean): LogRun[]
       }

@@ -54,6 +54,8 @@ function whyClientsWait(world: World, root: ServerProcess): string | undefined {
     if (client.endpoint !== undefined && world.serverAt(client.endpoint) === undefined)
       return `${name} has not noticed that its server is gone`
   }
+  for (const { name, isWaiting } of world.leaseClients)
+    if (isWaiting) return `${name} waits for a read or a write`
   for (const { name, increments } of world.counters)
     if (increments.some(({ outcome }) => outcome === 'open')) return `${name} waits for an acknowledgement`
   for (const member of world.members) {

@@ -36,6 +36,7 @@ import { Liveness } from './liveness.js'
 import { PastDelivery } from './past-delivery.js'
 import { Refusals } from './refusals.js'
 import { RequestProperties } from './request-properties.js'
+import { RetainedValues } from './retained-values.js'
 import { RoomPresence } from './room-presence.js'
 import { RoomRules } from './room-rules.js'
 import { MemoryBounds } from './memory.js'
@@ -289,6 +290,7 @@ export class Judge {
     this.#levels.judge()
     this.#founders.judge(log)
     this.#compareAndSet.judge(log)
+    new RetainedValues(this.#run).judge(log)
     this.#roomPresence.judge()
     this.#queries.judge()
     new ConnectionEvents(this.#run).judge(log)

@@ -36,6 +36,7 @@ export function whyTooManyClients(world: World): string | undefined {
     world.roomClients.length +
     world.members.length +
     world.counters.length +
+    world.leaseClients.length +
     world.eventSources.length
   const clients = world.alive().reduce((sum, { core }) => sum + core.status().clients, 0)
   return clients > living ? `servers hold ${clients} clients, ${living} are alive` : undefined
@@ -77,7 +78,8 @@ export class MemoryBounds extends Checker implements Observer {
     const mostEach =
       world.plan.limits?.sessionLifetimeMs === undefined ? (isOneHistory ? 1 : this.#terms) : Infinity
     const sessions = roomClients.reduce((sum, client) => sum + Math.min(client.sessions, mostEach), 0)
-    const processes = servers.length + programs.length + world.counters.length + sessions + runs
+    const processes =
+      servers.length + programs.length + world.counters.length + world.leaseClients.length + sessions + runs
     const { limits } = world.plan
     // Where silent sessions are kept by entries now and then, the latest of those has not been dropped yet; and after a
     // clock that was behind it is old from the beginning.

@@ -34,6 +34,7 @@ export function withStrict(plan: WorldPlan): WorldPlan {
     minInSync,
     hasErraticClock,
     counters: mayCount ? random.pick([0, 2, 3]) : 0,
+    leaseClients: mayCount ? random.pick([0, 3]) : 0,
     servers,
     faults,
   }

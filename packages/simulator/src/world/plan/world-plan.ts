@@ -167,6 +167,8 @@ export interface WorldPlan {
   readonly hasErraticClock?: boolean
   /** So many clients increment one counter by compare-and-set. Default: none. */
   readonly counters?: number
+  /** So many clients read, write and watch retained values that expire. Default: none. */
+  readonly leaseClients?: number
   readonly clients: readonly ClientPlan[]
   /** Default: none. */
   readonly users?: readonly UserPlan[]

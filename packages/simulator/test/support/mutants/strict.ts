@@ -60,4 +60,25 @@ export const strictMutants: readonly Mutant[] = [
     to: '',
     in: 'strict-none',
   },
+  {
+    title: 'a read of a retained value does not wait for its barrier',
+    file: 'server/dist/core/broker/delivery/retained-reads.js',
+    from: 'read.barrier > this.#applied',
+    to: 'false',
+    in: 'strict-none',
+  },
+  {
+    title: 'a condition sees a value that has expired',
+    file: 'server/dist/core/broker/retention/conditions.js',
+    from: 'retained.unexpiredOf(topic, now)',
+    to: 'retained.of(topic)',
+    in: 'strict-none',
+  },
+  {
+    title: 'a watcher is not told of an expiry',
+    file: 'server/dist/core/broker/delivery/removal-notices.js',
+    from: 'recipients.size > 0',
+    to: 'false',
+    in: 'strict-none',
+  },
 ]

@@ -63,6 +63,8 @@ export type StreamNotice =
       timestamp: Jwp.Timestamp
     } & Partial<Position>)
   | ({ type: 'online-users' } & OnlineUsers)
+  | { type: 'retained-removed'; topic: string; timestamp: Jwp.Timestamp; cause: 'expired' | 'cleared' }
+  | { type: 'retained-purged' }
   | { type: 'jobs-assigned'; id: number; first: number; count: number; attempt: number; lease?: string }
 
 export type ClientEvent = Readonly<
@@ -79,6 +81,7 @@ export type ClientEvent = Readonly<
   | ({ type: 'subscribed' | 'unsubscribed' } & SubscriptionChange)
   | { type: 'replay-ended'; filters: Filters; id?: number; missed?: number }
   | { type: 'page-ended'; id: number; before: string; after: string; more: boolean; gap?: Jwp.HistoryGap }
+  | { type: 'retained-ended'; id: number; absent: readonly string[] }
   | { type: 'gap'; from: LogIndex; to: LogIndex; missed: number; lineage: Jwp.Lineage }
   | { type: 'group-joined' | 'group-left' | 'room-updated'; id: number }
   | { type: 'rooms-reset' }

@@ -109,6 +109,8 @@ export const noFeatures = {
   acceptsGaps: false,
   usesTopics: false,
   readsHistory: false,
+  /** It reads retained messages, and is told when one is removed without a message. */
+  readsRetained: false,
   joinsGroups: false,
   joinsRooms: false,
   wantsPresence: false,

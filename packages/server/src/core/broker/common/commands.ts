@@ -5,6 +5,9 @@ import type { ClientState } from './client-state.js'
 import type { LoginCredentials, LoginRequest } from './login-request.js'
 import type { Decoded } from './invalid-command.js'
 
+/** As `Message.replaces`: the topic must have a retained message, whichever it is. */
+export const anyRetained = -1
+
 export interface Message {
   /** The members of a JSON object in UTF-8, without its braces; with `isRaw`, any bytes. */
   readonly payload: Uint8Array
@@ -17,6 +20,8 @@ export interface Message {
   readonly timeoutMs?: number | undefined
   /** Compare-and-set: the timestamp that the topic's retained message must have; 0: there must be none. */
   readonly replaces?: number | undefined
+  /** That of a JSON or HTTP client. MQTT's arrives in `meta`. */
+  readonly expirySeconds?: number | undefined
   /** Undefined: a broadcast. */
   readonly topic: string | undefined
   readonly isRetained: boolean
@@ -86,6 +91,16 @@ export type Command =
       readonly before?: string | number | undefined
       readonly after?: string | number | undefined
       readonly limit?: number | undefined
+    }
+  /** Reads retained messages. With `isCheck`, it only asks which topics have none. */
+  | {
+      readonly type: 'retained'
+      readonly id: number
+      /** Topics, without wildcards. */
+      readonly filters: readonly string[]
+      readonly isCheck: boolean
+      /** The answer must reflect the session's messages up to this number, which the client may still be resending. */
+      readonly afterId?: number | undefined
     }
   /** Joins a consumer group, or changes the capacity of the membership with this id. */
   | { readonly type: 'consume'; readonly id: number; readonly request: Decoded<ConsumeRequest> }

@@ -13,3 +13,7 @@ export const expiryUnixMsOf = (
   timestamp: Timestamp,
 ): number | undefined =>
   ttl === undefined ? undefined : Math.min(unixMsOfTimestamp(timestamp), 1_000 * received) + lifetimeMsOf(ttl)
+
+/** By the cluster's clock, on which all servers agree. */
+export const hasExpiredAt = (now: Timestamp, meta: MessageMeta, timestamp: Timestamp): boolean =>
+  (expiryUnixMsOf(meta, timestamp) ?? Infinity) <= unixMsOfTimestamp(now)

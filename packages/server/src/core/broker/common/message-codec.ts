@@ -93,6 +93,11 @@ export class MessageCodec {
     return marked && { body: marked, topic: conflictsTopic, retain: undefined }
   }
 
+  /** The topic that a conditional message was published to. Undefined: its condition has been removed. */
+  conditionTopicOf(body: Uint8Array): string | undefined {
+    return stored.metaOf(body, this.platform).ifLast?.[1]
+  }
+
   /** For a room member's message from `build`, which is far below the size limit. */
   replacing(body: Uint8Array, replaces: NonNullable<MessageMeta['replaces']>): Uint8Array {
     return withMeta(body, { replaces }, this.platform)!

@@ -1,4 +1,4 @@
-/** Answers requests for pages of history, in order per client, within a budget per turn. */
+/** Answers requests for pages of history and for retained messages, in order per client, within a budget per turn. */
 import {
   anonymous,
   defaultHistoryLimit,
@@ -19,6 +19,7 @@ import type { Slice } from '../history/chunks.js'
 import { stepBytes, type Budget, type Reader } from '../history/reader.js'
 import { timestampOf } from '../history/scan.js'
 import type { DeliveryParts } from './parts.js'
+import { RetainedReads, type RetainedRead } from './retained-reads.js'
 
 interface Request {
   readonly command: CommandOf<'history'>
@@ -50,35 +51,47 @@ const turnBytes = 2_048 * stepBytes
 
 export class Pages implements SessionListener {
   /** The longest-waiting client comes first. */
-  readonly #pending = new Map<ClientId, Request[]>()
+  readonly #pending = new Map<ClientId, (Request | RetainedRead)[]>()
+  readonly #retainedReads: RetainedReads
 
-  constructor(private readonly needs: DeliveryParts) {}
+  constructor(private readonly needs: DeliveryParts) {
+    this.#retainedReads = new RetainedReads(needs)
+  }
 
   /** @throws InvalidCommand */
-  request(client: ClientState, command: CommandOf<'history'>): void {
-    const { time, outbox, readingRights, quotas, connectionUsage } = this.needs
+  request(client: ClientState, command: CommandOf<'history' | 'retained'>): void {
+    const { outbox, quotas, connectionUsage } = this.needs
     const requests = this.#pending.get(client.id) ?? []
     if (requests.length >= maxPending)
       throw new InvalidCommand(`at most ${maxPending} history requests may be unanswered`)
     const fail = (why: Refusal): void =>
       outbox.sendToClient(client.id, { type: 'refused', request: 'history', id: command.id, ...why })
-    const { before, after, filters, broadcasts } = command
-    if (!filters.every((filter) => readingRights.mayUseFilter(client, filter)))
-      return fail(refusal('forbidden', 'no permission to read this filter'))
-    if (filters.some(isMemberTopic)) return fail(refusal('malformed', 'presence is not kept in history'))
-    if (broadcasts && !readingRights.mayReadPast(client.id, undefined, Infinity))
-      return fail(refusal('forbidden', 'no permission to read broadcasts'))
-    const isBackward = after === undefined
-    const cursor = startOf(after ?? before, isBackward)
-    if (cursor === undefined)
-      return fail(refusal('malformed', 'invalid cursor: pass it as a page or a message has it'))
-    const bytes = heapCosts.request(filters)
+    const request =
+      command.type === 'history' ? this.#begin(client, command) : this.#retainedReads.begin(client, command)
+    if ('code' in request) return fail(request)
+    const bytes = heapCosts.request(command.filters)
     const whyNot = quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes)
     if (whyNot !== undefined) return fail(refusal('no-room', whyNot))
     connectionUsage.add(client.id, bytes)
+    requests.push(request)
+    this.#pending.set(client.id, requests)
+  }
+
+  #begin(client: ClientState, command: CommandOf<'history'>): Request | Refusal {
+    const { time, readingRights } = this.needs
+    const { before, after, filters, broadcasts } = command
+    if (!filters.every((filter) => readingRights.mayUseFilter(client, filter)))
+      return refusal('forbidden', 'no permission to read this filter')
+    if (filters.some(isMemberTopic)) return refusal('malformed', 'presence is not kept in history')
+    if (broadcasts && !readingRights.mayReadPast(client.id, undefined, Infinity))
+      return refusal('forbidden', 'no permission to read broadcasts')
+    const isBackward = after === undefined
+    const cursor = startOf(after ?? before, isBackward)
+    if (cursor === undefined)
+      return refusal('malformed', 'invalid cursor: pass it as a page or a message has it')
     const { timestamp: start, goneUpTo: knownGoneUpTo } = cursor
     const empty = { slices: [], count: 0, bytes: 0, hiddenUpTo: 0, isWaiting: false }
-    requests.push({
+    return {
       command,
       isBackward,
       start,
@@ -86,8 +99,7 @@ export class Pages implements SessionListener {
       position: start,
       deadlineMs: time.nowMs + waitMs,
       ...empty,
-    })
-    this.#pending.set(client.id, requests)
+    }
   }
 
   clientLeft({ id }: ClientState): void {
@@ -98,10 +110,19 @@ export class Pages implements SessionListener {
     if (this.#pending.size === 0) return
     const budget = { bytes: turnBytes }
     for (const [client, requests] of [...this.#pending]) {
-      if (budget.bytes <= 0) return
+      if (budget.bytes <= 0) {
+        // Its wait may be over, and no other turn may come.
+        requests[0]!.isWaiting = false
+        continue
+      }
       if (this.needs.streams.isBlocked(client)) continue
       this.#pending.delete(client)
-      if (this.#advance(client, requests[0]!, budget))
+      const request = requests[0]!
+      const isAnswered =
+        'barrier' in request
+          ? this.#retainedReads.advance(request, this.#newest, budget)
+          : this.#advance(client, request, budget)
+      if (isAnswered)
         this.needs.connectionUsage.add(client, -heapCosts.request(requests.shift()!.command.filters))
       if (requests.length > 0) this.#pending.set(client, requests)
     }

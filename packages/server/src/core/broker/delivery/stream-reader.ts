@@ -10,6 +10,7 @@ import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
 import { sectionAfter, type BacklogSection } from '../durable/backlog-section.js'
 import { EventBuffer } from './event-buffer.js'
+import { addRemovalNotice } from './removal-notices.js'
 import type { Stream } from './stream.js'
 import type { StreamWriter } from './stream-writer.js'
 import type { Readers } from '../sessions/topic-readers.js'
@@ -124,6 +125,9 @@ export class StreamReader implements LogProjection {
         this.needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
+      } else if ((run.kind === 'retained' || run.kind === 'purge') && !this.#isAdapters(stream)) {
+        bytes += addRemovalNotice(this.needs, buffer, stream.clients, run.kind, ++stream.cursor)
+        maySkip = isBehind
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
         // After a failover, each of thousands of streams passes thousands of logins.
         stream.cursor += end - k

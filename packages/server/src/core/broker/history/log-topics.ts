@@ -79,7 +79,7 @@ class Page {
 
 const pageRuns = 1_024
 const fewTopics = 16
-const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule']
+const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule', 'retained', 'purge']
 
 export class LogTopics implements LogProjection {
   /** Changes when entries are removed, which invalidates scans. */

@@ -1,6 +1,6 @@
 /** Sends clients with `numbersMessages` one cumulative acknowledgement per session and turn, at their ack level. */
 import type { LogEntry, LogIndex, LogRun, MessagePlace, NumberRange, PublisherId } from '@jwp/protocol'
-import { numberAt, publisherAt, publisherEnd, uniformFrom } from '@jwp/protocol/internal'
+import { cursorAt, numberAt, publisherAt, publisherEnd, uniformFrom } from '@jwp/protocol/internal'
 import type { LogProjection } from '../../replication/services.js'
 import type { ClientState } from '../common/client-state.js'
 import { MessagePositions } from './message-positions.js'
@@ -31,6 +31,12 @@ interface Progress {
 export class Acknowledgements implements LogProjection, SessionListener {
   readonly #progress = new Map<PublisherId, Progress>()
   readonly #changed = new Set<Progress>()
+  readonly #currentCursorFor = (conflicts: LogRun, k: number): MessagePlace['current'] => {
+    const topic = this.needs.codec.conditionTopicOf(conflicts.bodyAt(k))
+    if (topic === undefined) return undefined
+    const row = this.needs.retained.unexpiredOf(topic, conflicts.firstTimestamp + k)
+    return row === undefined ? null : cursorAt(row.timestamp)
+  }
 
   constructor(private readonly needs: DeliveryParts) {}
 
@@ -54,7 +60,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
       positions:
         client.features.wantsPositions &&
         (client.session!.ackLevel !== 'held' || this.needs.options.strict !== undefined)
-          ? new MessagePositions()
+          ? new MessagePositions(this.#currentCursorFor)
           : undefined,
     }
     this.#progress.set(client.session!.publisher, progress)

@@ -11,13 +11,24 @@ const maxRanges = maxIdWindow
 export class MessagePositions {
   #ranges: MessagePlace[] = []
 
+  /** @param currentFor the cursor to report for the conflict at position `k` of a run */
+  constructor(private readonly currentFor: (run: LogRun, k: number) => MessagePlace['current']) {}
+
   /** @param index the log index of the run's first message */
-  add({ firstN, count, epoch, firstTimestamp, topic }: LogRun, index: LogIndex): void {
+  add(run: LogRun, index: LogIndex): void {
+    const { firstN: id, count, epoch, firstTimestamp: timestamp, topic } = run
+    if (topic !== conflictsTopic) return this.#append({ id, count, epoch, index, timestamp })
+    for (let k = 0; k < count; k++) {
+      const current = this.currentFor(run, k)
+      const position = { id: id + k, count: 1, epoch, index: index + k, timestamp: timestamp + k }
+      this.#append({ ...position, conflict: true, ...(current !== undefined && { current }) })
+    }
+  }
+
+  #append(next: MessagePlace): void {
     const last = this.#ranges.at(-1)
-    const place = { id: firstN, count, epoch, index, timestamp: firstTimestamp }
-    const next = topic === conflictsTopic ? { ...place, conflict: true } : place
     if (last !== undefined && continues(last, next))
-      this.#ranges[this.#ranges.length - 1] = { ...last, count: last.count + count }
+      this.#ranges[this.#ranges.length - 1] = { ...last, count: last.count + next.count }
     else this.#ranges.push(next)
     if (this.#ranges.length > maxRanges) this.#ranges.shift()
   }
@@ -53,6 +64,7 @@ export class MessagePositions {
 const continues = (last: MessagePlace, next: MessagePlace): boolean =>
   last.epoch === next.epoch &&
   last.conflict === next.conflict &&
+  last.current === next.current &&
   next.id - last.id === last.count &&
   next.index - last.index === last.count &&
   next.timestamp - last.timestamp === last.count

@@ -154,6 +154,8 @@ export class Publishing {
     const { payload, topic, isRetained, isRaw = false } = message
     const { codec } = this.needs
     if (isRaw && topic === undefined) throw new RefusedMessage('a raw payload requires a topic', 'malformed')
+    if (message.expirySeconds !== undefined && topic === undefined)
+      throw new RefusedMessage('an expiry requires a topic', 'malformed')
     const tooLong = isRaw ? undefined : codec.whyTooLong(member, payload.length)
     if (tooLong !== undefined) throw new RefusedMessage(tooLong, 'malformed')
     const meta = this.#metaOf(member, message, replyAddress)
@@ -182,9 +184,14 @@ export class Publishing {
     message: Message,
     replyAddress: StoredProperties | undefined,
   ): MessageMeta | undefined {
-    const { groups, permissions, platform } = this.needs
-    const { properties, timeoutMs } = message
+    const { groups, permissions, platform, options, wallClock } = this.needs
+    const { properties, timeoutMs, expirySeconds } = message
     let { meta } = message
+    if (expirySeconds !== undefined) {
+      // Strict mode has no merges, and there a lease must not depend on this server's wall clock.
+      const received = options.strict === undefined && { received: Math.ceil(wallClock.hybridMs / 1_000) }
+      meta = { ...meta, ttl: expirySeconds, ...received }
+    }
     // Only this server knows the rules of the login. MQTT requires that even a denied response topic is forwarded.
     const chosen =
       meta?.props === undefined ? undefined : decodeProperties(meta.props, platform).responseTopic

@@ -12,10 +12,13 @@ import {
   purgeBodyShape,
   type Epoch,
   type LogIndex,
+  type MessageMeta,
   type Timestamp,
 } from '@jwp/protocol'
 import { retainAt, topicAt, withMeta } from '@jwp/protocol/internal'
+import { anyRetained } from '../common/commands.js'
 import { bodyOf } from '../common/keyed-table.js'
+import { hasExpiredAt } from '../common/lifetime.js'
 import { conflictsTopic } from '../common/message-codec.js'
 import type { CommonParts } from '../common/parts.js'
 import { decodeChange } from './retained-merge.js'
@@ -25,20 +28,23 @@ import type { Retained } from './retained.js'
 type Version = Timestamp
 
 export interface ConditionsNeeds extends Pick<CommonParts, 'commit' | 'log' | 'outbox' | 'platform'> {
-  readonly retained: Pick<Retained, 'of'>
+  readonly retained: Pick<Retained, 'of' | 'unexpiredOf'>
 }
 
 export class Conditions {
   /** By topic, oldest first: the last change that is in the log and not yet applied. */
-  readonly #changes = new Map<string, readonly [LogIndex, Version]>()
+  readonly #changes = new Map<string, readonly [LogIndex, Version, MessageMeta]>()
   #purges: (readonly [LogIndex, filter: string])[] = []
   #scannedUpTo: LogIndex = 0
   #term: Epoch | undefined
 
   constructor(private readonly needs: ConditionsNeeds) {}
 
-  /** @returns the next entries of this run for the log: all up to a conditional one, or that one alone, decided */
-  nextOf(run: EntryRun): EntryRun {
+  /**
+   * @param now the timestamp that the run's first entry gets
+   * @returns the next entries of this run for the log: all up to a conditional one, or that one alone, decided
+   */
+  nextOf(run: EntryRun, now: Timestamp): EntryRun {
     if (run.columns === undefined && !mayHaveCondition(run)) return run
     for (let k = 0; k < run.count; k++) {
       if (!mayHaveCondition(run, k)) continue
@@ -47,7 +53,9 @@ export class Conditions {
       if (k > 0) return run.slice(0, k)
       const [expected, topic, retain] = ifLast
       const { publisher, n, kind, body } = run.pendingAt(0)
-      const about = this.#versionOf(topic) === expected ? { topic, retain } : { topic: conflictsTopic }
+      const version = this.#versionOf(topic, now)
+      const holds = expected === anyRetained ? version > 0 : version === expected
+      const about = holds ? { topic, retain } : { topic: conflictsTopic }
       return EntryRun.of({ publisher, n, kind, body, ...about })
     }
     return run
@@ -86,10 +94,11 @@ export class Conditions {
     return requeued
   }
 
-  #versionOf(topic: string): Version {
+  #versionOf(topic: string, now: Timestamp): Version {
     this.#scan()
-    const [changedAt = 0, version] = this.#changes.get(topic) ?? []
-    const current = version ?? this.needs.retained.of(topic)?.timestamp ?? 0
+    const [changedAt = 0, version, meta = {}] = this.#changes.get(topic) ?? []
+    if (version !== undefined && hasExpiredAt(now, meta, version)) return 0
+    const current = version ?? this.needs.retained.unexpiredOf(topic, now)?.timestamp ?? 0
     const isPurged = this.#purges.some(([index, filter]) => index > changedAt && filterMatches(filter, topic))
     return isPurged && current !== 0 ? NaN : current
   }
@@ -116,21 +125,28 @@ export class Conditions {
   /** @param last the index of its last entry */
   #note(run: LogRun, last: LogIndex): void {
     const { platform } = this.needs
-    const change = (topic: string | undefined, version: Version): void => {
+    const change = (topic: string | undefined, version: Version, meta: MessageMeta = {}): void => {
       if (topic === undefined) return
       this.#changes.delete(topic)
-      this.#changes.set(topic, [last, version])
+      this.#changes.set(topic, [last, version, meta])
     }
     if (run.retain !== undefined) {
+      const meta = metaOf(run.bodyAt(run.count - 1), platform)
+      if (run.retain === 'keep') return change(run.topic, run.lastTimestamp, meta)
       // That of an MQTT session may be a repeat, and void.
-      const isCertain = metaOf(run.bodyAt(run.count - 1), platform).session === undefined
-      return change(run.topic, run.retain === 'keep' ? run.lastTimestamp : isCertain ? 0 : NaN)
+      return change(run.topic, meta.session === undefined ? 0 : NaN)
     }
     if (run.kind !== 'retained' && run.kind !== 'purge') return
     for (let k = 0; k < run.count; k++) {
       const purge = run.kind === 'purge' ? bodyOf(run.entryAt(k), purgeBodyShape, platform) : undefined
       if (purge !== undefined) this.#purges.push([last, purge.filter])
-      else change(decodeChange(run.bodyAt(k), platform)?.topic, NaN)
+      const logged = run.kind === 'retained' ? decodeChange(run.bodyAt(k), platform) : undefined
+      if (logged === undefined) continue
+      const { topic, timestamp, message } = logged
+      const before = this.#changes.get(topic)?.[1] ?? this.needs.retained.of(topic)?.timestamp ?? 0
+      // An expiry removes only the message that it names, so it must not fail the next holder of a lease.
+      if (message !== undefined) change(topic, NaN)
+      else if (before <= timestamp) change(topic, before === timestamp || before === 0 ? 0 : NaN)
     }
   }
 }

@@ -13,6 +13,7 @@ import {
   type LogRun,
   type Platform,
   type RetainedRow,
+  type Timestamp,
 } from '@jwp/protocol'
 import {
   hasMetaMember,
@@ -37,7 +38,8 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
-import { lifetimeMsOf } from '../common/lifetime.js'
+import { firstWhere } from '../common/first-where.js'
+import { hasExpiredAt, lifetimeMsOf } from '../common/lifetime.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { Usage } from '../quotas/usage.js'
 import type { Purges } from './purges.js'
@@ -156,6 +158,18 @@ export class Retained implements TableProjection {
 
   of(topic: string): RetainedRow | undefined {
     return this.#rows.get(topic)
+  }
+
+  /** The row that reads and conditions see at this log time. An expired row stays until the root clears it. */
+  unexpiredOf(topic: string, now: Timestamp): RetainedRow | undefined {
+    const row = this.#rows.get(topic)
+    return row && !hasExpiredAt(now, metaOf(row.line, this.needs.platform), row.timestamp) ? row : undefined
+  }
+
+  /** The first row that the entry at this index has removed, as long as the log has that entry. */
+  removedAt(index: LogIndex): RetainedRow | undefined {
+    const step = this.#steps[firstWhere(this.#steps, (each) => each.index >= index)]
+    return step?.index === index && step.row === undefined ? step.before : undefined
   }
 
   /** Whether nothing has replaced this applied message, or undone its clear. */

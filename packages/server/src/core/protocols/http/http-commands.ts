@@ -1,6 +1,6 @@
 /** The broker's commands for an HTTP request. */
 import { clientProtocolVersions, type ReplayStart, type Resume } from '@jwp/protocol'
-import type { Command } from '../../broker/common/commands.js'
+import type { Command, Message } from '../../broker/common/commands.js'
 import type { Decoded } from '../../broker/common/invalid-command.js'
 import { noFeatures, type ClientFeatures } from '../../broker/common/client-state.js'
 import { attempt, credentialsOf, filtersOf, retainOf, topicOf } from '../arguments.js'
@@ -53,11 +53,15 @@ export const publishCommand = (
   topic: string | undefined,
   retain: boolean,
   isRaw = false,
+  more: Pick<Message, 'expirySeconds' | 'replaces'> = {},
 ): Command => ({
   type: 'publish',
   id,
-  message: attempt((given) => ({ payload, isRaw, topic: topicOf(given), isRetained: retainOf(given) }), {
-    topic,
-    retain,
-  }),
+  message: attempt(
+    (given) => ({ ...more, payload, isRaw, topic: topicOf(given), isRetained: retainOf(given) }),
+    {
+      topic,
+      retain,
+    },
+  ),
 })

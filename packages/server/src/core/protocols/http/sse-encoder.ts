@@ -5,8 +5,17 @@
  *     42 3.alpha#x1        everything up to log index 42 of that epoch was sent
  *     42.17.9 3.alpha#x1   the same, but of the history only up to index 17, and of the retained messages up to index 9
  */
-import { asEpoch, openLine, placesAfter, type Epoch, type LogIndex, type ServerCommand } from '@jwp/protocol'
+import {
+  asEpoch,
+  firstMemberAt,
+  openLine,
+  placesAfter,
+  type Epoch,
+  type LogIndex,
+  type ServerCommand,
+} from '@jwp/protocol'
 import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
+import { openingWith } from '../retain-mark.js'
 
 export interface LogPosition {
   readonly epoch: Epoch
@@ -51,6 +60,7 @@ export const sse = {
 export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platform) => {
   const { epoch, publisher, firstN } = run
   const positionOf = placesAfter(run, past)
+  const [opening, from] = run.retain === undefined ? ['', 0] : [openingWith(run.retain), firstMemberAt]
   return Array.from({ length: run.count }, (_, k) => ({
     position: {
       epoch,
@@ -59,7 +69,7 @@ export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platf
       n: firstN + k,
       ...((past === 'replayed' || past === 'retained') && { past }),
     },
-    json: platform.decodeUtf8(openLine(run, k)) + positionOf(k, first + k).trimEnd(),
+    json: opening + platform.decodeUtf8(openLine(run, k)).slice(from) + positionOf(k, first + k).trimEnd(),
   }))
 })
 

@@ -9,8 +9,15 @@ import {
   type ReplayStart,
   unixMsOfTimestamp,
   type Timestamp,
+  whyNoTopic,
 } from '@jwp/protocol'
-import { isBase64, parseCursor, whyNoProperties, type MessageProperties } from '@jwp/protocol/internal'
+import {
+  isBase64,
+  parseCursor,
+  whyNoExpiry,
+  whyNoProperties,
+  type MessageProperties,
+} from '@jwp/protocol/internal'
 import type { ClientFeatures } from '../../broker/common/client-state.js'
 import type { CommandOf, Message } from '../../broker/common/commands.js'
 import { InvalidCommand, RefusedMessage } from '../../broker/common/invalid-command.js'
@@ -37,10 +44,36 @@ export function isDurable({ durable }: Fields): boolean {
 }
 
 /** @throws InvalidCommand */
-export function timestampIn(cursor: unknown, field: string): Timestamp {
+function timestampIn(cursor: unknown, field: string): Timestamp {
   const parsed = typeof cursor === 'string' ? parseCursor(cursor) : undefined
   if (parsed === undefined) throw new InvalidCommand(`${field} must be the cursor of a message`)
   return parsed.timestamp
+}
+
+/** @returns `Message.replaces`. @throws InvalidCommand */
+export const conditionOf = ({ ifLast }: Fields): number | undefined =>
+  ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')
+
+/** Without the feature `retained`, the field is ignored. @throws RefusedMessage */
+export function expiryOf({ expirySeconds }: Fields, features: ClientFeatures): number | undefined {
+  if (expirySeconds === undefined || expirySeconds === null || !features.readsRetained) return undefined
+  const whyNot = whyNoExpiry(expirySeconds)
+  if (whyNot !== undefined) throw new RefusedMessage(`expirySeconds ${whyNot}`, 'malformed')
+  return expirySeconds as number
+}
+
+/** @throws InvalidCommand */
+export function retainedReadOf(
+  name: 'CHECK_RETAINED' | 'READ_RETAINED',
+  { id, topic, topics, afterId = 0 }: Fields,
+): CommandOf<'retained'> {
+  if (!isCount(id) || !isCount(afterId))
+    throw new InvalidCommand(`id and afterId of ${name} must be whole numbers, 0 or more`)
+  const isCheck = name === 'CHECK_RETAINED'
+  const filters = isCheck ? filtersOf(topics, 'topics') : [topic as string]
+  const whyNot = filters.map(whyNoTopic).find((why) => why !== undefined)
+  if (whyNot !== undefined) throw new InvalidCommand(`${name}: ${whyNot}`)
+  return { type: 'retained', id, filters, isCheck, afterId }
 }
 
 /** The requested history; undefined: only retained messages. @throws InvalidCommand */
@@ -137,6 +170,8 @@ export function rawMessageOf(fields: Fields, features: ClientFeatures): Message 
     isRaw: true,
     topic,
     isRetained: retainOf(fields),
+    replaces: conditionOf(fields),
+    expirySeconds: expiryOf(fields, features),
     timeoutMs: isCount(timeoutMs) ? timeoutMs : undefined,
     properties: propertiesOf(fields, topic, features),
   }

@@ -17,7 +17,9 @@ import {
   type Fields,
 } from '../arguments.js'
 import {
+  conditionOf,
   cursorsOf,
+  expiryOf,
   hasCommand,
   historyOf,
   idOf,
@@ -28,8 +30,8 @@ import {
   propertiesOf,
   rawMessageOf,
   replayStartOf,
+  retainedReadOf,
   subscribeIdOf,
-  timestampIn,
 } from './command-shapes.js'
 import { groupCommandOf } from './group-shapes.js'
 import type { JsonOutput } from './json-output.js'
@@ -140,6 +142,9 @@ function controlOf(name: string, fields: Fields, { features, certificate }: Send
       return { type: 'unsubscribe', filters: filtersOf(fields['filters'], 'filters') }
     case 'HISTORY':
       return features.readsHistory ? historyOf(fields) : undefined
+    case 'READ_RETAINED':
+    case 'CHECK_RETAINED':
+      return features.readsRetained ? retainedReadOf(name, fields) : undefined
     case 'CONSUME':
     case 'SETTLE':
     case 'UNCONSUME':
@@ -163,15 +168,14 @@ function messageOf(
     const topic = hasTopics ? topicOf(fields) : undefined
     const isRetained = hasTopics && retainOf(fields)
     const timeoutMs = topic !== undefined && isCount(fields['timeoutMs']) ? fields['timeoutMs'] : undefined
-    const { ifLast } = fields
-    const replaces =
-      !hasTopics || ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')
+    const replaces = hasTopics ? conditionOf(fields) : undefined
     return {
       payload: activity ?? payloadOf(fields, platform),
       topic,
       isRetained,
       timeoutMs,
       replaces,
+      expirySeconds: expiryOf(fields, features),
       properties: propertiesOf(fields, topic, features),
     }
   } catch (error) {

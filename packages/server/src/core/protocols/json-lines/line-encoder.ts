@@ -1,6 +1,7 @@
 /** Encodes stream events as JSON lines. Stored messages are not copied or parsed. */
-import { commandLine, openLine, placesAfter, topicAfter, type Platform } from '@jwp/protocol'
+import { commandLine, firstMemberAt, openLine, placesAfter, topicAfter, type Platform } from '@jwp/protocol'
 import { encodeOnce, type MessageBatch } from '../../broker/common/stream-event.js'
+import { openingWith } from '../retain-mark.js'
 import type { StreamEvent } from './json-output.js'
 
 /** @returns chunks whose concatenation is the lines */
@@ -23,8 +24,12 @@ function addLines(chunks: Uint8Array[], batch: MessageBatch, platform: Platform)
   const { run, first, format, past } = batch
   const ending = format === 'plain' ? endingOf(batch, platform) : undefined
   const positionOf = ending === undefined ? placesAfter(run, past) : undefined
-  for (let k = 0; k < run.count; k++)
-    chunks.push(openLine(run, k), ending ?? platform.encodeUtf8(positionOf!(k, first + k)))
+  const opening = format === 'plain' ? undefined : run.retain && platform.encodeUtf8(openingWith(run.retain))
+  for (let k = 0; k < run.count; k++) {
+    if (opening === undefined) chunks.push(openLine(run, k))
+    else chunks.push(opening, openLine(run, k).subarray(firstMemberAt))
+    chunks.push(ending ?? platform.encodeUtf8(positionOf!(k, first + k)))
+  }
   return chunks
 }
 

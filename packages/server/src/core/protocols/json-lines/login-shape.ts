@@ -52,6 +52,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
     acceptsGaps: false,
     joinsGroups: names.includes('groups'),
     joinsRooms: names.includes('rooms'),
+    readsRetained: names.includes('retained'),
     readsHistory: names.includes('history'),
     tracksCursors: names.includes('cursors'),
   }

@@ -359,8 +359,8 @@ export class Sequencer implements TreeListener {
       const found = queue.runFrom(publisher, n, Math.min(left, next.count))!
       // Skips and conditions are decided against the log.
       if (!isShort(found) || conditions !== undefined) this.#appendShort()
-      const run = found.kind === 'skip' ? found.slice(0, 1) : (conditions?.nextOf(found) ?? found)
       const timestamp = start + count - left
+      const run = found.kind === 'skip' ? found.slice(0, 1) : (conditions?.nextOf(found, timestamp) ?? found)
       left -= run.count
       next.n += run.count
       next.count -= run.count

@@ -5,7 +5,10 @@ export function allowOrigin({ headers }: IncomingMessage, response: ServerRespon
   if (headers.origin === undefined) return
   response.setHeader('access-control-allow-origin', headers.origin)
   response.setHeader('access-control-allow-credentials', 'true')
-  response.setHeader('access-control-expose-headers', 'retry-after, www-authenticate, jwp-error-code, link')
+  response.setHeader(
+    'access-control-expose-headers',
+    'retry-after, www-authenticate, jwp-error-code, link, etag',
+  )
 }
 
 export function answerOptions({ headers }: IncomingMessage, response: ServerResponse, allow: string): void {

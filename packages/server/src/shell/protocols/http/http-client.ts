@@ -3,13 +3,14 @@ import type { IncomingMessage } from 'node:http'
 import { certificateOf, hostOf, reachedAtOf } from '@jwp/lines'
 import type { LinePosition, ServerCommand } from '@jwp/protocol'
 import { sseMessages, type StreamEvent } from '@jwp/server/core'
+import type { MessageBatch } from '../../../core/broker/common/stream-event.js'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import type { BrokerCommand, ClientTransport } from '../../client-connection.js'
 import { nodePlatform } from '../../platform.js'
 
 export interface HttpClientHandlers {
   onAnswer(answer: ServerCommand): void
-  onMessage?(position: LinePosition, json: string): void
+  onMessage?(position: LinePosition, json: string, batch: MessageBatch): void
   /** The server has closed the client. */
   onEnd(): void
   /** Bytes not yet flushed to the kernel. */
@@ -71,7 +72,7 @@ export class HttpClient implements ClientTransport {
       if (event.run === undefined) this.writeCommand(event.command)
       else
         for (const { position, json } of sseMessages(event, nodePlatform)) {
-          if (!this.#isOver) this.#handlers.onMessage?.(position, json)
+          if (!this.#isOver) this.#handlers.onMessage?.(position, json, event)
           bytes += Buffer.byteLength(json) + 1
         }
     return bytes

@@ -1,4 +1,4 @@
-/** Routes `POST /publish`, `GET /events` and `GET /history`. */
+/** Routes `POST /publish`, `GET /events`, `GET /history` and `GET /retained`. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { anonymous, maxLineBytes, refusal, type Refusal } from '@jwp/protocol'
@@ -9,16 +9,19 @@ import type { OpenFeeds } from '../../open-feeds.js'
 import { allowOrigin, answerOptions } from './cors.js'
 import { credentialsOf, type Credentials } from './credentials.js'
 import { rejectStream, streamEvents } from './event-stream.js'
-import { answerHistory } from './history-page.js'
+import { historyRead } from './history-page.js'
 import { isRawBody } from './published-body.js'
 import { Publisher } from './publisher.js'
+import { readOnce } from './read-once.js'
 import { RequestBodies } from './request-bodies.js'
 import { respond } from './respond.js'
+import { retainedRead } from './retained-value.js'
 
 const methodsOf: Readonly<Record<string, readonly string[]>> = {
   '/publish': ['POST', 'OPTIONS'],
   '/events': ['GET', 'HEAD', 'OPTIONS'],
   '/history': ['GET', 'HEAD', 'OPTIONS'],
+  '/retained': ['GET', 'HEAD', 'OPTIONS'],
 }
 const tooLong: HttpAnswer = {
   code: 413,
@@ -106,10 +109,12 @@ export class HttpClients {
     if (badBody !== undefined) return reject(badBody)
     const full = whyFull(request, response, isStream)
     if (full !== undefined) return refuseLogin(503, refusal('unavailable', full))
-    if (path === '/history')
-      return answerHistory(request, response, credentials, (connection) =>
+    if (path === '/history' || path === '/retained') {
+      const read = path === '/history' ? historyRead(request) : retainedRead(request)
+      return readOnce(request, response, credentials, read, (connection) =>
         clients.opened(connection, { isVisitor: true, isPinned: true }),
       )
+    }
     if (!isStream) return this.#publish(request, response, credentials)
     if (credentials.username === anonymous)
       this.needs.feeds.add(response, () => {

@@ -7,13 +7,17 @@ import { createHash } from 'node:crypto'
 import { readUtf8ClientLine } from '@jwp/lines'
 import {
   asSessionToken,
+  metaOf,
   publisherOf,
   sessionIdOf,
   type LogIndex,
+  type MessageMeta,
   type PublisherId,
   type SessionToken,
 } from '@jwp/protocol'
 import type { ServerCore, ServerInput } from '@jwp/server/core'
+import { conflictsTopic } from '../../../core/broker/common/message-codec.js'
+import type { PublishOptions } from '../../../core/protocols/http/publish-query.js'
 import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 
@@ -22,12 +26,13 @@ export interface IdempotencyNeeds {
   readonly handle: (input: ServerInput) => void
 }
 
-export interface KeyedMessage {
+export interface KeyedMessage extends PublishOptions {
   /** Any JSON line with the member `activity`. */
   readonly line: Uint8Array
-  readonly topic: string | undefined
-  readonly isRetained: boolean
 }
+
+const outcomes = ['published', 'conflict'] as const
+type Outcome = (typeof outcomes)[number]
 
 /** The same for the same key of the same user, at every server. */
 export const sessionOfKey = ({ username, secret }: Credentials, key: string): SessionToken =>
@@ -43,32 +48,45 @@ export const numberOfKey = (needs: IdempotencyNeeds, publisher: PublisherId, exp
   Math.max(needs.core().expiredNumberOf(publisher) + 1, expected - 1)
 
 /**
- * Whether the message that the log has under this key is the requested one.
+ * What became of the requested message, unless the log has another one under this key.
  * @param publisher of the key's session
  * @param index of its message, if known
  */
-export function isSameMessage(
+export function outcomeOfKey(
   needs: IdempotencyNeeds,
   requested: KeyedMessage,
   publisher: PublisherId,
   index: LogIndex | undefined,
-): boolean {
-  const fingerprint = fingerprintOf(publisher, requested)
+): Outcome | 'other message' {
   const entry = index === undefined ? undefined : needs.core().inspect().entryAt(index)
-  if (entry?.publisher !== publisher) return needs.core().hasPublisher(fingerprint)
-  const logged = { line: entry.body, topic: entry.topic, isRetained: entry.retain !== undefined }
-  if (fingerprintOf(publisher, logged) !== fingerprint) return false
+  if (entry?.publisher !== publisher)
+    return (
+      outcomes.find((each) => needs.core().hasPublisher(fingerprintOf(publisher, requested, each))) ??
+      'other message'
+    )
+  const outcome = entry.topic === conflictsTopic ? 'conflict' : 'published'
+  const { ifLast, ttl: expirySeconds } = metaOf(entry.body, nodePlatform)
+  const [replaces, topic, retain] = ifLast ?? [undefined, entry.topic, entry.retain]
+  const logged = { line: entry.body, topic, isRetained: retain !== undefined, replaces, expirySeconds }
+  const fingerprint = fingerprintOf(publisher, requested, outcome)
+  if (fingerprintOf(publisher, logged, outcome) !== fingerprint) return 'other message'
   // Logs an empty first entry of this publisher, unless there is one.
   needs.handle({ type: 'record-publisher', publisher: fingerprint, beside: publisher })
-  return true
+  return outcome
 }
 
-function fingerprintOf(publisher: PublisherId, { line, topic, isRetained }: KeyedMessage): PublisherId {
+/** Fingerprints are stored, so that of a message without a condition or an expiry must stay as released. */
+function fingerprintOf(publisher: PublisherId, message: KeyedMessage, outcome: Outcome): PublisherId {
+  const { line, topic, isRetained, replaces, expirySeconds } = message
   const read = readUtf8ClientLine(Buffer.from(line))
   const members = Buffer.from((read.ok ? read.line.activity : undefined) ?? []).toString()
-  // Only raw payloads have it. It tells `ON` from `{"text":"ON"}`.
-  const { meta } = (read.ok ? read.line.value : {}) as { meta?: unknown }
-  const content = meta === undefined ? [members.trim()] : [members, meta]
+  // It tells the raw payload `ON` from `{"text":"ON"}`.
+  const { meta } = (read.ok ? read.line.value : {}) as { meta?: MessageMeta }
+  const plain = meta === undefined ? [members.trim()] : [members, meta]
+  const content =
+    replaces === undefined && expirySeconds === undefined
+      ? plain
+      : [members.trim(), meta?.in, meta?.raw, replaces, expirySeconds, outcome]
   const token = tokenFrom(JSON.stringify([publisher, topic, isRetained, ...content]))
   return publisherOf(sessionIdOf(token, '', nodePlatform), undefined)
 }

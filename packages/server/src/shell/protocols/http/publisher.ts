@@ -12,14 +12,16 @@ import {
   type SessionToken,
 } from '@jwp/protocol'
 import { jsonAnswer, type HttpAnswer } from '@jwp/transport'
-import { loginCommand, publishCommand, valuesIn } from '@jwp/server/core'
+import { loginCommand, publishCommand } from '@jwp/server/core'
+import { entityTagOf } from '../../../core/protocols/http/entity-tags.js'
+import { publishOptionsOf, type PublishOptions } from '../../../core/protocols/http/publish-query.js'
 import type { BrokerCommand, ClientConnection } from '../../client-connection.js'
 import { nodePlatform } from '../../platform.js'
 import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
-import { isSameMessage, numberOfKey, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
-import { publishedBodyOf } from './published-body.js'
-import { badAddress, httpError, refusalOf, type Told } from './refusals.js'
+import { numberOfKey, outcomeOfKey, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
+import { publishedBodyOf, type PublishedBody } from './published-body.js'
+import { badAddress, conflict, httpError, refusalOf, type Told } from './refusals.js'
 
 /** Timeout for a message to be logged; longer than a failover. */
 const answerWithinMs = 30_000
@@ -29,7 +31,10 @@ const unknownFate =
 
 const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
 
+const notStrict = 'the message was not published: If-Match and If-None-Match need a cluster in strict mode'
+
 interface Answered extends Told {
+  readonly strict?: boolean
   readonly expect?: number
   readonly publisher?: PublisherId
   readonly id?: number
@@ -43,6 +48,7 @@ export class Publisher {
   #key = ''
   /** Of the next message. */
   #nextId = 1
+  #isStrict = false
   #before: Promise<unknown> = Promise.resolve()
   #hear: ((told: Answered | undefined) => void) | undefined
 
@@ -66,33 +72,51 @@ export class Publisher {
     // An empty key, as from an unset variable, would make every message a duplicate of the first.
     if (request.headers['idempotency-key'] === '')
       return { code: 400, text: 'the activity was not published: its Idempotency-Key is empty\n' }
-    const topics = valuesIn(request.url ?? '', 'topic')
-    if (topics === undefined) return badAddress
-    if (topics.length > 1) return { code: 400, text: 'a message can have only one topic\n' }
-    const retain = valuesIn(request.url ?? '', 'retain')?.[0]
-    if (retain !== undefined && !['', 'true', 'false'].includes(retain))
-      return { code: 400, text: 'retain must be true or false\n' }
-    // Ignoring it would turn a compare-and-set into a plain write.
-    if (valuesIn(request.url ?? '', 'ifLast')?.length !== 0)
-      return { code: 400, text: 'ifLast is not available over HTTP: use the client library\n' }
+    const options = publishOptionsOf(request.url ?? '', request.headers)
+    if (options === undefined) return badAddress
+    if (typeof options === 'string') return httpError(400, 'malformed', options)
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
+    if (options.replaces !== undefined && !this.#isStrict) return httpError(400, 'malformed', notStrict)
     // A retry under one key has the same number each time.
     const id = hasKey(request) ? this.#nextId : this.#nextId++
-    const isRetained = retain !== undefined && retain !== 'false'
-    const told = await this.#ask(publishCommand(id, content.payload, topics[0], isRetained, content.isRaw))
+    const { topic, isRetained, ...more } = options
+    const told = await this.#ask(publishCommand(id, content.payload, topic, isRetained, content.isRaw, more))
     // Only this server knows this session, and it has nothing under that number.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // The server moves its clients when it leaves, also those that wait for an answer.
     if (told === undefined || told.command === 'REDIRECT')
       return httpError(503, 'outcome-unknown', unknownFate)
-    const rejection = refusalOf(told)
-    if (rejection !== undefined) return rejection
-    const position = positionOf(told)
-    const message = () => ({ line: content.line(), topic: topics[0], isRetained })
-    if (hasKey(request) && !isSameMessage(this.log, message(), this.#publisher!, position?.index))
-      return { code: 422, text: reusedKey }
-    return jsonAnswer(position ?? { repeated: true })
+    return refusalOf(told) ?? this.#answerTo(told, content, options, hasKey(request))
+  }
+
+  #answerTo(
+    acknowledgement: Answered,
+    content: PublishedBody,
+    options: PublishOptions,
+    isKeyed: boolean,
+  ): HttpAnswer {
+    const position = positionOf(acknowledgement)
+    const { conflict: isConflict, current } = (position && acknowledgement.places!.at(-1)) ?? {}
+    if (isKeyed) {
+      const outcome = outcomeOfKey(
+        this.log,
+        { ...options, line: content.line() },
+        this.#publisher!,
+        position?.index,
+      )
+      if (outcome === 'other message') return { code: 422, text: reusedKey }
+      if (outcome === 'conflict') return conflict(current)
+    } else if (position === undefined && options.replaces !== undefined)
+      return httpError(
+        503,
+        'outcome-unknown',
+        'the outcome of the condition is unknown: read the retained message',
+      )
+    if (isConflict === true) return conflict(current)
+    const answer = jsonAnswer(position ?? { repeated: true })
+    const isValue = position !== undefined && options.isRetained && content.payload.length > 0
+    return isValue ? { ...answer, headers: { etag: entityTagOf(position.timestamp) } } : answer
   }
 
   /** The connection is gone. */
@@ -126,6 +150,7 @@ export class Publisher {
       return { code: 503, text: 'the server is shutting down: the message was not published\n' }
     this.#nextId = told.expect ?? 1
     this.#publisher = told.publisher
+    this.#isStrict = told.strict === true
     if (token !== undefined && told.publisher !== undefined)
       this.#nextId = numberOfKey(this.log, told.publisher, this.#nextId)
     return refusalOf(told)

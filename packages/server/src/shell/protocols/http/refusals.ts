@@ -28,6 +28,13 @@ export const httpError = (status: number, code: RefusalCode | undefined, info: s
   ...(code !== undefined && { headers: { [errorCodeHeader]: code } }),
 })
 
+/** @param current the cursor of the topic's retained message; null: it has none; undefined: unknown */
+export const conflict = (current: string | null | undefined): HttpAnswer => ({
+  code: 412,
+  text: `conflict: ${current === null ? 'the topic has no retained message' : "the topic's retained message does not meet the condition"}\n`,
+  headers: { [errorCodeHeader]: 'conflict', ...(current && { etag: `"${current}"` }) },
+})
+
 /** Undefined: the command is not an error. */
 export function refusalOf({
   command,

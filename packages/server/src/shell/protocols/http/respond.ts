@@ -3,6 +3,9 @@ import type { ServerResponse } from 'node:http'
 import type { RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
 
+/** Its body may be binary. */
+export type Answer = Omit<HttpAnswer, 'text'> & { readonly text: string | Uint8Array }
+
 export const errorCodeHeader = 'jwp-error-code'
 
 /** For errors that name no code of their own. */
@@ -14,7 +17,7 @@ const defaultCodes: Readonly<Record<number, RefusalCode>> = {
 
 export function respond(
   response: ServerResponse,
-  { code = 200, text, contentType = 'text/plain; charset=utf-8', headers }: HttpAnswer,
+  { code = 200, text, contentType = 'text/plain; charset=utf-8', headers }: Answer,
 ): void {
   if (response.destroyed || response.headersSent) return
   // A browser answers a Basic challenge with a password dialogue, behind the page's back.

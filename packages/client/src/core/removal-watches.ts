@@ -1,0 +1,202 @@
+/**
+ * Tells subscriptions when a retained message that they have received is gone.
+ *
+ * The server announces expiries in the stream, but a replay, a gap or a purge does not name what it lacks. So each watch
+ * remembers its topics that have a value, and after such an event asks the server which of them have none any more.
+ */
+import { filterMatches } from '@jwp/protocol'
+import { isMemberTopic } from '@jwp/protocol/internal'
+import type { Broadcast, ClientEffect, ClientEvent, HistoryOutcome } from './effects.js'
+import type { HistoryPages } from './history-pages.js'
+import type { Outbox } from './outbox.js'
+import { isCount, type Fields } from './server-lines.js'
+
+export interface RemovalWatchesNeeds {
+  readonly time: { readonly nowMs: number }
+  readonly outbox: Pick<Outbox, 'pending' | 'push' | 'report'>
+  readonly history: Pick<HistoryPages, 'request'>
+  readonly serverHasRetained: () => boolean
+}
+
+type Cause = NonNullable<Broadcast['removed']>
+
+interface Value {
+  readonly message: Omit<Broadcast, 'activity' | 'past'> & { readonly topic: string }
+  /** This server's log lacks it until a merge appends it again, so its absence means nothing. */
+  isTruncated: boolean
+}
+
+interface Watch {
+  readonly subscription: number
+  readonly filters: readonly string[]
+  /** By topic. */
+  readonly values: Map<string, Value>
+  /** It has caught up, and gets live messages. */
+  isLive: boolean
+  /** Set if all its values are to be checked: the cause to report for those that are gone. */
+  suspected: Cause | undefined
+}
+
+/** Even the longest topics then fit into one line. */
+const topicsPerCheck = 512
+const retryMs = 1_000
+/** Above the ids of the program's requests. */
+const firstId = 2 ** 48
+
+export class RemovalWatches {
+  readonly #watches = new Map<number, Watch>()
+  readonly #due = new Set<Watch>()
+  /** One watch is checked at a time, with one request in flight. */
+  #check: { readonly watch: Watch; readonly cause: Cause; readonly left: Value[] } | undefined
+  #isInFlight = false
+  #nextId = firstId
+  #retryAtMs: number | undefined
+
+  constructor(private readonly needs: RemovalWatchesNeeds) {}
+
+  watch(subscription: number, filters: readonly string[]): void {
+    this.#watches.set(subscription, {
+      subscription,
+      filters,
+      values: new Map(),
+      isLive: false,
+      suspected: undefined,
+    })
+  }
+
+  suspend(subscription: number): void {
+    const watch = this.#watches.get(subscription)
+    if (watch !== undefined) watch.isLive = false
+  }
+
+  end(subscription: number): void {
+    this.#watches.get(subscription)?.values.clear()
+    this.#watches.delete(subscription)
+  }
+
+  /** RETAINED_REMOVED. It may name a later message than the subscription's, if that expired before its delivery. */
+  removed({ topic, timestamp, cause }: Fields): void {
+    if (typeof topic !== 'string' || !isCount(timestamp)) return
+    for (const watch of this.#watches.values()) {
+      const value = watch.values.get(topic)
+      if (value !== undefined && value.message.timestamp <= timestamp)
+        this.#remove(watch, value, cause === 'expired' ? cause : 'cleared')
+    }
+  }
+
+  /** Values may have been removed without a notice for each. */
+  checkAll(cause: Cause): void {
+    for (const watch of this.#watches.values()) this.#suspect(watch, cause)
+  }
+
+  /** A message has come again and is not delivered. A merge may have given it a new position. */
+  repeated(broadcast: Broadcast): void {
+    for (const watch of this.#watches.values()) {
+      const known = watch.values.get(broadcast.topic ?? '')?.message
+      if (known?.publisher === broadcast.publisher && known.n === broadcast.n) record(watch, broadcast)
+    }
+  }
+
+  /** Call after each input, whose effects say what the subscriptions have received. */
+  flush(isOnline: boolean): void {
+    if (this.needs.time.nowMs >= (this.#retryAtMs ?? Infinity)) this.#retryAtMs = undefined
+    if (this.#watches.size === 0) return
+    for (const effect of this.needs.outbox.pending) this.#observe(effect)
+    if (isOnline && this.needs.serverHasRetained() && !this.#isInFlight && this.#retryAtMs === undefined)
+      this.#checkNext()
+  }
+
+  nextDeadlineMs(): number {
+    return this.#retryAtMs ?? Infinity
+  }
+
+  #observe(effect: ClientEffect): void {
+    if (effect.type === 'report') this.#reported(effect.event)
+    else if (effect.type === 'deliver') this.#delivered(effect.broadcast, effect.subscription)
+    else if (effect.type === 'began') {
+      const watch = this.#watches.get(effect.subscription)
+      if (watch === undefined) return
+      watch.isLive = true
+      this.#suspect(watch, 'unknown')
+      this.#warnIfUnsupported()
+    }
+  }
+
+  #delivered(broadcast: Broadcast, subscription: number | undefined): void {
+    const { topic, retain, past } = broadcast
+    if ((retain === undefined && past !== 'retained') || topic === undefined || isMemberTopic(topic)) return
+    if (subscription !== undefined) {
+      const watch = this.#watches.get(subscription)
+      if (watch !== undefined) record(watch, broadcast)
+    } else
+      for (const watch of this.#watches.values())
+        if (watch.isLive && watch.filters.some((filter) => filterMatches(filter, topic)))
+          record(watch, broadcast)
+  }
+
+  #reported(event: ClientEvent): void {
+    if (event.event !== 'online' && event.event !== 'rewound' && event.event !== 'gap') return
+    this.checkAll('unknown')
+    if (event.event === 'online') return this.#warnIfUnsupported()
+    // A truncated message that falls into a gap does not come again.
+    for (const { values } of this.#watches.values())
+      for (const value of values.values())
+        value.isTruncated =
+          event.event === 'rewound' && (value.isTruncated || value.message.index > event.index)
+  }
+
+  #warnIfUnsupported(): void {
+    const info = 'this server does not mark retained messages or report their removal: upgrade it'
+    if (!this.needs.serverHasRetained()) this.needs.outbox.report({ event: 'warning', info })
+  }
+
+  #suspect(watch: Watch, cause: Cause): void {
+    watch.suspected = (watch.suspected ?? cause) === cause ? cause : 'unknown'
+    this.#due.add(watch)
+  }
+
+  #checkNext(): void {
+    while (this.#check === undefined || this.#check.left.length === 0) {
+      const [watch] = this.#due
+      if (watch === undefined) return
+      this.#due.delete(watch)
+      this.#check = { watch, cause: watch.suspected!, left: [...watch.values.values()] }
+      watch.suspected = undefined
+    }
+    const { watch, cause, left } = this.#check
+    const values = left.splice(-topicsPerCheck)
+    const topics = values.map(({ message }) => message.topic)
+    this.#isInFlight = true
+    this.needs.history.request(
+      { command: 'CHECK_RETAINED', id: this.#nextId++, topics },
+      (outcome: HistoryOutcome) => {
+        this.#isInFlight = false
+        if ('info' in outcome) {
+          this.#retryAtMs = this.needs.time.nowMs + retryMs
+          return void left.push(...values)
+        }
+        const absent = new Set(outcome.absent)
+        for (const value of values)
+          if (absent.has(value.message.topic) && !value.isTruncated) this.#remove(watch, value, cause)
+      },
+    )
+  }
+
+  /** A watch that is not live is checked again when it has caught up. */
+  #remove({ subscription, values, isLive }: Watch, value: Value, removed: Cause): void {
+    const { message } = value
+    if (!isLive || values.get(message.topic) !== value) return
+    const broadcast = { ...message, activity: {}, past: 'retained', retain: 'clear', removed } as const
+    this.needs.outbox.push({ type: 'deliver', broadcast, bytes: message.topic.length, subscription })
+  }
+}
+
+function record({ values }: Watch, broadcast: Broadcast): void {
+  const { topic = '', user, publisher, n, timestamp, epoch, index, own } = broadcast
+  if (broadcast.retain === 'clear') values.delete(topic)
+  else
+    values.set(topic, {
+      message: { topic, user, publisher, n, timestamp, epoch, index, own },
+      isTruncated: false,
+    })
+}

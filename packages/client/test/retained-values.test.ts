@@ -1,0 +1,108 @@
+/** The core's reads of retained values, and its notices of their removal. */
+import test from 'ava'
+import { broadcastLine, CoreBench, lines, moveOn } from './support/core-bench.js'
+
+const features = ['ack', 'resume', 'topics', 'history', 'raw', 'refusals', 'retained']
+const epoch = '1.root#1'
+const at = (index: number) => ({ features, at: index, lineage: [[epoch, index]] })
+const value = (topic: string, index: number, n = index) => ({
+  ...broadcastLine({ index, n }),
+  topic,
+  retain: 'keep',
+})
+const removals = (bench: CoreBench) =>
+  bench
+    .takeAll('deliver')
+    .flatMap(({ broadcast: { topic, removed } }) => (removed ? `${topic} ${removed}` : []))
+const checkOf = (bench: CoreBench) => lines(bench).find(({ command }) => command === 'CHECK_RETAINED')!
+
+/** The values are at the indexes from 2 on. */
+function watching(topics: string[]): CoreBench {
+  const bench = new CoreBench()
+  bench.logIn(at(1))
+  bench.give({ type: 'watch-removals', subscription: 1, filters: ['#'] })
+  bench.give({ type: 'subscribe', subscription: 1, filters: ['#'] })
+  bench.say({ command: 'SUBSCRIBED', id: 1, filters: ['#'], epoch, index: 1 })
+  topics.forEach((topic, k) => bench.say(value(topic, k + 2)))
+  bench.take()
+  return bench
+}
+
+test('a removal notice is delivered once, and not for a value that is newer', (t) => {
+  const bench = watching(['a', 'b'])
+  for (const topic of ['a', 'a', 'b', 'c'])
+    bench.say({ command: 'RETAINED_REMOVED', topic, timestamp: 2 * 4096, cause: 'expired' })
+  t.deepEqual(removals(bench), ['a expired'])
+})
+
+test('a check after a gap removes absent values, except one that was written meanwhile', (t) => {
+  const bench = watching(['a', 'b', 'c'])
+  bench.say({ command: 'GAP', from: 5, to: 9, missed: 0, lineage: [[epoch, 9]] })
+  const { id } = checkOf(bench)
+  bench.say(value('b', 10))
+  bench.say({ command: 'RETAINED_END', id, absent: ['a', 'b'] })
+  t.deepEqual(removals(bench), ['a unknown'])
+})
+
+test('a value that a merge has yet to append again is not reported as removed', (t) => {
+  const bench = watching(['a', 'b'])
+  moveOn(bench, at(2))
+  bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['a', 'b'] })
+  t.deepEqual(removals(bench), ['a unknown'])
+  bench.say(value('b', 7, 3))
+  bench.say({ command: 'RETAINED_PURGED' })
+  bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['b'] })
+  t.deepEqual(removals(bench), ['b purged'])
+})
+
+test('many watched values are checked in batches, and a refused batch is retried', (t) => {
+  const bench = watching(Array.from({ length: 1_200 }, (_, k) => `t${k}`))
+  bench.say({ command: 'RETAINED_PURGED' })
+  bench.say({ command: 'HISTORY_FAILED', id: checkOf(bench).id, code: 'no-room' })
+  t.deepEqual(lines(bench), [])
+  bench.advance(1_000)
+  const batches: string[][] = []
+  for (let check; (check = checkOf(bench));) {
+    batches.push(check.topics as string[])
+    bench.say({ command: 'RETAINED_END', id: check.id, absent: [] })
+  }
+  t.deepEqual([batches.length, new Set(batches.flat()).size], [3, 1_200])
+})
+
+test('after a failover, a read names the acknowledged message that the next server lacks', (t) => {
+  const bench = new CoreBench({ ackLevel: 'held' })
+  bench.logIn(at(1))
+  bench.publish({ a: 1 })
+  bench.say({ command: 'ACTIVITY_ACK', id: 1, level: 'held' })
+  bench.give({ type: 'retained', id: 1, topic: 'a' })
+  moveOn(bench, at(1))
+  t.like(lines(bench), [
+    { command: 'READ_RETAINED', afterId: 1 },
+    { command: 'ACTIVITY_MESSAGE', id: 1 },
+  ])
+})
+
+test('an older server is never sent an expiry or a raw condition, which it would ignore', (t) => {
+  const older = { ...at(1), features: features.slice(0, -1), strict: true }
+  for (const options of [{ expirySeconds: 5 }, { isRaw: true, ifLast: null }]) {
+    const publish = {
+      type: 'publish',
+      activity: { base64: '' },
+      topic: 'a',
+      retain: true,
+      ...options,
+    } as const
+    const bench = new CoreBench()
+    bench.logIn(older)
+    bench.give({ ...publish, ticket: 1 })
+    bench.give({ type: 'retained', id: 1, topic: 'a' })
+    t.like(bench.take(), [
+      { type: 'failed', mayHaveHappened: false },
+      { outcome: { code: 'unknown-command' } },
+    ])
+    moveOn(bench, { ...older, features })
+    bench.give({ ...publish, ticket: 2 })
+    moveOn(bench, older)
+    t.deepEqual([bench.core.isOnline, lines(bench)], [false, []])
+  }
+})

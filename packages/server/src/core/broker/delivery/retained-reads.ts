@@ -1,0 +1,113 @@
+/**
+ * Reads of retained messages. This server's table may lag, so a read waits until a barrier that was published after it
+ * has come back through the log. It then sees every write that any server had committed before the read began.
+ */
+import { LogRun, refusal, type Refusal, type Timestamp } from '@jwp/protocol'
+import type { ClientState } from '../common/client-state.js'
+import type { CommandOf } from '../common/commands.js'
+import { stepBytes, type Budget } from '../history/reader.js'
+import type { DeliveryParts } from './parts.js'
+
+export interface RetainedRead {
+  readonly client: ClientState
+  readonly command: CommandOf<'retained'>
+  /** The number of the barrier that it waits for. */
+  readonly barrier: number
+  /** The last message of the client's session that it must see. */
+  readonly afterId: number
+  pollsLeft: number
+  isWaiting: boolean
+  /** When to try again while it waits. */
+  deadlineMs: number
+}
+
+/** Messages do not wake a read. They rarely come after its barrier, so it polls for them, for up to 30 s. */
+const pollMs = 20
+const maxPolls = 1_500
+
+export class RetainedReads {
+  /** Counts of barriers. At most one is in flight, and all reads that arrive meanwhile share the next. */
+  #wanted = 0
+  #published = 0
+  #applied = 0
+
+  constructor(private readonly needs: DeliveryParts) {}
+
+  begin(client: ClientState, command: CommandOf<'retained'>): RetainedRead {
+    const barrier = (this.#wanted = this.#published + 1)
+    this.#publishBarrier()
+    const afterId = Math.max(command.afterId ?? 0, client.session?.receivedUpTo ?? 0)
+    return { client, command, barrier, afterId, pollsLeft: maxPolls, isWaiting: false, deadlineMs: Infinity }
+  }
+
+  /**
+   * @param now the timestamp up to which the log is applied
+   * @returns whether it was answered
+   */
+  advance(read: RetainedRead, now: Timestamp, budget: Budget): boolean {
+    const { time } = this.needs
+    read.isWaiting = true
+    if (read.barrier > this.#applied) return false
+    if (this.#hasOwnMessages(read)) this.#answer(read, now, budget)
+    else if (read.pollsLeft === 0)
+      this.#refuse(
+        read,
+        refusal('unavailable', `message ${read.afterId} of this session is not committed yet`),
+      )
+    else {
+      if (read.deadlineMs === Infinity || time.nowMs >= read.deadlineMs) {
+        read.pollsLeft--
+        read.deadlineMs = time.nowMs + pollMs
+      }
+      return false
+    }
+    return true
+  }
+
+  #publishBarrier(): void {
+    if (this.#published > this.#applied || this.#published === this.#wanted) return
+    this.#published++
+    this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
+      this.#applied++
+      this.#publishBarrier()
+    })
+  }
+
+  /** The barrier has another publisher, so it can overtake messages that were acknowledged as `held`, or are resent. */
+  #hasOwnMessages({ client: { session }, afterId }: RetainedRead): boolean {
+    const { sessions, log, queue } = this.needs
+    if (session === undefined || sessions.appliedNumber(session.publisher) >= afterId) return true
+    // The log forgets the numbers of a session that has expired.
+    const { publisher, receivedUpTo } = session
+    return receivedUpTo >= afterId && !queue.has(publisher, afterId) && !log.has(publisher, afterId)
+  }
+
+  #answer(read: RetainedRead, now: Timestamp, budget: Budget): void {
+    const { outbox, readingRights, retained } = this.needs
+    const { client, command } = read
+    const readable = command.filters.filter(
+      (topic) =>
+        readingRights.mayUseFilter(client, topic) && readingRights.mayReadPast(client.id, topic, Infinity),
+    )
+    if (!command.isCheck && readable.length === 0)
+      return this.#refuse(read, refusal('forbidden', 'no permission to read this topic'))
+    const absent: string[] = []
+    for (const topic of readable) {
+      // A check counts an expired row as present, because its removal is still to be announced with the reason.
+      const row = command.isCheck ? retained.of(topic) : retained.unexpiredOf(topic, now)
+      if (row === undefined || !readingRights.mayReadPast(client.id, topic, row.index)) absent.push(topic)
+      else if (!command.isCheck) {
+        const { line: body, index: first, ...about } = row
+        const run = LogRun.of({ kind: 'activity', body, ...about })
+        outbox.deliver([client.id], [{ run, first, format: 'positioned', past: 'history' }])
+        budget.bytes -= body.length
+      }
+    }
+    budget.bytes -= stepBytes * command.filters.length
+    outbox.sendToClient(client.id, { type: 'retained-ended', id: command.id, absent })
+  }
+
+  #refuse({ client, command }: RetainedRead, why: Refusal): void {
+    this.needs.outbox.sendToClient(client.id, { type: 'refused', request: 'history', id: command.id, ...why })
+  }
+}

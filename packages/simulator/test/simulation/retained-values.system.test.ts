@@ -1,0 +1,17 @@
+/** Strict plans draw clients of retained values. These runs add them to plans of the default mode. */
+import test from 'ava'
+import { nodePlatform } from '@jwp/simulator'
+import { drawPlan, faultMixes, runPlan } from '@jwp/simulator/world'
+
+test('in the default mode, reads and watchers of retained values survive crashes', (t) => {
+  let reads = 0
+  for (let seed = 1; seed <= 30; seed++) {
+    const plan = drawPlan(seed, faultMixes.processes)
+    // The checkers of these plans expect no further clients.
+    if (plan.users !== undefined || plan.balance === true) continue
+    const { violations, coverage } = runPlan({ ...plan, leaseClients: 3 }, nodePlatform)
+    t.deepEqual(violations, [], `seed ${seed}`)
+    reads += coverage.find(({ guarantee }) => guarantee.startsWith('a read sees'))?.checked ?? 0
+  }
+  t.true(reads > 100)
+})

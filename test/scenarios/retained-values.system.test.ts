@@ -1,0 +1,212 @@
+/** Reading, watching and conditionally writing retained values, and the recipes of their guide. */
+import { spawnSync } from 'node:child_process'
+import { join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { BadOption, connect, MessageRefused, NotAllowed, payloadOf } from '@jwp/client'
+import type { Connection, ConnectOptions, SubscribeOptions } from '@jwp/client'
+import { eventually } from '@jwp/transport'
+import test, { type ExecutionContext } from 'ava'
+import { connectAsync } from 'mqtt'
+import { RealNetwork } from '../support/real-network.js'
+import { blocksOf, readPage } from '../support/walkthrough.js'
+
+const program = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
+const recipes = blocksOf(readPage('docs/build/retained.md'), 'js')
+  .map((block) => block[1]!)
+  .filter((code) => code.includes('export '))
+const { increment, tryLock } = (await import(
+  `data:text/javascript,${encodeURIComponent(recipes.join('\n'))}`
+)) as {
+  increment: (connection: Connection, topic: string) => Promise<number>
+  tryLock: (
+    connection: Connection,
+    topic: string,
+    seconds: number,
+  ) => Promise<{ token: number; renew(): Promise<boolean>; release(): Promise<boolean> } | undefined>
+}
+
+async function cluster(t: ExecutionContext, isStrict: boolean) {
+  const network = new RealNetwork(t)
+  await network.startClock()
+  for (const letter of 'abc') {
+    const strict = isStrict ? ['--strict', '--data', join(network.folder, letter)] : []
+    await network.startServer(letter, letter === 'a' ? undefined : 'a', strict)
+  }
+  const address = (letter: string) => `localhost:${network.server(letter).port}`
+  return {
+    network,
+    address,
+    client: async (letter: string, options: Partial<ConnectOptions> = {}) => {
+      const connection = await connect({ servers: [address(letter)], ...options })
+      t.teardown(() => connection.close({ now: true }))
+      return connection
+    },
+    jwp: (command: string, input = '') =>
+      spawnSync(process.execPath, [program, ...command.split(' '), '-rp', String(network.server('c').port)], {
+        input,
+        encoding: 'utf8',
+        env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
+      }),
+    post: (query: string, body: string, headers: Record<string, string> = {}) =>
+      fetch(`http://${address('b')}/publish?${query}`, {
+        method: 'POST',
+        body,
+        headers: { 'content-type': 'application/json', ...headers },
+      }),
+    get: (topic: string, headers: Record<string, string> = {}) =>
+      fetch(`http://${address('c')}/retained?topic=${topic}`, { headers }),
+  }
+}
+
+async function watch(connection: Connection, options: SubscribeOptions): Promise<string[]> {
+  const seen: string[] = []
+  const subscription = connection.subscribe('v/#', options)
+  void subscription.forEach(({ topic, retain, removed }) =>
+    seen.push(`${topic} ${removed ?? (retain ? 'set' : 'plain')}`),
+  )
+  await subscription.ready
+  return seen
+}
+
+const untilSeen = (seen: string[], event: string) =>
+  eventually(
+    () => `${event} in ${seen.join()}`,
+    () => seen.includes(event),
+  )
+
+test.serial('a read sees acknowledged writes at every server, and across a failover', async (t) => {
+  const { client, network, post, get, jwp } = await cluster(t, false)
+  const [held, logged] = [await client('b', { ackLevel: 'held' }), await client('a')]
+  t.is(await held.retained('own'), undefined)
+  for (let k = 0; k < 80; k++) {
+    await held.send({ k }, { topic: 'own', retain: true })
+    if (k === 40) await network.kill('a')
+    t.is((await held.retained('own'))?.activity.k, k)
+    const { cursor } = await logged.send({ k }, { topic: 'other', retain: true })
+    t.like(await held.retained('other'), { cursor, retain: true, past: 'retained' })
+  }
+  const many = await Promise.all(Array.from({ length: 2_000 }, () => held.retained('own')))
+  t.true(many.every((message) => message?.activity.k === 79))
+  await t.throwsAsync(held.retained('own/#'), { instanceOf: BadOption })
+  await t.throwsAsync(held.retained('$user/ann'), { instanceOf: NotAllowed })
+  t.is((await get('$user/ann')).status, 403)
+
+  const refused = await post('topic=own&retain', '{"k":0}', { 'if-none-match': '*' })
+  t.is(refused.status, 400)
+  t.regex(await refused.text(), /strict mode/)
+  await t.throwsAsync(held.sendRaw('own', 'x', { retain: true, ifLast: null }), { message: /strict mode/ })
+  t.regex(jwp('pub own x --retain --if-last none').stderr, /--if-last needs a cluster in strict mode/)
+  t.is((await held.retained('own'))?.activity.k, 79)
+})
+
+test.serial('a watcher hears of clears, expiries and purges, but only if it asks', async (t) => {
+  const { client, network, jwp, address } = await cluster(t, false)
+  const [writer, reader] = [await client('a'), await client('b')]
+  await writer.send({ a: 1 }, { topic: 'v/old', retain: true })
+  await reader.retained('v/old')
+  const [all, plain] = [await watch(reader, { removals: true }), await watch(reader, {})]
+  await writer.send({ a: 1 }, { topic: 'v/a' })
+  await writer.send({ a: 1 }, { topic: 'v/a', retain: true })
+  await writer.send({}, { topic: 'v/a', retain: true })
+  await writer.sendRaw('v/b', 'ON', { retain: true, expirySeconds: 1 })
+  await untilSeen(all, 'v/b expired')
+  t.is(jwp('purge v/old --yes').status, 0)
+  await untilSeen(all, 'v/old purged')
+  const messages = ['v/old set', 'v/a plain', 'v/a set', 'v/a cleared', 'v/b set']
+  t.deepEqual(plain, messages)
+  t.deepEqual(all, [...messages, 'v/b expired', 'v/old purged'])
+
+  await writer.send({ a: 1 }, { topic: 'v/c', retain: true, expirySeconds: 2 })
+  await untilSeen(all, 'v/c set')
+  await network.kill('b')
+  await eventually('the removal is reported after the failover', () => all.length === 9)
+  t.regex(all[8]!, /^v\/c (expired|unknown)$/)
+
+  await writer.send({ a: 1 }, { topic: 'v/d', retain: true, expirySeconds: 600 })
+  const device = await connectAsync(`mqtt://${address('a')}`, { protocolVersion: 5 })
+  t.teardown(() => device.end(true))
+  const left = await new Promise<number>((resolve) =>
+    device
+      .on('message', (_topic, _payload, packet) => resolve(packet.properties!.messageExpiryInterval!))
+      .subscribe('v/d'),
+  )
+  t.true(left > 500 && left <= 600)
+})
+
+test.serial('the counter and the lock of the guide survive the loss of the root', async (t) => {
+  const { client, network } = await cluster(t, true)
+  const [a, b, c] = [await client('a'), await client('b'), await client('c')]
+  const counts: number[] = []
+  await Promise.all(
+    [a, b, c].map(async (each) => {
+      for (let k = 0; k < 20; k++)
+        if (counts.push(await increment(each, 'count')) === 30) await network.kill('a')
+    }),
+  )
+  t.deepEqual(
+    counts.sort((x, y) => x - y),
+    Array.from({ length: 60 }, (_, k) => k + 1),
+  )
+
+  const winners = (await Promise.all([a, b, c].map((each) => tryLock(each, 'lock', 600)))).filter(Boolean)
+  t.is(winners.length, 1)
+  const first = winners[0]!
+  t.deepEqual(await Promise.all([first.renew(), first.release(), first.renew()]), [true, true, false])
+  const second = (await tryLock(b, 'lock', 1))!
+  await eventually('the lease ends', async () => (await c.retained('lock')) === undefined)
+  const third = (await tryLock(c, 'lock', 600))!
+  t.true(first.token < second.token && second.token < third.token)
+  t.deepEqual([await second.renew(), await second.release(), await third.renew()], [false, false, true])
+})
+
+test.serial('sendRaw, HTTP and the command line share one compare-and-set', async (t) => {
+  const { client, post, get, jwp } = await cluster(t, true)
+  const connection = await client('b')
+  t.deepEqual([(await get('x')).status, jwp('get x').status], [404, 8])
+  t.is((await post('topic=x&retain', '{"a":1}', { 'if-match': '*' })).status, 412)
+
+  const bytes = Uint8Array.of(0, 255, 10)
+  const { cursor } = await connection.sendRaw('x', bytes, { retain: true, ifLast: null })
+  const conflictOf = (topic: string, ifLast: string | null) =>
+    t.throwsAsync(connection.sendRaw(topic, 'no', { retain: true, ifLast }), { instanceOf: MessageRefused })
+  t.like(await Promise.all([conflictOf('x', null), conflictOf('y', cursor!)]), [
+    { reason: 'conflict', cursor },
+    { reason: 'conflict', cursor: null },
+  ])
+  t.deepEqual(payloadOf((await connection.retained('x'))!), bytes)
+
+  const [read, etag] = [await get('x'), `"${cursor}"`]
+  t.deepEqual([read.headers.get('etag'), new Uint8Array(await read.arrayBuffer())], [etag, bytes])
+  t.is((await get('x', { 'if-none-match': `"other", W/${etag}` })).status, 304)
+  for (const tag of ['', '"other"', `${etag}, ${etag}`])
+    t.is((await post('topic=x&retain', '{"a":1}', { 'if-match': tag })).status, 400)
+  t.is((await post('topic=x', '{"a":1}', { 'if-match': etag })).status, 400)
+  const keyed = async (key: string, tag = etag) => {
+    const { status, headers } = await post('topic=x&retain&expiry=600', '{"a":1}', {
+      'if-match': tag,
+      'idempotency-key': key,
+    })
+    return [status, headers.get('etag')] as const
+  }
+  const [, next] = await keyed('won')
+  t.deepEqual(
+    [await keyed('lost'), await keyed('won'), await keyed('lost')],
+    [
+      [412, next],
+      [200, next],
+      [412, next],
+    ],
+  )
+  t.is((await keyed('lost', next!))[0], 422)
+
+  const pretty = '{\n  "list": [\n    {"id": 12345678901234567890}\n  ]\n}'
+  const { cursor: current } = JSON.parse(jwp('get x --json').stdout) as { cursor: string }
+  const stale = jwp(`pub x - --retain --if-last ${cursor}`, pretty)
+  t.deepEqual([stale.status, stale.stderr.includes(current)], [7, true])
+  t.is(jwp(`pub x - --retain --if-last ${current}`, '{"a":1}\n{"a":2}').status, 2)
+  t.is(jwp(`pub x - --retain --if-last ${current}`, pretty).status, 0)
+  t.is(jwp('pub x - --retain', pretty.slice(0, -1)).status, 1)
+  t.deepEqual([jwp('get x').stdout, await (await get('x')).text()], [pretty, pretty])
+  t.is((await post('topic=x&retain', '{}', { 'if-match': '*' })).status, 200)
+  t.is(await connection.retained('x'), undefined)
+})
