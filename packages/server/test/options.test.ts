@@ -96,6 +96,7 @@ const table: readonly (readonly [options: object, says: string])[] = [
   [{ clock: { host: 'alpha', port: '3779' } }, 'clock.port (--clock): a number from 0 to 65535, not "3779"'],
   [{ clock: { hostname: 'alpha', port: 3779 } }, 'clock.host (--clock) is required'],
   [{ clock: { host: 'alpha:3779', port: 3779 } }, 'clock.host (--clock): a host name or an IP address'],
+  [{ clock: { host: 'a\u202eb', port: 1 } }, 'clock.host (--clock): a host name or an IP address, without'],
   [{ clock: { port: 1, standbys: ['beta:1'] } }, 'clock.standbys: a list such as'],
   [{ clock: { port: 1, standbys: [{ port: 2 }] } }, 'clock.standbys.host (--clock) is required'],
   [{ remote: 'alpha:3781' }, 'remote: an object such as'],
