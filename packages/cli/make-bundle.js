@@ -4,7 +4,16 @@
  */
 import { build } from 'esbuild'
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, relative, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isBundleNew } from './bin/bundle.js'
@@ -94,6 +103,10 @@ function timesOf(inputs, readMs) {
   )
 }
 
+/** The bundle is read as Latin-1. esbuild escapes other characters in strings, but not in regular expressions. */
+const asAscii = (code) =>
+  code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`)
+
 if (!isBundleNew()) {
   const readMs = Date.now()
   // Whoever starts meanwhile finds a whole bundle, or none.
@@ -141,6 +154,7 @@ const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.re
     footer: { js: '})' },
     plugins: [earlySignals, lmdbOfServer, atFirstUse],
   })
+  writeFileSync(`${unfinished}jwp.cjs`, asAscii(readFileSync(`${unfinished}jwp.cjs`, 'utf8')))
   mkdirSync(`${unfinished}help`)
   for (const [file, text] of Object.entries(doors)) writeFileSync(unfinished + file, text)
   writeFileSync(`${unfinished}made-from.json`, JSON.stringify(timesOf(Object.keys(metafile.inputs), readMs)))
