@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { BadOption, connect, MessageRefused, NotAllowed, payloadOf } from '@jwp/client'
+import { BadOption, connect, MessageRefused, NotAllowed, payloadOf, register } from '@jwp/client'
 import type { Connection, ConnectOptions, SubscribeOptions } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -25,12 +25,12 @@ const { increment, tryLock } = (await import(
   ) => Promise<{ token: number; renew(): Promise<boolean>; release(): Promise<boolean> } | undefined>
 }
 
-async function cluster(t: ExecutionContext, isStrict: boolean) {
+async function cluster(t: ExecutionContext, isStrict: boolean, flags: string[] = []) {
   const network = new RealNetwork(t)
   await network.startClock()
   for (const letter of 'abc') {
     const strict = isStrict ? ['--strict', '--data', join(network.folder, letter)] : []
-    await network.startServer(letter, letter === 'a' ? undefined : 'a', strict)
+    await network.startServer(letter, letter === 'a' ? undefined : 'a', [...strict, ...flags])
   }
   const address = (letter: string) => `localhost:${network.server(letter).port}`
   return {
@@ -133,6 +133,57 @@ test.serial('a watcher hears of clears, expiries and purges, but only if it asks
   t.true(left > 500 && left <= 600)
 })
 
+test.serial('a watcher catches up with the changes that an ACL has hidden from it', async (t) => {
+  const { client, jwp } = await cluster(t, false)
+  const connection = await client('b')
+  const seen = await watch(connection, { removals: true })
+  for (const topic of ['v/same', 'v/changed', 'v/gone'])
+    await connection.send({ a: 1 }, { topic, retain: true })
+  t.is(jwp('access deny subscribe v/+').status, 0)
+  await connection.send({ a: 2 }, { topic: 'v/changed', retain: true })
+  await connection.send({}, { topic: 'v/gone', retain: true })
+  await t.throwsAsync(connection.retained('v/same'), { instanceOf: NotAllowed })
+  t.is(seen.splice(0).length, 3)
+  t.is(jwp('access reset subscribe v/+').status, 0)
+  await untilSeen(seen, 'v/gone unknown')
+  await untilSeen(seen, 'v/changed set')
+  t.is(seen.length, 2)
+})
+
+for (const isArchived of [false, true])
+  test.serial(
+    `a watcher learns of a removal that its backlog in the ${isArchived ? 'history' : 'log'} lacks`,
+    async (t) => {
+      const { client, address, network } = await cluster(t, false, ['--retention-bytes', '1MiB'])
+      const account = { username: 'ann', secret: 'horse' }
+      await register({ servers: [address('a')], ...account })
+      const [writer, reader] = [
+        await client('a'),
+        await client('a', { ...account, device: 'd', window: 1, maxBuffered: 1 }),
+      ]
+      const subscription = reader.subscribe('v/#', { durable: true, removals: true })
+      await subscription.ready
+      for (let k = 0; k < 10; k++) await writer.send({ k }, { topic: 'v/a', retain: true })
+      await writer.send({}, { topic: 'v/a', retain: true, expirySeconds: 1 })
+      const { index } = await writer.send({ a: 1 }, { topic: 'timer', retain: true, expirySeconds: 2 })
+      await eventually('the clear has expired', async () => (await writer.retained('timer')) === undefined)
+      if (isArchived) {
+        for (let k = 0; k < 40; k++) await writer.send({ text: 'x'.repeat(100_000) }, { topic: 'v/noise' })
+        await eventually(
+          'the clear has left the log',
+          async () => (await network.status('a'))!.log.first > index!,
+        )
+      }
+      const seen: string[] = []
+      void subscription.forEach(({ topic, removed }) => topic === 'v/a' && seen.push(removed ?? 'set'))
+      await eventually(
+        () => `a last removal in ${seen.join()}`,
+        () => seen.length > 10 && seen.at(-1) === 'unknown',
+      )
+      t.is(seen.filter((each) => each === 'set').length, 10)
+    },
+  )
+
 test.serial('the counter and the lock of the guide survive the loss of the root', async (t) => {
   const { client, network } = await cluster(t, true)
   const [a, b, c] = [await client('a'), await client('b'), await client('c')]
@@ -180,6 +231,7 @@ test.serial('sendRaw, HTTP and the command line share one compare-and-set', asyn
   t.is((await get('x', { 'if-none-match': `"other", W/${etag}` })).status, 304)
   for (const tag of ['', '"other"', `${etag}, ${etag}`])
     t.is((await post('topic=x&retain', '{"a":1}', { 'if-match': tag })).status, 400)
+  t.is((await post('topic=x&retain&expirySeconds=1', '{"a":1}')).status, 400)
   t.is((await post('topic=x', '{"a":1}', { 'if-match': etag })).status, 400)
   const keyed = async (key: string, tag = etag) => {
     const { status, headers } = await post('topic=x&retain&expiry=600', '{"a":1}', {

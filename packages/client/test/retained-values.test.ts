@@ -50,14 +50,14 @@ test('a value that a merge has yet to append again is not reported as removed', 
   bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['a', 'b'] })
   t.deepEqual(removals(bench), ['a unknown'])
   bench.say(value('b', 7, 3))
-  bench.say({ command: 'RETAINED_PURGED' })
+  bench.say({ command: 'RETAINED_STALE', cause: 'purged' })
   bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['b'] })
   t.deepEqual(removals(bench), ['b purged'])
 })
 
 test('many watched values are checked in batches, and a refused batch is retried', (t) => {
   const bench = watching(Array.from({ length: 1_200 }, (_, k) => `t${k}`))
-  bench.say({ command: 'RETAINED_PURGED' })
+  bench.say({ command: 'RETAINED_STALE', cause: 'purged' })
   bench.say({ command: 'HISTORY_FAILED', id: checkOf(bench).id, code: 'no-room' })
   t.deepEqual(lines(bench), [])
   bench.advance(1_000)

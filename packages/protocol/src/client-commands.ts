@@ -433,8 +433,8 @@ export type ServerCommand =
       readonly timestamp: Timestamp
       readonly cause: 'expired' | 'cleared'
     }
-  /** With `retained`: an operator has purged some topics. CHECK_RETAINED tells which. */
-  | { readonly command: 'RETAINED_PURGED' }
+  /** With `retained`: some topics were `purged`, or the stream may have `skipped` changes of retained messages. */
+  | { readonly command: 'RETAINED_STALE'; readonly cause: 'purged' | 'skipped' }
   | { readonly command: 'CONSUMING' | 'UNCONSUMED'; readonly id: number }
   /** The membership was refused or has ended. With a temporary code, the client may join again. */
   | {

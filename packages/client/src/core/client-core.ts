@@ -108,7 +108,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const subscribing = (this.#subscribing = new Subscribing({ ...shared, search, progress }))
     const rooms = (this.#rooms = new Rooms({ ...shared, subscribing }))
     const history = (this.#history = new HistoryPages(shared))
-    const removals = (this.#removals = new RemovalWatches({ ...shared, history }))
+    const removals = (this.#removals = new RemovalWatches({ ...shared, history, subscribing }))
     this.#receiving = new Receiving({ ...shared, search, progress, publishing, subscribing, rooms, removals })
     const presence = (this.#presence = new Presence({ ...shared, search, progress }))
     const renewal = (this.#renewal = new Renewal({
@@ -302,8 +302,10 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         return this.#rooms.reset()
       case 'RETAINED_REMOVED':
         return this.#removals.removed(fields)
-      case 'RETAINED_PURGED':
-        return this.#removals.checkAll('purged')
+      case 'RETAINED_STALE':
+        return fields['cause'] === 'purged'
+          ? this.#removals.checkAll('purged')
+          : this.#removals.resynchronise()
       case 'HISTORY_END':
       case 'RETAINED_END':
         return this.#history.ended(fields)
@@ -342,6 +344,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'LOGIN_FAILED':
         return this.#login.failed(infoOf(fields), refusalCodeOf(fields))
       case 'RENEW_SUCCESS':
+        // The new login may allow more topics.
+        this.#removals.resynchronise()
         return this.#renewal.granted(fields)
       case 'RENEW_FAILED':
         return this.#renewal.failed(fields)

@@ -8,6 +8,7 @@ import type { Broadcast } from './effects.js'
 import { PastActivities } from './past-activities.js'
 
 type Place = Pick<Broadcast, 'epoch' | 'index'>
+export type MessageId = Pick<Broadcast, 'n' | 'publisher'>
 
 export interface SubscriptionWish {
   /** The program's number for it. */
@@ -36,6 +37,8 @@ interface Opening extends SubscriptionWish {
   /** The last that was replayed. */
   last: Place | undefined
   readonly had: PastActivities
+  /** It is a refresh that leaves out messages which the subscription had before. */
+  isPartial?: boolean
 }
 
 /** What a server is to be asked now. */
@@ -60,12 +63,27 @@ export class Openings {
   readonly #refreshes = new Set<Opening>()
   #nextRefresh = firstRefresh
 
-  /** A subscription that has begun gets the retained messages that it has not got since this call. */
-  refresh(subscription: number, filters: readonly string[]): void {
-    for (const { refreshes } of this.#unasked) if (refreshes === subscription) return
+  /**
+   * A subscription that has begun gets the retained messages that it has not got since this call.
+   * @param known messages that it does not need again
+   */
+  refresh(subscription: number, filters: readonly string[], known?: Iterable<MessageId>): void {
+    for (const waiting of this.#unasked) {
+      if (waiting.refreshes !== subscription) continue
+      if (waiting.isPartial !== true) return
+      this.remove(waiting.subscription)
+    }
     const wish = { subscription: this.#nextRefresh++, filters, durable: false, from: undefined }
     this.add({ ...wish, refreshes: subscription }, false)
-    this.#refreshes.add(this.#all.get(wish.subscription)!)
+    const opening = this.#all.get(wish.subscription)!
+    opening.isPartial = known !== undefined
+    for (const message of known ?? []) opening.had.isNew(message)
+    this.#refreshes.add(opening)
+  }
+
+  isRefreshing(subscription: number): boolean {
+    for (const { refreshes } of this.#refreshes) if (refreshes === subscription) return true
+    return false
   }
 
   /** A live message has come. */

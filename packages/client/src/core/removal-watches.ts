@@ -3,18 +3,22 @@
  *
  * The server announces expiries in the stream, but a replay, a gap or a purge does not name what it lacks. So each watch
  * remembers its topics that have a value, and after such an event asks the server which of them have none any more.
+ * If the stream may have skipped changes, it also fetches the values that differ.
  */
 import { filterMatches } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import type { Broadcast, ClientEffect, ClientEvent, HistoryOutcome } from './effects.js'
 import type { HistoryPages } from './history-pages.js'
+import type { MessageId } from './openings.js'
 import type { Outbox } from './outbox.js'
 import { isCount, type Fields } from './server-lines.js'
+import type { Subscribing } from './subscribing.js'
 
 export interface RemovalWatchesNeeds {
   readonly time: { readonly nowMs: number }
   readonly outbox: Pick<Outbox, 'pending' | 'push' | 'report'>
   readonly history: Pick<HistoryPages, 'request'>
+  readonly subscribing: Pick<Subscribing, 'fetchRetained'>
   readonly serverHasRetained: () => boolean
 }
 
@@ -46,6 +50,8 @@ const firstId = 2 ** 48
 export class RemovalWatches {
   readonly #watches = new Map<number, Watch>()
   readonly #due = new Set<Watch>()
+  /** These may lack a current value. */
+  readonly #outdated = new Set<Watch>()
   /** One watch is checked at a time, with one request in flight. */
   #check: { readonly watch: Watch; readonly cause: Cause; readonly left: Value[] } | undefined
   #isInFlight = false
@@ -66,11 +72,17 @@ export class RemovalWatches {
 
   suspend(subscription: number): void {
     const watch = this.#watches.get(subscription)
-    if (watch !== undefined) watch.isLive = false
+    if (watch === undefined) return
+    watch.isLive = false
+    // Its backlog may lack changes.
+    this.#outdated.add(watch)
   }
 
   end(subscription: number): void {
-    this.#watches.get(subscription)?.values.clear()
+    const watch = this.#watches.get(subscription)
+    if (watch === undefined) return
+    watch.values.clear()
+    this.#outdated.delete(watch)
     this.#watches.delete(subscription)
   }
 
@@ -89,6 +101,12 @@ export class RemovalWatches {
     for (const watch of this.#watches.values()) this.#suspect(watch, cause)
   }
 
+  /** Values may also have changed without a message, for example while an ACL denied their topics. */
+  resynchronise(): void {
+    this.checkAll('unknown')
+    for (const watch of this.#watches.values()) this.#outdated.add(watch)
+  }
+
   /** A message has come again and is not delivered. A merge may have given it a new position. */
   repeated(broadcast: Broadcast): void {
     for (const watch of this.#watches.values()) {
@@ -102,8 +120,11 @@ export class RemovalWatches {
     if (this.needs.time.nowMs >= (this.#retryAtMs ?? Infinity)) this.#retryAtMs = undefined
     if (this.#watches.size === 0) return
     for (const effect of this.needs.outbox.pending) this.#observe(effect)
-    if (isOnline && this.needs.serverHasRetained() && !this.#isInFlight && this.#retryAtMs === undefined)
-      this.#checkNext()
+    if (!isOnline || !this.needs.serverHasRetained()) return
+    for (const watch of this.#outdated)
+      if (watch.isLive && this.needs.subscribing.fetchRetained(watch.subscription, messagesOf(watch)))
+        this.#outdated.delete(watch)
+    if (!this.#isInFlight && this.#retryAtMs === undefined) this.#checkNext()
   }
 
   nextDeadlineMs(): number {
@@ -189,6 +210,10 @@ export class RemovalWatches {
     const broadcast = { ...message, activity: {}, past: 'retained', retain: 'clear', removed } as const
     this.needs.outbox.push({ type: 'deliver', broadcast, bytes: message.topic.length, subscription })
   }
+}
+
+function* messagesOf({ values }: Watch): Generator<MessageId> {
+  for (const { message } of values.values()) yield message
 }
 
 function record({ values }: Watch, broadcast: Broadcast): void {

@@ -4,7 +4,7 @@ import { DurableFilters } from './durable-filters.js'
 import { CatchingUp, type BegunSubscription } from './catching-up.js'
 import type { Broadcast } from './effects.js'
 import type { ClientInput } from './inputs.js'
-import { Openings, type OpeningQuestion, type SubscriptionWish } from './openings.js'
+import { Openings, type MessageId, type OpeningQuestion, type SubscriptionWish } from './openings.js'
 import type { ClientOptions } from './options.js'
 import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
@@ -107,11 +107,19 @@ export class Subscribing {
     this.#tellChanges()
   }
 
-  #refresh(subscription: number, filters: readonly string[]): void {
+  /** Fetches the retained messages that a subscription lacks. @returns false if an earlier fetch must end first */
+  fetchRetained(subscription: number, known: Iterable<MessageId>): boolean {
+    if (this.#openings.isRefreshing(subscription)) return false
+    this.#refresh(subscription, this.#subscriptions.get(subscription) ?? [], known)
+    this.#tellChanges()
+    return true
+  }
+
+  #refresh(subscription: number, filters: readonly string[], known?: Iterable<MessageId>): void {
     const topics = filters.filter(
       (filter) => inboxKindOf(filter) !== 'session' && this.#filters.isHeld(filter),
     )
-    if (topics.length > 0) this.#openings.refresh(subscription, topics)
+    if (topics.length > 0) this.#openings.refresh(subscription, topics, known)
   }
 
   /**

@@ -77,8 +77,8 @@ export const strictMutants: readonly Mutant[] = [
   {
     title: 'a watcher is not told of an expiry',
     file: 'server/dist/core/broker/delivery/removal-notices.js',
-    from: 'recipients.size > 0',
-    to: 'false',
+    from: 'retained.removedAt(index)',
+    to: 'undefined',
     in: 'strict-none',
   },
 ]

@@ -64,7 +64,7 @@ export type StreamNotice =
     } & Partial<Position>)
   | ({ type: 'online-users' } & OnlineUsers)
   | { type: 'retained-removed'; topic: string; timestamp: Jwp.Timestamp; cause: 'expired' | 'cleared' }
-  | { type: 'retained-purged' }
+  | { type: 'retained-stale'; cause: 'purged' | 'skipped' }
   | { type: 'jobs-assigned'; id: number; first: number; count: number; attempt: number; lease?: string }
 
 export type ClientEvent = Readonly<

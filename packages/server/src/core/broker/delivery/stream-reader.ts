@@ -10,7 +10,7 @@ import type { Gaps } from './gaps.js'
 import type { ControlEvents } from './control-events.js'
 import { sectionAfter, type BacklogSection } from '../durable/backlog-section.js'
 import { EventBuffer } from './event-buffer.js'
-import { addRemovalNotice } from './removal-notices.js'
+import { addRemovalNotice, addStaleNotice } from './removal-notices.js'
 import type { Stream } from './stream.js'
 import type { StreamWriter } from './stream-writer.js'
 import type { Readers } from '../sessions/topic-readers.js'
@@ -60,6 +60,8 @@ export class StreamReader implements LogProjection {
     const { log, logTopics, streams, writer, control, gaps, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
+    // The history keeps no removals, and may lack messages that have changed a retained value.
+    let hasSkippedRetained = stream.cursor < log.base
     if (stream.cursor < log.base) {
       const canContinue = this.#readArchive(stream)
       if (stream.cursor < log.base) return canContinue
@@ -111,6 +113,7 @@ export class StreamReader implements LogProjection {
         const stretch = skipsExpired ? firstStretchOf(this.needs, whole) : undefined
         const part = stretch === undefined ? whole : whole.slice(0, stretch.count)
         const hidden = stretch?.isExpired === true ? part.count : this.#hiddenIn(part, first, isBehind)
+        hasSkippedRetained ||= hidden > 0 && part.retain !== undefined && !isMemberTopic(topic!)
         bytes += this.#add(buffer, stream, part, recipients, hidden, maxBytes - bytes, room)
       } else if (run.kind === 'skip') {
         stream.cursor++
@@ -122,11 +125,16 @@ export class StreamReader implements LogProjection {
         stream.cursor++
         writer.write(stream, buffer)
         buffer = new EventBuffer()
+        hasSkippedRetained ||= this.needs.permissions.at(stream.cursor - 1).restricts('subscribe')
         this.needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
       } else if ((run.kind === 'retained' || run.kind === 'purge') && !this.#isAdapters(stream)) {
-        bytes += addRemovalNotice(this.needs, buffer, stream.clients, run.kind, ++stream.cursor)
+        stream.cursor++
+        bytes +=
+          run.kind === 'purge'
+            ? addStaleNotice(this.needs, buffer, stream.clients, 'purged')
+            : addRemovalNotice(this.needs, buffer, stream.clients, stream.cursor)
         maySkip = isBehind
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
         // After a failover, each of thousands of streams passes thousands of logins.
@@ -137,6 +145,7 @@ export class StreamReader implements LogProjection {
         bytes += control.add(buffer, stream, run.entryAt(k))
       }
     }
+    if (hasSkippedRetained) addStaleNotice(this.needs, buffer, stream.clients, 'skipped')
     writer.write(stream, buffer)
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
     if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)

@@ -20,6 +20,7 @@ export function publishOptionsOf(
   // Ignoring it would turn a compare-and-set into a plain write.
   if (valuesIn(url, 'ifLast')?.length !== 0)
     return 'ifLast is not available over HTTP: use the header If-Match'
+  if (valuesIn(url, 'expirySeconds')?.length !== 0) return 'over HTTP, expirySeconds is named expiry'
   const replaces = writeConditionOf(headers)
   if (typeof replaces === 'string') return replaces
   if (replaces !== undefined && !isRetained) return 'If-Match and If-None-Match need a topic and retain'

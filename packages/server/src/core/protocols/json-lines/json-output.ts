@@ -33,7 +33,7 @@ const names = {
   'page-ended': 'HISTORY_END',
   'retained-ended': 'RETAINED_END',
   'retained-removed': 'RETAINED_REMOVED',
-  'retained-purged': 'RETAINED_PURGED',
+  'retained-stale': 'RETAINED_STALE',
   gap: 'GAP',
   'epoch-started': 'EPOCH',
   'position-reached': 'AT',
