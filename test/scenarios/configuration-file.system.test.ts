@@ -200,3 +200,17 @@ test('jwp up passes on the variables of a cluster, and ignores those of one serv
   up.child.kill('SIGTERM')
   t.is(await up.ended, 0)
 })
+
+test("an autoscale command inherits the file's settings that must match in a cluster", async (t) => {
+  const network = new RealNetwork(t)
+  const { port: clockPort } = await network.startClock()
+  const port = await network.portFor('a')
+  const command = 'echo "registration=$JWP_REGISTRATION name=$JWP_NAME." >&2; exit 1'
+  const text = `lp: ${port}\nname: a\nclock: ${clockPort}\nautoscale: true\nmax-clients: 1\nregistration: closed\nautoscale-command: ${command}`
+  const server = network.start('a', port, ['server', '--config', saved(network, text)])
+  await untilPrinted(server, 'became root')
+  await new LineClient(t, port).ask(anonymous)
+  new LineClient(t, port).say(anonymous)
+  await untilPrinted(server, 'output of the new server')
+  t.regex(server.printed(), /registration=closed name=\./)
+})

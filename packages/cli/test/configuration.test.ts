@@ -59,6 +59,7 @@ function sampleOf(option: Option): string {
   const placeholder = kind.placeholder ?? ''
   if (isBoolean(option)) return placeholder === '' ? 'true' : 'off'
   if (kind.choices !== undefined) return kind.choices.find((word) => word !== value)!
+  if (placeholder === '<time>') return `${min + 7}ms`
   if (kind.unit !== undefined || placeholder === '<port>') return String(min + 7)
   if (/url|origin/.test(placeholder)) return 'https://other.example'
   if (placeholder.includes('host:port')) return 'other:7'
@@ -161,6 +162,9 @@ const mistakes: Record<string, RegExp> = {
   'data-sync: of': /data-sync: expected true or false/,
   'heartbeat: 5 apples': /line 2: heartbeat: expected an amount/,
   'peers:\n  - a:1\n  - b': /line 4: peers: expected host:port/,
+  'retention-age: 3600': /line 2: retention-age needs a unit/,
+  'data: $HOME/x': /does not expand variables/,
+  'auth-url: u:hunter2@a/?k=hunter2': /^(?!.*hunter2).*auth-url: expected/,
   'data:': /line 2: data has no value/,
   'ms: #secret': /line 2: ms has no value/,
   'ms: ${SECRET}': /does not expand variables \| remove the line, and set JWP_SECRET/,

@@ -55,3 +55,7 @@ test('JSON lines continue after a record that was cut short', async (t) => {
     { c: 3 },
   ])
 })
+
+test('a syntax error in a document names its line of the input', async (t) => {
+  t.regex(String((await read('{}\n{\n\n  "a": NaN\n}'))[1]), /^lines 2 to 5 .* at line 4, column 8$/)
+})

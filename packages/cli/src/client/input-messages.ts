@@ -2,7 +2,7 @@
  * Splits piped input into messages: JSON objects, each on one line or over several. An object inside another document is
  * never a message of its own, even if that document is invalid.
  */
-import { maxLineBytes, type Activity } from '@jwp/protocol'
+import { findJsonError, maxLineBytes, type Activity } from '@jwp/protocol'
 import type { InputLine } from './input-lines.js'
 import { activityOfPipedLine, activityOfTypedLine } from './typed-line.js'
 
@@ -35,7 +35,7 @@ export async function* inputMessages(
   for await (const line of lines) {
     number += 1
     const [text, whyNot] = 'whyNot' in line ? [line.latin1, line.whyNot] : [line.text, undefined]
-    if (text.trim() === '') continue
+    if (open === undefined && text.trim() === '') continue
     const isIndented = /^[ \t]/.test(text)
     if (open?.mayBeRecord === true && !open.expectsValue && !isIndented && activityOfPipedLine(text)) {
       yield messageOf(open, number - 1)
@@ -82,7 +82,7 @@ function extend(document: OpenDocument, text: string, flaw: string | undefined):
   document.flaw ??= document.text.length > maxDocumentLength ? 'the document is too large' : flaw
   if (document.flaw === undefined) document.text += `${text}\n`
   document.depth += depthChangeOf(text)
-  document.expectsValue = /[:,[]$/.test(withoutStrings(text).trimEnd())
+  if (text.trim() !== '') document.expectsValue = /[:,[]$/.test(withoutStrings(text).trimEnd())
 }
 
 function messageOf({ firstLine, text, flaw }: OpenDocument, lastLine: number): InputMessage {
@@ -90,7 +90,11 @@ function messageOf({ firstLine, text, flaw }: OpenDocument, lastLine: number): I
   if (activity !== undefined) return { line: firstLine, text, activity }
   if (firstLine === lastLine)
     return { error: `${flaw ?? `line ${firstLine} is not a JSON object`} and was not published` }
-  const why = flaw ?? 'they are not a JSON object (--raw publishes any file as it is)'
+  const syntax = findJsonError(Buffer.from(text))?.replace(
+    /(?<=at line )\d+/,
+    (line) => `${firstLine - 1 + Number(line)}`,
+  )
+  const why = flaw ?? syntax ?? 'they are not a JSON object (--raw publishes any file as it is)'
   return { error: `lines ${firstLine} to ${lastLine} were not published: ${why}` }
 }
 

@@ -67,7 +67,8 @@ export default defineCommand({
     if (ifLast !== undefined && !retain) throw CliFailure.usage('--if-last needs --retain', 'jwp pub --help')
     const expirySeconds = expiryMs === undefined ? undefined : expiryMs / 1_000
     const badExpiry = expirySeconds === undefined ? undefined : whyNoExpiry(expirySeconds)
-    if (badExpiry !== undefined) throw CliFailure.usage(`--expiry ${badExpiry}`, '--expiry 30s')
+    if (badExpiry !== undefined)
+      throw CliFailure.usage(`--expiry ${badExpiry}, not ${expiryMs}ms`, '--expiry 30s')
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { runPub } = await import('../client/run-pub.js')
     const text = activity === '-' ? undefined : activity

@@ -121,7 +121,10 @@ function textOf(option: Option, value: YamlValue, { path, folder, line }: Locati
   if (text === '')
     throw wrong('has no value', 'add one or remove the line, and quote a value that begins with #')
   if (isCommand(option)) return text
-  if (/\$\{\w+[}:]/.test(text))
+  // Other brokers count seconds, and a retention that is a thousand times too short deletes messages.
+  if (option.kind.placeholder === '<time>' && Number(text) > 0)
+    throw wrong('needs a unit', `write ${text}ms or ${text}s`)
+  if (/\$\{\w+[}:]/.test(text) || (isPath(option, text) && /^(\$\w|%\w+%)/.test(text)))
     throw wrong(
       'names a variable, and the file does not expand variables',
       `remove the line, and set ${variableOf(option)}`,

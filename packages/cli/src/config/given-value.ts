@@ -1,5 +1,5 @@
 /** A setting with its origin, and how the text of a variable or a file becomes its value. */
-import { readOption, shownBriefly, type Option } from '@jwp/protocol/options'
+import { readOption, secretUrl, shownBriefly, type Option } from '@jwp/protocol/options'
 
 export interface GivenValue {
   readonly value: unknown
@@ -25,6 +25,9 @@ export const isCommand = ({ kind }: Option): boolean => kind.placeholder === '<c
 
 /** @throws Error that says what was expected */
 export function valueOfText(option: Option, text: string): unknown {
+  // The usual error quotes the value, and such a URL often carries credentials.
+  const expected = option.kind === secretUrl ? secretUrl.complaint(text) : undefined
+  if (expected !== undefined) throw new Error(`expected ${expected}`)
   if (!isBoolean(option)) return readOption(option, text)
   const isOneOf = (words: readonly string[]): boolean => words.includes(text.toLowerCase())
   if (isOneOf(booleanWords.true) || isOneOf(booleanWords.false)) return isOneOf(booleanWords.true)

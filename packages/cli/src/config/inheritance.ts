@@ -27,6 +27,16 @@ export function sharedVariables(given: GivenValues): Environment {
   )
 }
 
+/** For `--autoscale-command`: the file's settings that must match in a cluster, as if they had been variables. */
+export function matchingVariables(given: GivenValues): Environment {
+  const matching = serviceOptions.server.filter(
+    ({ flag, mustMatch }) => mustMatch && given.get(flag)?.source === 'file',
+  )
+  return Object.fromEntries(
+    matching.map((option) => [variableOf(option), option.kind.show(given.get(option.flag)!.value)]),
+  )
+}
+
 /** Tuning and policies reach a local cluster. Where its processes listen and store their data is planned for them. */
 const reachLocalCluster = new Set(
   [...Object.values<Option>(sharedServerOptions), operatorToken, httpToken].map(({ env }) => env),

@@ -31,6 +31,13 @@ function typeOf(option: Option): object {
   if (kind.unit === undefined) return text
   const least = kind.complaint(0) === undefined ? 0 : 1
   const number = { type: 'integer', minimum: min ?? least, ...(max !== undefined && { maximum: max }) }
-  const hasUnits = kind.placeholder === '<time>' || kind.placeholder === '<size>'
+  if (kind.placeholder === '<time>')
+    return {
+      anyOf: [
+        { ...number, maximum: 0 },
+        { type: 'string', pattern: '^(0|\\d+(\\.\\d+)? ?[A-Za-z]+)$' },
+      ],
+    }
+  const hasUnits = kind.placeholder === '<size>'
   return hasUnits ? { anyOf: [number, { type: 'string', pattern: '^\\d+(\\.\\d+)? ?[A-Za-z]*$' }] } : number
 }

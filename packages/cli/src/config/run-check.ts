@@ -1,4 +1,6 @@
 /** `jwp config check`: validates the settings as a start would, and shows each value with its source. */
+import { existsSync, statSync } from 'node:fs'
+import { dirname } from 'node:path'
 import { defaultInWords, type Option } from '@jwp/protocol/options'
 import { liveOptions } from '@jwp/server/options'
 import type { FlagInput } from '@oclif/core/interfaces'
@@ -31,6 +33,7 @@ export async function runCheck(service: Service, words: readonly string[], json:
   const lacksPort = service === 'server' && !configuration.given.has('lp')
   const warnings = [
     ...configuration.warnings,
+    ...pathWarnings(configuration),
     ...(lacksPort ? ['lp is not set, so the server needs -lp or JWP_LP'] : []),
   ]
   if (!json) warnings.forEach(printWarning)
@@ -50,6 +53,17 @@ export async function runCheck(service: Service, words: readonly string[], json:
   )
   const heading = ['KEY', 'SOURCE', 'VALUE'].map((text) => ({ text, style: 'bold' as const }))
   printDrawn(textColumns([heading, ...cells], paletteFor(process.stdout, process.env)))
+}
+
+/** These are no errors, because a supervisor may prepare the paths only when it starts the process. */
+function pathWarnings({ flags }: Configuration): string[] {
+  const { data, 'log-file': logFile } = flags as Partial<Record<string, string>>
+  const warnings: string[] = []
+  if (data !== undefined && existsSync(data) && !statSync(data).isDirectory())
+    warnings.push(`data: ${data} is not a folder`)
+  if (logFile !== undefined && !existsSync(dirname(logFile)))
+    warnings.push(`log-file: the folder ${dirname(logFile)} does not exist`)
+  return warnings
 }
 
 /** Values that were set come first. */

@@ -16,7 +16,8 @@ export interface Listing {
 
 export const retentionStore = (server: OperatorClient, by: string): RuleStore<Policy> => ({
   format: retentionFormat,
-  describe: (policy) => `${policy.filter} ${policyFlags(policy)}`,
+  describe: (policy) =>
+    `${policy.filter} ${policyFlags(policy).replace(String(Number.MAX_SAFE_INTEGER), 'unlimited')}`,
   plan: planRetention,
   levelOf: ({ filter }) => (filter === clientsTopic ? levelSix : levelOfKind.policy),
   async list() {

@@ -2,7 +2,7 @@
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
 import { withOrigins, type Configuration } from '../config/configuration.js'
-import { ownVariables, sharedVariables } from '../config/inheritance.js'
+import { matchingVariables, ownVariables, sharedVariables } from '../config/inheritance.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { logOptions } from '../options/server-command-options.js'
@@ -38,7 +38,8 @@ export async function runServer(configuration: Configuration, argv: readonly str
   try {
     const { json, logFile } = settingsOf(logOptions, flags)
     const log = { json, stream: openLogFile(logFile) }
-    const options = { ...serverSettingsOf(flags, program), clientLibrary: clientLibrary(), site: site(), log }
+    const settings = serverSettingsOf(flags, program, () => matchingVariables(live.given))
+    const options = { ...settings, clientLibrary: clientLibrary(), site: site(), log }
     const reason = await runUntilEnded(
       () => start(options),
       (server) => server.leave(),

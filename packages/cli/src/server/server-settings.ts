@@ -10,6 +10,7 @@ import {
   serverOptions,
 } from '@jwp/server/options'
 import type { FlagRecord } from '../config/merge-sources.js'
+import type { Environment } from '../config/variables.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { limitsFileOption, placeOptions } from '../options/server-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
@@ -23,6 +24,7 @@ import { explainStart } from './explain-start.js'
 export function serverSettingsOf(
   flags: FlagRecord,
   program: AutoscaleOptions['program'] = autoscaleProgram([], undefined),
+  commandEnvironment?: () => Environment,
 ): ServerProcessOptions {
   const { limitsFile } = settingsOf(limitsFileOption, flags)
   const settings = {
@@ -44,7 +46,14 @@ export function serverSettingsOf(
     peers,
     clock: clockAddresses(clocks),
     data: path === undefined ? undefined : { path, ...data },
-    autoscale: flags['autoscale'] === true ? { ...settingsOf(autoscaleOptions, flags), program } : undefined,
+    autoscale:
+      flags['autoscale'] === true
+        ? {
+            ...settingsOf(autoscaleOptions, flags),
+            program,
+            ...(commandEnvironment && { commandEnvironment }),
+          }
+        : undefined,
     tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
   }
 }

@@ -23,7 +23,7 @@ export function checkOptions(options: ServerProcessOptions): void {
   if (options.remote !== undefined) checkValues('remote.', remoteNeeds, options.remote)
   if (options.data !== undefined) checkValues('data.', dataNeeds, options.data)
   if (options.autoscale !== undefined)
-    checkValues('autoscale.', autoscaleOptions, options.autoscale, ['program'])
+    checkValues('autoscale.', autoscaleOptions, options.autoscale, ['program', 'commandEnvironment'])
   checkPage(options)
   checkRemote(options)
   checkPeers(options)

@@ -4,7 +4,7 @@ import { checkAccounts } from './accounts/open-accounts.js'
 import { checkOptions } from './check-options.js'
 import { dialIdentityOf } from './dial-identity.js'
 import { rangesFrom } from './listen.js'
-import type { ServerProcessOptions } from './server-process-options.js'
+import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
 export { serverVersions } from './operator/server-versions.js'
 
@@ -14,6 +14,8 @@ export { serverVersions } from './operator/server-versions.js'
  */
 export function checkStart(options: ServerProcessOptions): void {
   checkOptions(options)
+  if (options.listenPort !== 0 && options.mqttPort === options.listenPort)
+    throw new CannotStart('bad-option', '--mqtt-port must differ from -lp, which also accepts MQTT')
   rangesFrom('--trusted-address', options.trustedAddresses)
   rangesFrom('--proxy-protocol-from', options.proxyProtocolFrom)
   dialIdentityOf(options)

@@ -48,6 +48,8 @@ export interface DataOptions extends GivenOptions<Omit<typeof dataOptions, 'path
 }
 
 export interface AutoscaleOptions extends GivenOptions<typeof autoscaleOptions> {
+  /** @internal Further variables for `command`. */
+  readonly commandEnvironment?: (() => Readonly<Record<string, string | undefined>>) | undefined
   /**
    * How a server is started on this machine, on this port: a program and its arguments, to which `-lp`, `-rh`, `-rp` and
    * `--end-when-idle` are added. Its secrets are in its environment (JWP_SECRET, JWP_PARENT_SECRET). Not asked when
@@ -84,6 +86,8 @@ export interface Renewal {
 
 /** A server that cannot start. `code` is for programs, the message for people. */
 export class CannotStart extends Error {
+  override readonly name: string = 'CannotStart'
+
   constructor(
     readonly code: 'port-in-use' | 'cannot-listen' | 'secret-missing' | 'bad-option' | 'data' | 'tls',
     message: string,

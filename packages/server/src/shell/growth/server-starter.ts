@@ -76,7 +76,14 @@ export class ServerStarter {
       idleMs,
     }
     const environment = environmentOf(server)
-    if (command !== undefined) return { file: command, args: [], shell: true, environment, port }
+    if (command !== undefined)
+      return {
+        file: command,
+        args: [],
+        shell: true,
+        environment: { ...autoscale.commandEnvironment?.(), ...environment },
+        port,
+      }
     const { file, args, environment: changes } = autoscale.program(port)
     const { host, port: parentPort } = server.parent
     const own = [
