@@ -3,6 +3,7 @@ import test from 'ava'
 import type { Connection, Subscription } from '@jwp/client'
 import { until } from '@jwp/transport'
 import { deviceWith, range, take } from './support/device.js'
+import { addressOf, start } from './support/real-tree.js'
 
 const open = (connection: Connection, filters: string | string[]): Subscription =>
   connection.subscribe(filters, { durable: true })
@@ -150,4 +151,44 @@ test('a restarted durable subscription gets the retained messages, each once', a
     t.deepEqual(await take(lamps, 1), [k])
     await connection.close()
   }
+})
+
+test('a failover during the backlog of one filter repeats nothing that another filter has confirmed', async (t) => {
+  const { server, run, publish } = await deviceWith(t, ['a', 'b'])
+  const first = await run()
+  const fast = open(first, 'a')
+  await open(first, 'b').ready
+  await publish('b', range(0, 30))
+  await publish('a', range(0, 5))
+  await take(fast, 5)
+  await first.close()
+
+  const relay = await start(server)
+  const second = await run({ servers: [addressOf(relay)], window: 1, maxBuffered: 1 })
+  const [a, b] = [open(second, 'a'), open(second, 'b')[Symbol.asyncIterator]()]
+  await b.next()
+  relay.kill()
+  await until(() => second.server?.port === server.port, 'the failover')
+  await publish('a', [5])
+  t.deepEqual(await take({ [Symbol.asyncIterator]: () => b }, 29), range(1, 30))
+  t.deepEqual(await take(a, 1), [5])
+})
+
+test('a watcher gets a value that an earlier run confirmed ahead of the device', async (t) => {
+  const { publisher, run, publish } = await deviceWith(t, ['a', 'b'])
+  const first = await run()
+  const fast = open(first, 'a')
+  await open(first, 'b').ready
+  await publish('b', range(0, 30))
+  await publisher.send({ k: 7 }, { topic: 'a', retain: true })
+  await take(fast, 1)
+  await first.close()
+
+  const second = await run({ window: 1 })
+  const seen: unknown[] = []
+  void second
+    .subscribe('a', { durable: true, removals: true })
+    .forEach(({ activity }) => seen.push(activity.k))
+  await until(() => seen.length > 0, 'the retained value')
+  t.deepEqual(seen, [7])
 })

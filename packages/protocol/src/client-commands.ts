@@ -116,9 +116,11 @@ export type ClientCommand =
       readonly placedUpTo?: number
       /** With `ack` or `resume`: the holder of the session, a different text for each program that may hold it. */
       readonly holder?: string
-      /** With `topics`: filters of the topics that the client takes from where delivery begins… */
+      /** With `topics`: filters of the topics that the client takes from where delivery begins. */
       readonly subscribe?: readonly string[]
-      /** …and whether it takes what has no topic (default: true). */
+      /** With `cursors`: of these, the durable ones that earlier runs have handled beyond the resumed position. */
+      readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
+      /** With `topics`: whether it takes what has no topic (default: true). */
       readonly broadcasts?: boolean
       /** With `topics`: what is owed belongs to this device of the user (default: none, and all without one share it). */
       readonly device?: string

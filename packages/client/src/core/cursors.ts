@@ -65,6 +65,13 @@ export class Cursors {
     return Math.min(...this.#positions().values())
   }
 
+  /** The open filters that earlier runs have handled beyond this client's position, and how far. */
+  get ahead(): (readonly [filter: string, index: LogIndex])[] {
+    return [...this.#readers.values()].flatMap(({ floors }) =>
+      [...floors].filter(([, floor]) => floor > this.#seen.end),
+    )
+  }
+
   /** The program may open these. @param held positions that differ from the start of delivery */
   offer(filters: readonly string[], held: ReadonlyMap<string, LogIndex> = new Map()): void {
     this.#told = new Map(held)

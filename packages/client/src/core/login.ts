@@ -57,7 +57,7 @@ export interface LoginNeeds {
   readonly renewal: Pick<Renewal, 'loggedIn' | 'loggingIn' | 'maxAgeMs'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'reached' | 'fail'>
-  readonly subscribing: Pick<Subscribing, 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
+  readonly subscribing: Pick<Subscribing, 'cursorsAhead' | 'isEmpty' | 'takeForLogin' | 'loggedIn' | 'missed'>
   readonly presence: Pick<Presence, 'listed'>
   readonly liveness: Pick<Liveness, 'begin'>
   readonly readFlow: Pick<ReadFlow, 'openWindow'>
@@ -108,7 +108,16 @@ export class Login {
     const filters = subscribing.takeForLogin(this.#session !== undefined)
     renewal.loggingIn()
     const [{ ticket }, { maxAgeMs }] = [ownSecret, renewal]
-    outbox.send(loginCommand(options, this.#session, { lineage, settledUpTo, filters, ticket, maxAgeMs }))
+    outbox.send(
+      loginCommand(options, this.#session, {
+        lineage,
+        settledUpTo,
+        filters,
+        cursorsAhead: subscribing.cursorsAhead,
+        ticket,
+        maxAgeMs,
+      }),
+    )
   }
 
   failed(info: string, code: RefusalCode | undefined): void {

@@ -10,6 +10,8 @@ export interface Progress {
   readonly settledUpTo: number
   /** The topics that we take. */
   readonly filters: readonly string[]
+  /** Durable filters that earlier runs have handled beyond the lineage. */
+  readonly cursorsAhead: readonly (readonly [filter: string, index: number])[]
   /** Spares the server the hash of our secret. */
   readonly ticket: string | undefined
   /** The oldest cached answer of a provider that may serve this login. */
@@ -20,7 +22,7 @@ export interface Progress {
 export function loginCommand(
   { username, secret, ackLevel, presence, broadcasts, device, window, holder, cursors }: ClientOptions,
   session: Session | undefined,
-  { lineage, settledUpTo, filters, ticket, maxAgeMs }: Progress,
+  { lineage, settledUpTo, filters, cursorsAhead, ticket, maxAgeMs }: Progress,
 ): ClientCommand {
   return {
     command: 'LOGIN',
@@ -51,6 +53,7 @@ export function loginCommand(
     ackLevel,
     holder,
     ...(filters.length === 0 ? {} : { subscribe: filters }),
+    ...(cursorsAhead.length === 0 ? {} : { cursors: cursorsAhead }),
     ...(broadcasts ? {} : { broadcasts }),
     ...(device === undefined ? {} : { device }),
     ...(window === undefined ? {} : { window }),

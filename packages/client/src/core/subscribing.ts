@@ -136,6 +136,11 @@ export class Subscribing {
     )
   }
 
+  /** For LOGIN. A second subscription to such a filter may need the earlier messages. */
+  get cursorsAhead(): (readonly [filter: string, index: LogIndex])[] {
+    return this.#needs.progress.cursors.ahead.filter(([filter]) => this.#filters.holdersOf(filter) === 1)
+  }
+
   #isOnlyOpening(filter: string): boolean {
     return this.#openings.countOf(filter) === this.#filters.holdersOf(filter)
   }

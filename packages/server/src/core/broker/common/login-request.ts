@@ -5,6 +5,8 @@ import type { ClientFeatures } from './client-state.js'
 /** A client's initial subscriptions. */
 export interface TopicChoice {
   readonly filters: readonly string[]
+  /** Durable filters among them that the client needs only after these indexes. */
+  readonly cursors?: ReadonlyMap<string, number>
   /** Also receive messages without a topic. */
   readonly broadcasts: boolean
   /** Maximum lines in flight; undefined: the client relies on socket backpressure. */

@@ -145,6 +145,7 @@ export class StreamReader implements LogProjection {
         bytes += control.add(buffer, stream, run.entryAt(k))
       }
     }
+    hasSkippedRetained ||= hasReachedDurableStart(stream)
     if (hasSkippedRetained) addStaleNotice(this.needs, buffer, stream.clients, 'skipped')
     writer.write(stream, buffer)
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
@@ -328,6 +329,10 @@ export class StreamReader implements LogProjection {
     stream.had = undefined
   }
 }
+
+/** Until then, the stream has left out that filter's messages, which an earlier run has confirmed. */
+const hasReachedDurableStart = ({ durableBacklog, before, cursor }: Stream): boolean =>
+  durableBacklog?.durable.some(([, start]) => before < start && start <= cursor) === true
 
 function takeStep(stream: Stream): number {
   const { stepBytes } = stream

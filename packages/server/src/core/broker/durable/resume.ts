@@ -1,5 +1,6 @@
 /** What a returning device is told of its durable subscriptions, and from where they are delivered. */
 import type { DurableFilter, LogIndex, PresenceRow } from '@jwp/protocol'
+import type { TopicChoice } from '../common/login-request.js'
 import type { Backlog } from './backlog.js'
 import type { DurableBacklog } from './backlog-section.js'
 import { durableCursors } from './rows.js'
@@ -22,20 +23,24 @@ export function cursorsAtLogin(
 }
 
 /**
- * @param asked the filters of the login
+ * @param choice the filters of the login
  * @param row the device's row, unless the client fetches held filters itself. It supplies the device's cursor for a
  * resumed session, whose backlog is only a position.
  */
 export function durableBacklogOf(
   { skippedRanges, cursors, confirmedUpTo }: Backlog,
   durable: readonly DurableFilter[],
-  asked: readonly string[] | undefined,
+  choice: TopicChoice | undefined,
   upTo: LogIndex,
   row: PresenceRow | undefined,
 ): DurableBacklog {
+  const asked = new Set(choice?.filters)
+  // If another run has moved a filter further since this client opened it, this client still needs those messages.
+  for (const [filter, start] of cursors ?? durable)
+    if (start <= (choice?.cursors?.get(filter) ?? -1)) asked.delete(filter)
   return {
     durable: cursors ?? durable,
-    asked: new Set(asked),
+    asked,
     awayRanges: skippedRanges,
     upTo,
     confirmedUpTo: confirmedUpTo ?? (row?.held === undefined ? 0 : row.cursor),

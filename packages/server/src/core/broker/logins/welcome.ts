@@ -122,7 +122,7 @@ export class Welcome {
               durableBacklog: durableBacklogOf(
                 start,
                 durable,
-                request.choice?.filters,
+                request.choice,
                 this.needs.commit.applied,
                 features.tracksCursors ? undefined : row,
               ),

@@ -7,7 +7,7 @@ import type { LoginRequest, TopicChoice } from '../../broker/common/login-reques
 import { InvalidCommand } from '../../broker/common/invalid-command.js'
 import type { ClientFeatures } from '../../broker/common/client-state.js'
 import { credentialsOf, filtersOf, type Fields } from '../arguments.js'
-import { isCount, isObject } from './command-shapes.js'
+import { cursorsOf, isCount, isObject } from './command-shapes.js'
 
 /** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
 export function loginRequestOf(fields: Fields, hasCertificate = false): LoginRequest {
@@ -17,7 +17,7 @@ export function loginRequestOf(fields: Fields, hasCertificate = false): LoginReq
   const resume = resumeOf(fields)
   const holder = holderOf(fields)
   const placedUpTo = features.wantsPositions ? placedUpToOf(fields) : undefined
-  const choice = features.usesTopics ? choiceOf(fields) : undefined
+  const choice = features.usesTopics ? choiceOf(fields, features) : undefined
   // Anonymous users have no backlog.
   const device = features.usesTopics && username !== anonymous ? deviceOf(fields) : ''
   const versions = features.isNegotiated ? versionsOf(fields) : clientProtocolVersions
@@ -113,11 +113,13 @@ function deviceOf({ device }: Fields): string {
 }
 
 /** The initial subscriptions of a client with `topics`. @throws InvalidCommand */
-function choiceOf({ subscribe, broadcasts, window }: Fields): TopicChoice {
+function choiceOf(fields: Fields, { tracksCursors }: ClientFeatures): TopicChoice {
+  const { subscribe, broadcasts, window } = fields
   if (broadcasts !== undefined && broadcasts !== null && typeof broadcasts !== 'boolean')
     throw new InvalidCommand('broadcasts must be true or false')
   const filters = subscribe === undefined || subscribe === null ? [] : filtersOf(subscribe, 'subscribe')
-  return { filters, broadcasts: broadcasts ?? true, window: windowOf(window) }
+  const cursors = tracksCursors && new Map(cursorsOf(fields).map(([filter, index]) => [filter, index]))
+  return { filters, broadcasts: broadcasts ?? true, window: windowOf(window), ...(cursors && { cursors }) }
 }
 
 function windowOf(window: unknown): number | undefined {
