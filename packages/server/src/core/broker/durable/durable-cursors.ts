@@ -37,6 +37,8 @@ export class DurableCursors {
    * if it does not, the filter is at the client's own position.
    */
   readonly #served = new WeakMap<ClientState, Map<string, 'implied' | 'reported'>>()
+  /** The last confirmation of each client that reports no cursors. */
+  readonly #confirmed = new WeakMap<ClientState, readonly [index: LogIndex, epoch: string | undefined]>()
 
   constructor(private readonly needs: DurableCursorsNeeds) {}
 
@@ -60,6 +62,7 @@ export class DurableCursors {
           this.needs.levelGate.open('cursor') !== undefined
     const whole = (row?.durable ?? []).filter((it) => asked.includes(it[0]) || !isResumed || !mayBePassed(it))
     this.#served.delete(client)
+    this.#confirmed.delete(client)
     this.#serve(
       client,
       [...asked, ...whole.map(([filter]) => filter)],
@@ -108,6 +111,9 @@ export class DurableCursors {
     )
     for (const [filter] of behind) asked.delete(filter)
     this.#serve(client, asked, 'implied')
+    // A confirmation that came while the entry was in flight has not moved the hold, and may be the client's last.
+    const [index = 0, epoch] = this.#confirmed.get(client) ?? []
+    if (index > at && this.needs.log.epochAt(index) === epoch) this.#hold(client, index, [])
     return behind
   }
 
@@ -117,6 +123,7 @@ export class DurableCursors {
    */
   confirmed(client: ClientState, index: LogIndex, listed: readonly DurableFilter[] = []): LogIndex {
     if (deviceOf(client) === undefined) return index
+    if (!client.features.tracksCursors) this.#confirmed.set(client, [index, this.needs.log.epochAt(index)])
     return Math.min(this.#hold(client, index, listed), this.#firstUnserved(client))
   }
 
