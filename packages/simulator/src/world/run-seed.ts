@@ -42,6 +42,9 @@ const presenceWithinMs = 1_500
 const nextJobWithinMs = 10_000
 /** The cursors of idle MQTT sessions and groups follow the log this often. */
 const idleCursorsEveryMs = 30_000
+/** A short lease has expired, and its watchers have been told, within this time. */
+const leaseEndMs = 6_000
+
 /** After this long every fragment has founded its tree: fresh ones wait longest. */
 const foundingMs = 9_000
 
@@ -106,6 +109,7 @@ function healed(world: World, judge: Judge): RunResult {
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
   // Room that was claimed for a lost entry is free again after this.
   if (isSteady && world.greedyClients.length > 0) world.advance(10_000)
+  if (isSteady && world.leaseClients.length > 0) world.advance(leaseEndMs)
   if (isSteady && world.workers.length > 0) awaitJobs(world)
   if (isSteady && world.occupants.length > 0) awaitRooms(world)
   if (hasUsers(plan) && isSteady) watchPresence(world, judge)

@@ -161,7 +161,7 @@ export class World implements FaultScene {
       const servers = [...this.#endpointsOf(plan.servers.map(({ name }) => name))]
       // Each starts at another server.
       servers.push(...servers.splice(0, k))
-      this.leaseClients.push(new LeaseClient(this.#parts, `v${k}`, servers, plan.minInSync !== undefined))
+      this.leaseClients.push(new LeaseClient(this.#parts, `lease${k}`, servers, plan.minInSync !== undefined))
     }
     for (let k = 0; k < (plan.counters ?? 0); k++)
       this.counters.push(

@@ -8,7 +8,8 @@ test('in the default mode, reads and watchers of retained values survive crashes
   for (let seed = 1; seed <= 30; seed++) {
     const plan = drawPlan(seed, faultMixes.processes)
     // The checkers of these plans expect no further clients.
-    if (plan.users !== undefined || plan.balance === true) continue
+    if (plan.users !== undefined || plan.balance === true || plan.clients.some(({ topics }) => topics))
+      continue
     const { violations, coverage } = runPlan({ ...plan, leaseClients: 3 }, nodePlatform)
     t.deepEqual(violations, [], `seed ${seed}`)
     reads += coverage.find(({ guarantee }) => guarantee.startsWith('a read sees'))?.checked ?? 0

@@ -28,13 +28,15 @@ export function withStrict(plan: WorldPlan): WorldPlan {
   }))
   // Backlogs and history are judged by all messages of the log, and balance by the clients of the plan.
   const mayCount = plan.users === undefined && plan.readsHistory !== true && plan.balance !== true
+  // Their checkers expect every message that a wildcard matches, even after its expiry.
+  const hasTopicReaders = plan.clients.some(({ topics }) => topics !== undefined)
   const hasErraticClock = random.chance(0.5)
   return {
     ...plan,
     minInSync,
     hasErraticClock,
     counters: mayCount ? random.pick([0, 2, 3]) : 0,
-    leaseClients: mayCount ? random.pick([0, 3]) : 0,
+    leaseClients: mayCount && !hasTopicReaders ? random.pick([0, 3]) : 0,
     servers,
     faults,
   }

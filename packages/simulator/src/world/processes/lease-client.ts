@@ -45,7 +45,7 @@ export class LeaseClient {
     servers: readonly string[],
     private readonly isStrict: boolean,
   ) {
-    this.topic = isStrict ? 'lease' : `lease-${name}`
+    this.topic = isStrict ? 'lease' : name
     this.#shell = new LibraryShell(parts, name, {
       execute: (effect) => this.#execute(effect),
       read: (text) => this.#shell.handle({ type: 'command', value: JSON.parse(text), bytes: text.length }),
