@@ -112,7 +112,7 @@ test.serial('who may not read a topic is told so, and the command ends', async (
 test.serial('with --json, pub prints the place of each activity', async (t) => {
   const [jwp, port] = await oneServer(t)
   const one = JSON.parse((await jwp.run(`pub team/red hello -rp ${port} --json`)).stdout) as { index: number }
-  t.deepEqual(Object.keys(one), ['epoch', 'index', 'timestamp'])
+  t.deepEqual(Object.keys(one), ['epoch', 'index', 'timestamp', 'cursor'])
   const { stdout } = await jwp.run(`pub team/red - -rp ${port} --json`, {}, '{"n":1}\n{"n":2}\n')
   const [two, three] = stdout.split('\n').map((line) => line && (JSON.parse(line) as { index: number }).index)
   t.true(one.index < Number(two) && Number(two) < Number(three))

@@ -88,7 +88,9 @@ function changeFrom(before: StoredState, turn: Turn, number: number): StoreChang
   const kept = countOf(state.runs)
   if (turn.cut >= 0) apply({ cutTo: state.base.index + kept - Math.floor(turn.cut * kept) })
   if (turn.append.length > 0) apply({ append: appended(state, turn.append, number) })
-  if (turn.drop >= 0) apply({ drop: dropped(state, Math.ceil(turn.drop * countOf(state.runs))) })
+  // Tables come from entries, so a log that has never had one cannot change them.
+  if (turn.drop >= 0 && lastOf(state) > 0)
+    apply({ drop: dropped(state, Math.ceil(turn.drop * countOf(state.runs))) })
   const waiting = pendingIn(before.queue)
   const unqueued = pendingRuns([
     ...new Set(turn.unqueue.flatMap((place) => waiting[Math.floor(place * waiting.length)] ?? [])),

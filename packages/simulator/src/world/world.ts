@@ -127,8 +127,14 @@ export class World implements FaultScene {
     })
     const others = plan.rooms?.letters === true ? this.roomClients : undefined
     const asksForPast = plan.rooms?.asksForPast === true
+    // A client can still read lines that were sent before the last server crashed.
     const lastOrdered = (): LogIndex =>
-      Math.max(0, ...this.alive().map((server) => server.core.inspect().lastIndex))
+      Math.max(
+        0,
+        ...(this.alive().length > 0 ? this.alive() : this.servers).map(
+          (server) => server.core.inspect().lastIndex,
+        ),
+      )
     for (const { startAtMs, ...client } of plan.rooms?.clients ?? []) {
       const servers = plan.servers.map(({ name }) => name)
       this.queue.after(startAtMs, () =>

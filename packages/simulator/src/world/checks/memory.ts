@@ -128,7 +128,12 @@ export class MemoryBounds extends Checker implements Observer {
 
   #see(server: ServerProcess): void {
     const seen = this.#seen.get(server) ?? []
-    seen.push({ index: server.core.inspect().lastIndex, atMs: this.world.elapsedMs })
+    // In strict mode an entry may wait long for its commit, and cannot age before that.
+    const index =
+      this.world.plan.minInSync === undefined
+        ? server.core.inspect().lastIndex
+        : server.core.status().log.applied
+    seen.push({ index, atMs: this.world.elapsedMs })
     this.#seen.set(server, seen)
   }
 

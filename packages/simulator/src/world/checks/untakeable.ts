@@ -17,7 +17,8 @@ interface Told {
   /** Lines that it could not take, and how often it has said that it missed them. */
   readonly missed: Map<string, number>
   readonly places: Map<string, number>
-  last: string
+  /** The message last seen at each such index. */
+  readonly keys: Map<LogIndex, string>
 }
 
 export class Untakeable extends Checker implements Observer {
@@ -33,9 +34,10 @@ export class Untakeable extends Checker implements Observer {
 
   clientCannotTake(client: ClientProcess, { publisher, n, epoch, index }: LinePosition): void {
     const told = this.#of(client)
-    told.last = entryKey(publisher, n)
+    const key = entryKey(publisher, n)
+    told.keys.set(index, key)
     // Who has had a newer one of the same publisher has no claim to this one: a log that was cut brings it late.
-    if (!told.missed.has(told.last) && n > client.highestSeen(publisher)) told.missed.set(told.last, 0)
+    if (!told.missed.has(key) && n > client.highestSeen(publisher)) told.missed.set(key, 0)
     const place = `${epoch}:${index}`
     const times = (told.places.get(place) ?? 0) + 1
     told.places.set(place, times)
@@ -49,12 +51,13 @@ export class Untakeable extends Checker implements Observer {
   clientPassedOver(client: ClientProcess, index: LogIndex, missed: number): void {
     this.count++
     const told = this.#of(client)
-    const times = (told.missed.get(told.last) ?? 0) + 1
-    told.missed.set(told.last, times)
+    const key = told.keys.get(index) ?? ''
+    const times = (told.missed.get(key) ?? 0) + 1
+    told.missed.set(key, times)
     if (missed !== 1 || times > 1)
       this.accuse(
         'a line that cannot be taken is passed once',
-        `${client.host} missed ${missed} at ${index}, ${told.last}, for the ${times}. time`,
+        `${client.host} missed ${missed} at ${index}, ${key}, for the ${times}. time`,
       )
   }
 
@@ -72,7 +75,7 @@ export class Untakeable extends Checker implements Observer {
   #of(client: ClientProcess): Told {
     let told = this.#told.get(client)
     if (told === undefined)
-      this.#told.set(client, (told = { missed: new Map(), places: new Map(), last: '' }))
+      this.#told.set(client, (told = { missed: new Map(), places: new Map(), keys: new Map() }))
     return told
   }
 }

@@ -49,6 +49,8 @@ export class LibraryClient extends ClientProcess<Observers> {
   #registration: Registration | undefined
   #handling: Handling | undefined
   #isBeingWelcomed = false
+  /** The indexes of lines that were too long. The core may report them later, if it was busy when they were read. */
+  readonly #tooLong = new Set<number>()
   #isPassingOver = false
   #isReplaying = false
   /** It is reading the refusal of a renewal whose token had expired, or that overlapped another. */
@@ -258,7 +260,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         if (effect.event.event === 'online') this.loops?.start(this.options.durable ?? [])
         // What a loop has missed is judged where durable subscriptions are.
         if (this.#isReplaying) return
-        if (this.#isPassingOver) return this.#passedOver(effect.event)
+        if (this.#isPassingOver || this.#isAboutLongLine(effect.event)) return this.#passedOver(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
         else if (effect.event.event === 'warning' && !this.#isRenewalExcused)
           this.complain(JSON.stringify(effect.event))
@@ -337,10 +339,17 @@ export class LibraryClient extends ClientProcess<Observers> {
   #cannotTake(text: string): void {
     const place = positionAtEnd(text)
     if (place !== undefined) this.parts.observers.clientCannotTake(this, place)
+    if (place !== undefined) this.#tooLong.add(place.index)
     this.#isPassingOver = true
     this.#shell.handle({ type: 'unreadable', place, info: 'too long' })
     this.#isPassingOver = false
     if (this.isLoggedIn && place !== undefined) this.position = place.index
+  }
+
+  #isAboutLongLine(event: ClientEvent): boolean {
+    if (event.event === 'gap')
+      return event.from === event.to && event.missed === 1 && this.#tooLong.has(event.from)
+    return event.event === 'warning' && event.info.endsWith('cannot be read: too long')
   }
 
   #passedOver(event: ClientEvent): void {
