@@ -181,6 +181,9 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'ROOM_FAILED':
       case 'ROOMS_RESET':
       case 'HISTORY_END':
+      case 'RETAINED_END':
+      case 'RETAINED_REMOVED':
+      case 'RETAINED_STALE':
       case 'HISTORY_FAILED':
       case 'RENEW_SUCCESS':
       case 'RENEW_FAILED':
