@@ -19,13 +19,13 @@ export interface ServerFigures {
   /** Entries without a log index, from this server and its subtree. */
   readonly queueEntries: number
   readonly queueBytes: number
-  /** Submitted to the disk and not yet confirmed. */
+  /** Bytes submitted to the disk and not yet confirmed. */
   readonly unstoredBytes: number
   /** GAP notices sent since startup, to clients that fell behind the retention. */
   readonly gapsSent: number
   /** @deprecated Use `gapsSent`. */
   readonly gapsTold: number
-  /** Total messages that those clients missed. */
+  /** Total messages missed by the clients that were sent a GAP. */
   readonly activitiesMissed: number
   /** Clients redirected to a less loaded server at login. */
   readonly redirectedClients: number
@@ -37,7 +37,7 @@ export interface ServerFigures {
   readonly startingServers: number
   /** Users and devices whose delivery position is recorded in the log. */
   readonly presenceRows: number
-  /** MQTT messages and wills that were delivered, but found no room in the retained store. */
+  /** MQTT messages and wills that were delivered but not retained, because the retained store was full. */
   readonly unretained: number
   /** Topics with a retained activity, and their total size. */
   readonly retainedTopics: number

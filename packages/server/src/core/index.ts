@@ -21,7 +21,8 @@ export {
 export { ServerCore } from './server-core.js'
 export type { Inspection } from './status.js'
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in an `/internal` entry point.
+// The exports below are meant for JWP's own packages, but stay because they were released. New names of this kind
+// belong in an `/internal` entry point.
 export type { BackupMessage } from './replication/backup/backup-messages.js'
 export { restoredState } from './replication/backup/restored-state.js'
 export { valuesIn } from './protocols/http/address-query.js'

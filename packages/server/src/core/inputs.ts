@@ -68,11 +68,11 @@ export type ServerInput =
 
   // Clients
   /**
-   * Logs a first entry of this publisher, so that all servers know it until it expires. It counts for the user of the
-   * session `beside`.
+   * Logs a first entry of this publisher, so that all servers know it until it expires. It is charged to the user who
+   * owns the session `beside`.
    */
   | { readonly type: 'record-publisher'; readonly publisher: PublisherId; readonly beside?: PublisherId }
-  /** From an adapter that decodes in the shell. */
+  /** A command from a protocol adapter that decodes in the shell. */
   | { readonly type: 'client-command'; readonly client: ClientId; readonly command: Decoded<Command> }
   /** An unparsable line; `info` is the protocol's error text. */
   | { readonly type: 'client-garbled'; readonly client: ClientId; readonly info: string }
@@ -101,7 +101,7 @@ export type ServerInput =
   | { readonly type: 'history-stored' }
   /** The history's store was lost, and is now empty. This also ends a write in progress. */
   | { readonly type: 'history-replaced' }
-  /** The store has found that it cannot read these. */
+  /** The history store cannot read these chunks. */
   | { readonly type: 'history-damaged'; readonly chunks: readonly Chunk[] }
   /** A write has failed, and so will all later ones. `info` says why. */
   | { readonly type: 'store-failed'; readonly info: string }
@@ -110,7 +110,7 @@ export type ServerInput =
   | { readonly type: 'change-access'; readonly request: number; readonly change: AccessChange }
   /** An operator deletes all consumer groups of this name. Answered by `answer-operator`. */
   | { readonly type: 'delete-group'; readonly request: number; readonly name: string; readonly by?: string }
-  /** An operator has their dead letters run again. Answered by `answer-operator`. */
+  /** An operator retries the dead letters of the consumer groups with this name. Answered by `answer-operator`. */
   | { readonly type: 'retry-group'; readonly request: number; readonly name: string; readonly by?: string }
   /** An operator kicks a connection or publishes a message. Answered by `answer-operator`. */
   | { readonly type: 'client-action'; readonly request: number; readonly action: ClientAction }

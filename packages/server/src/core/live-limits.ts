@@ -13,7 +13,7 @@ type Mutable<Type> = { -readonly [Name in keyof Type]: Type[Name] }
 export class LimitsInForce {
   readonly #limits: Mutable<Limits>
   readonly #growth: Mutable<GrowthOptions>
-  /** Its limits reflect `change`. */
+  /** The server's options, whose limits `change` updates in place. */
   readonly options: ServerOptions
 
   constructor(given: ServerOptions) {

@@ -20,13 +20,13 @@ export interface ServerOptions extends CoreOptions {
         /** Serves the stored log, which `restored.runs` then omits. Absent: the whole log stays in memory. */
         readonly log?: LogStore
         readonly logCache?: LogCacheLimits
-        /** Changed only through `store-history` effects. Absent: the history stays in memory. */
+        /** The history's store, changed only through `store-history` effects. Absent: the history stays in memory. */
         readonly history?: HistoryStore
       }
     | undefined
 }
 
-/** Reports follow the announcement interval, which must not be zero here. */
+/** The interval of membership reports: the announcement interval, but at least 1 ms. */
 export const reportEveryMsFor = (syncEveryMs: number): number => Math.max(1, syncEveryMs)
 
 /** Tuned for a LAN or a few machines; the simulator supplies its own. */
@@ -47,7 +47,7 @@ export const defaultTiming: Timing = {
   leaveWaitMs: 2_000,
   confirmEveryMs: 1_000,
   rollCallAfterMs: 500,
-  // The login timeout.
+  // Equal to the login timeout.
   movedWithinMs: 10_000,
   decideWithinMs: 10_000,
   startWithinMs: 30_000,

@@ -120,7 +120,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return sessionReports(this.#components.persistent, selection)
   }
 
-  /** As of the applied index. */
+  /** The audit trail as of the applied index. */
   auditTrail(): readonly AuditRow[] {
     const { auditTrail, commit } = this.#components
     return auditTrail.rowsAt(commit.applied)
@@ -137,7 +137,10 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return log.lineageUpTo(log.lastOf(epoch, index) ?? 0)
   }
 
-  /** The log may still grow to include this position. A root's may if a later term has replaced it unnoticed. */
+  /**
+   * Whether the log may still grow to include this position. At a root, that needs a later term, which has replaced the
+   * root unnoticed.
+   */
   isBehind({ epoch, index }: { readonly epoch: Epoch; readonly index: LogIndex }): boolean {
     const { log, role } = this.#components
     if (role.isRoot && epochNumber(epoch) <= epochNumber(log.lastEpoch ?? epoch)) return false
@@ -149,7 +152,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
     return !this.#components.loads.isCurrent() && this.isBehind(position)
   }
 
-  /** False until it has fetched the log after its start. Logins wait meanwhile. */
+  /** False until this server has fetched the log after its start. Logins wait meanwhile. */
   hasCaughtUp(): boolean {
     return this.#components.loads.hasCaughtUp()
   }

@@ -21,7 +21,8 @@ export function start(layers: Layers): void {
     options.strict !== undefined
   )
     return search.begin({ left: undefined })
-  // Do not even probe them as root: two clusters must not merge just because their servers once met.
+  // Forget the stored contacts, so that this root does not probe them: two clusters must not merge just because their
+  // servers once met.
   if (deadpool.hasRemembered) {
     outbox.report({ event: 'remembered-left-alone', count: options.contacts.length })
     deadpool.forgetRemembered()

@@ -25,7 +25,7 @@ import { Redaction } from './broker/operators/redaction.js'
 
 /** A read-only view of the state for checkers. */
 export interface Inspection {
-  /** The default applies per topic, where no policy matches. */
+  /** The retention policies, and the default that applies to each topic that no policy matches. */
   retention(): {
     readonly policies: readonly RetentionPolicy[]
     readonly default: Omit<RetentionPolicy, 'filter'>
@@ -33,11 +33,11 @@ export interface Inspection {
   readonly role: ServerStatus['role']
   readonly parent: ServerId | undefined
   readonly childIds: readonly ServerId[]
-  /** Links to the root. */
+  /** The number of hops to the root. */
   readonly depth: number
-  /** Every id and address that it holds of other servers. */
+  /** Every id and address of other servers that this server holds. */
   readonly acquaintances: () => unknown
-  /** Servers that it would poll, besides its path, heirs and configured parent. */
+  /** The servers that this one would poll, besides its path, heirs and configured parent. */
   readonly contacts: () => readonly Address[]
   readonly lineage: Lineage
   /** The log is dropped up to here. */

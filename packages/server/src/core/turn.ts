@@ -8,7 +8,7 @@ import type { Parts } from './parts.js'
 
 /** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy server for a dead one. */
 const maxAppliedPerTurn = 8_192
-/** An entry of MQTT sessions may hold thousands of operations. This is about a thousand. */
+/** Limits a turn to about a thousand MQTT session operations, since one entry may hold thousands. */
 const maxSessionBytesPerTurn = 131_072
 
 /** A component with timers. */
@@ -42,7 +42,7 @@ export class Turn {
     this.#timedByNews = needs.timed.filter((component) => !needs.timedByTraffic.includes(component))
   }
 
-  /** For checkers. */
+  /** The components with timers, for the simulator's checkers. */
   get timed(): readonly Timed[] {
     return this.needs.timed
   }
@@ -50,7 +50,8 @@ export class Turn {
   /** Before the first turn: replays the entries that the previous run committed. */
   begin(): void {
     const { commit, persistence, projections } = this.needs
-    // A scan allocates no memory for bodies, which projections keep only of retained messages and other entries.
+    // A scan reuses its buffer. Copy only the runs whose bodies projections keep: retained messages and non-activity
+    // entries.
     for (const stored of persistence.scanLog()) {
       if (commit.applied + stored.count >= commit.index) break
       const run = stored.kind === 'activity' && !mayRetain(stored) ? stored : stored.copy()
@@ -112,7 +113,7 @@ export class Turn {
     }
     // Reports must describe the state at the end of the turn.
     membership.tick()
-    // At a root, that may have advanced the stable index, and there may be no further turn.
+    // At a root, the membership tick may have advanced the stable index, and there may be no further turn.
     acknowledgements.flush()
     if (isFull) housekeeping.afterTraffic()
     // Persists the changes from the steps above in this turn rather than the next.
@@ -174,7 +175,7 @@ export class Turn {
     )
   }
 
-  /** @returns whether it was anything but activities */
+  /** @returns whether anything but activities was applied */
   #applyCommitted(): boolean {
     const { commit, log, projections, membership } = this.needs
     const from = commit.applied + 1

@@ -12,7 +12,7 @@ export class BufferWatch {
   readonly #queued = new WeakMap<ClientConnection, number>()
   /** How much had been read when a connection last completed a message. */
   readonly #handled = new WeakMap<ClientConnection, number>()
-  /** Those that may hold something. Idle connections are not visited. */
+  /** The clients whose sockets may hold buffered data. Idle connections are not visited. */
   readonly #watched = new Set<ClientId>()
   #timer: NodeJS.Timeout | undefined
 
@@ -32,7 +32,7 @@ export class BufferWatch {
     this.#handled.set(connection, connection.readBytes ?? 0)
   }
 
-  /** @param unsentBefore its `unsentBytes` before the write */
+  /** @param unsentBefore the connection's `unsentBytes` before the write */
   wrote(client: ClientId, connection: ClientConnection, unsentBefore: number, sharers: number): void {
     const more = connection.unsentBytes - unsentBefore
     if (more <= 0) return

@@ -10,7 +10,7 @@ type Source =
   | Pick<LineConnection, 'onClientLine' | 'onActivityLines' | 'onGarbled' | 'write'>
   | {
       onCommand: ((command: BrokerCommand) => void) | undefined
-      /** The heap that its request takes. */
+      /** The heap that the HTTP request takes. */
       readonly heldBytes?: number
       /** Encodes and writes the events. @returns the number of bytes */
       deliver(events: readonly StreamEvent[]): number

@@ -9,7 +9,10 @@ export const isAboutClient = (event: ServerEvent): event is ClientEvent =>
 const windowMs = 10_000
 
 export class ClientEventLimit {
-  /** In this window. Each reason of a disconnect is a kind of its own, so that a frequent one hides no other. */
+  /**
+   * Events per kind in the current window. Each disconnect reason is its own kind, so that a frequent one hides no
+   * other.
+   */
   readonly #counts = new Map<string, number>()
   #timer: NodeJS.Timeout | undefined
 

@@ -1,4 +1,4 @@
-/** Carries clients between the core and their sockets. The same buffer goes to all clients that are up to date. */
+/** Connects client sockets to the core. The same buffer goes to all clients that are up to date. */
 import { randomBytes } from 'node:crypto'
 import { asClientId, asSessionToken, type ClientId, type SessionToken } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffectOf, type ServerInput } from '@jwp/server/core'
@@ -26,10 +26,10 @@ export class ClientShell {
   readonly counters = { linesIn: 0, bytesOut: 0, writes: 0 }
 
   /**
-   * @param maxRate messages per second of one client; undefined: as fast as they come
-   * @param silenceMs without a byte from a client after which the system checks whether it is still there
-   * @param trusted addresses with many users each
-   * @param bufferBytes what all sockets together may hold
+   * @param maxRate messages per second and client; undefined: unlimited
+   * @param silenceMs the idle time after which TCP keepalive probes a client
+   * @param trusted addresses that many users share, which are exempt from per-address limits
+   * @param bufferBytes the limit on the buffers of all sockets together
    */
   constructor(
     private readonly handle: (input: ServerInput) => void,
@@ -42,12 +42,12 @@ export class ClientShell {
     this.#maxRate = maxRate
   }
 
-  /** Of clients that come from now on. */
+  /** Sets the rate limit for clients that connect from now on. */
   limitRate(maxRate: number | undefined): void {
     this.#maxRate = maxRate
   }
 
-  /** Written to sockets, and not taken by the system yet. */
+  /** Bytes written to sockets that the kernel has not accepted yet. */
   get unsentBytes(): number {
     let bytes = 0
     for (const connection of this.#connections.values()) bytes += connection.unsentBytes
@@ -81,7 +81,7 @@ export class ClientShell {
         this.handle({ type: 'client-line', client, value, activity })
         reader.took()
       }
-      // With a limit on their number each message is looked at.
+      // Batch messages only without a rate limit, which has to count them one by one.
       if (this.#maxRate === undefined)
         connection.onActivityLines = (lines) => {
           this.counters.linesIn += lines.spans.length / 2
@@ -133,7 +133,7 @@ export class ClientShell {
     if (this.#maxRate !== undefined) this.#readers.get(client)?.took()
   }
 
-  /** Where the client is; undefined: it is gone. */
+  /** The client's IP address, or undefined if it has disconnected. */
   remoteHostOf(client: ClientId): string | undefined {
     return this.#connections.get(client)?.remoteHost
   }

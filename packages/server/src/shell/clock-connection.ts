@@ -1,30 +1,30 @@
-/** A link to a clock, for one open question at a time: opened on demand, and again after a break. */
+/** A link to a clock with one pending request at a time. It connects on demand, and reconnects after a failure. */
 import type { DialAttempt, DialIdentity } from '@jwp/lines'
 import { ForeignVersion, MalformedMessage, type ClockAddress } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
 
 export abstract class ClockConnection<Question> {
-  /** Undefined once it is answered. */
+  /** The pending request; undefined once it is answered. */
   protected question: Question | undefined
   #address: ClockAddress | undefined
   #link: Link | undefined
   #dialling: DialAttempt | undefined
-  /** The link was open when the last question was asked, so the answer had the full time. */
+  /** The link was already open when the last request was sent, so the clock had the full timeout to answer. */
   #hasCarried = false
 
   constructor(private readonly identity: DialIdentity) {}
 
-  /** @param isFirst on this link */
+  /** @param isFirst this is the first request on the link */
   protected abstract encode(question: Question, isFirst: boolean): Parameters<Link['send']>[0]
   /** @throws MalformedMessage */
   protected abstract received(raw: unknown): void
   protected abstract failed(question: Question, info: string): void
 
-  /** @param anew a link that has carried a whole question in vain may be dead */
+  /** @param anew reconnect if the last request timed out on an open link, which may be dead */
   protected send(clock: ClockAddress, question: Question, anew: boolean): void {
     const isElsewhere = clock.host !== this.#address?.host || clock.port !== this.#address.port
-    // A link that opened while the last question was waiting gets the full time for another one, or a distant clock
-    // would never answer.
+    // A link that opened while the last request was pending gets a full timeout for one more, or a distant clock would
+    // never answer.
     if (isElsewhere || (anew && this.#hasCarried)) this.close()
     this.#hasCarried = this.#link !== undefined
     this.#address = clock
@@ -46,7 +46,7 @@ export abstract class ClockConnection<Question> {
     link.flush()
   }
 
-  /** One attempt per question: the core asks again, which sets the pace. */
+  /** Dials once per request. The core retries, and so sets the pace. */
   #dial(clock: ClockAddress): void {
     if (this.#dialling !== undefined) return
     this.#dialling = dialLink(
@@ -59,7 +59,7 @@ export abstract class ClockConnection<Question> {
             for (const message of messages) this.#receive(link, message)
           }
           link.onClosed = (info) => {
-            // The question is no longer open on a link that was given up.
+            // Ignore the close of a link that we have already abandoned.
             if (this.#link !== link) return
             this.#link = undefined
             this.#refuse(info)
@@ -78,7 +78,7 @@ export abstract class ClockConnection<Question> {
     try {
       this.received(raw)
     } catch (error) {
-      // Not a defect of our own core, which must end the process loudly.
+      // Any other error is a bug in the core, and must crash the process.
       if (!(error instanceof MalformedMessage)) throw error
       const { host, port } = this.#address!
       link.close()

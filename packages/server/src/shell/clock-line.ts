@@ -13,7 +13,7 @@ import { ClockConnection } from './clock-connection.js'
 type Question = Extract<ClockMessage, { type: 'TIME' }>
 
 export class ClockLine extends ClockConnection<Question> {
-  /** It has answered on this link, and takes questions in bytes. */
+  /** The clock has shown on this link that it accepts the packed binary encoding. */
   #isPacked = false
 
   constructor(

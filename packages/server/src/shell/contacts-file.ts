@@ -1,4 +1,4 @@
-/** Other servers that this one has met, kept for its next start, by port. */
+/** Stores the addresses of known servers for the next start, in one file per listening port. */
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Address } from '@jwp/protocol'
@@ -14,13 +14,13 @@ const settleMs = 200
 export interface ContactsKeeper {
   readonly contacts: readonly Address[]
   remember(contacts: readonly Address[]): void
-  /** What was written may have been removed by others. */
+  /** Writes the contacts again, in case their file was deleted. */
   rememberAgain?(): void
-  /** What was not written yet. */
+  /** Writes any pending contacts. */
   close(): Promise<void>
 }
 
-/** The servers that the last server at this port had met. */
+/** The contacts that the previous server on this port stored. */
 export function rememberedAt(key: string): readonly Address[] {
   let stored: unknown
   try {
@@ -32,7 +32,7 @@ export function rememberedAt(key: string): readonly Address[] {
   try {
     return stored.flatMap((each: { checksum?: unknown }) => {
       const address = addressFromWire(each)
-      // Older releases write none.
+      // Older releases write no checksum.
       return each.checksum === undefined || each.checksum === checksumOf(address) ? [address] : []
     })
   } catch (error) {
@@ -51,7 +51,7 @@ export class ContactsFile implements ContactsKeeper {
   #written: readonly Address[] | undefined
   #timer: NodeJS.Timeout | undefined
 
-  /** @param onTrouble is told each time why contacts could not be written. */
+  /** @param onTrouble is called with the error each time a write fails */
   constructor(
     private readonly key: string,
     private readonly onTrouble: (error: unknown) => void,
@@ -76,7 +76,7 @@ export class ContactsFile implements ContactsKeeper {
     if (contacts !== undefined) this.remember(contacts)
   }
 
-  /** What was not written yet. */
+  /** Writes any pending contacts. */
   close(): Promise<void> {
     clearTimeout(this.#timer)
     this.#write()

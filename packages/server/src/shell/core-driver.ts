@@ -1,6 +1,6 @@
 /**
- * Runs the core: every input with the time it happened, its deadlines, and the end of each turn of the event loop.
- * What a turn produces leaves in one piece per receiver.
+ * Drives the core: passes it each input with the current time, runs its timers, and signals the end of each event-loop
+ * turn. A turn's output leaves as one batch per receiver.
  */
 import { nodeAlarmClock, steadyUnixMs } from '@jwp/lines'
 import { MachineDriver, type Machine } from '@jwp/protocol'
@@ -17,7 +17,7 @@ export interface CoreDriverHandlers {
   /** The number of open sockets at the port. */
   readonly connections: () => number
   readonly execute: (effects: readonly ServerEffect[]) => void
-  /** A deadline has come, and the core has not heard of it yet. */
+  /** Called when a deadline has passed, just before the core gets its `tick`. */
   readonly beforeTick: () => void
   readonly turnEnded: () => void
   /** The core threw on the input of one client. That client is closed: its retries must not end one server after another. */
@@ -35,7 +35,7 @@ const isSentByClient = (input: ServerInput) =>
 export class CoreDriver {
   readonly core: ServerCore
   readonly #driver: MachineDriver<ServerInput, ServerEffect>
-  /** Of the core's time, as the core was told last. */
+  /** How far the wall clock was ahead of the core's monotonic time, as last reported to the core. */
   #wallClockAheadMs = 0
 
   constructor(options: ServerOptions, handlers: CoreDriverHandlers) {
@@ -90,9 +90,9 @@ export class CoreDriver {
 }
 
 /**
- * Calls after all sockets that are readable in this turn of the event loop. Node accepts only one connection in each, so
- * the call also waits while they keep coming. Otherwise a busy server would admit one client per turn, each with a write
- * to the log of its own.
+ * Returns a scheduler that runs its callback after this event-loop iteration's socket reads. Node accepts only one
+ * connection per iteration, so the callback also waits while connections keep arriving. Otherwise a busy server would
+ * admit one client per turn, each with its own log write.
  */
 export function afterAccepting(
   connections: () => number,

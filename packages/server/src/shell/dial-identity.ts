@@ -1,9 +1,9 @@
-/** How a server shows itself to the servers and clocks that it dials. */
+/** The source address and TLS identity with which a server dials other servers and clocks. */
 import { isIP } from 'node:net'
 import { asServer, type DialIdentity } from '@jwp/lines'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
-/** @throws CannotStart when certificate and key are none, or not each other's. */
+/** @throws CannotStart if the certificate or key is invalid, or they do not match */
 export function dialIdentityOf(options: ServerProcessOptions): DialIdentity {
   const from = sourceOf(options)
   if (options.tls === undefined) return { from }

@@ -1,9 +1,9 @@
 /**
- * What a server reports of itself, in words for people who have not read the code. Programs read the fields of the JSON
- * log instead: words may change.
+ * Formats server events as log messages for operators. The wording may change, so programs should read the fields of
+ * the JSON log instead.
  *
- * Servers are shown by their names (host:port unless `--name` says otherwise). The incarnation behind the name, which
- * is new at each start, is in the fields.
+ * Servers are shown by name (host:port unless `--name` is set). The incarnation, which changes at each start, is only
+ * in the fields.
  */
 import { describeLoss } from '@jwp/protocol/internal'
 import type { ServerEvent } from '@jwp/server/core'
@@ -124,7 +124,7 @@ const idOf = ({ clientId }: EventClient): string =>
 const sourceOf = ({ protocol, address }: EventClient): string =>
   address === undefined ? '' : ` (${protocol} from ${address})`
 
-/** The words of REFUSE, explained. */
+/** Explanations of the reasons in REFUSE. */
 const refusalWords: Readonly<Record<string, string>> = {
   cycle: 'it is a descendant of this server',
   orphan: 'it has no parent itself',

@@ -1,4 +1,4 @@
-/** Hands each effect of the core to the piece of the shell that can do it. */
+/** Dispatches each effect of the core to the shell component that executes it. */
 import type { ServerEffect, ServerEffectOf } from '@jwp/server/core'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import type { ClientShell } from './client-shell.js'
@@ -13,7 +13,7 @@ import type { RecordLine } from './record-line.js'
 import type { RefusalLog } from './refusal-log.js'
 import type { SecretHashing } from './secret-hashing.js'
 
-/** What executes the effects. */
+/** The shell components that execute effects. */
 export interface EffectHandlers {
   readonly links: LinkShell
   readonly clients: ClientShell

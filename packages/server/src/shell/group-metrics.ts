@@ -3,7 +3,7 @@ import type { GroupReport } from '@jwp/protocol'
 import type { MetricsRegistry } from '@jwp/transport'
 
 const maxLabels = 100
-/** No group can have this name. */
+/** The label for all groups beyond the limit. No real group can have this name. */
 const otherGroups = '+'
 
 export function describeGroups(registry: MetricsRegistry, groups: () => readonly GroupReport[]): void {

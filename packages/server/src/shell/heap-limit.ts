@@ -4,14 +4,14 @@ import { connectionsIn } from '../core/broker/quotas/quotas.js'
 import type { ServerProcessOptions } from './server-process-options.js'
 
 const mebibyte = 1_048_576
-/** For the garbage collector, snapshots and the work of one turn. */
+/** The share of the heap reserved for the garbage collector, snapshots and the work of one turn. */
 const headroom = 0.15
-/** What an idle server takes. */
+/** The heap that an idle server uses. */
 const baseBytes = 32 * mebibyte
 /** V8's limit includes the space for young objects, which is at most this share of it unless a flag sets the rest. */
 const youngShare = 0.1
 
-/** The space for long-lived objects. */
+/** The size limit of V8's old space, which holds long-lived objects. */
 export function heapLimitBytes(): number {
   const flags = [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ')
   const given =
@@ -30,7 +30,9 @@ export const quotaMemoryOf = ({ quotaMemoryBytes }: Given): number =>
 export const connectionLimitOf = (given: Given): number =>
   given.maxConnections ?? connectionsIn(quotaMemoryOf(given))
 
-/** In bytes outside the heap, for all clients together. Even a small quota memory leaves room for large messages. */
+/**
+ * Limits on the off-heap buffers of all clients together, in bytes. Large messages fit even with a small quota memory.
+ */
 export function bufferLimitsOf(given: Given): Readonly<Record<'sockets' | 'requestBodies', number>> {
   const bytes = Math.max(64 * mebibyte, quotaMemoryOf(given))
   return { sockets: bytes / 2, requestBodies: bytes / 8 }

@@ -4,7 +4,7 @@ import type { ServerCore } from '@jwp/server/core'
 import { jsonAnswer, type HttpAnswer, type HttpRoute, type MetricsRegistry } from '@jwp/transport'
 
 /**
- * @param metrics its library is loaded after the start, which it would slow down
+ * @param metrics called lazily, since loading the metrics library would slow down the start
  * @param whyNot why a request for `/status` or `/metrics` is refused
  */
 export function statusRoutes(
@@ -21,13 +21,13 @@ export function statusRoutes(
       path: '/metrics',
       whyNot,
       answer: () => metrics().answer(),
-      // No descriptor is free, or the program's files are gone.
+      // Loading fails if no file descriptor is free, or the program's files were removed.
       onFailure: 'cannot load the metrics library',
     },
   ]
 }
 
-/** Healthy: in a tree, and clients are welcome. */
+/** A server is healthy if it is in a tree and accepts clients. */
 function healthOf(
   { role, leaving, draining, diskStalled, strict }: ServerStatus,
   hasCaughtUp: boolean,
@@ -42,7 +42,7 @@ function healthOf(
   return { text: 'ok\n' }
 }
 
-/** What unauthenticated peers may see: where servers are, never what they accept. */
+/** The status without the servers' secrets, so that unauthenticated peers may see it. */
 export function withoutSecrets(status: ServerStatus): object {
   return JSON.parse(
     JSON.stringify(status, (key, value: unknown) => (key === 'secret' ? undefined : value)),

@@ -38,7 +38,7 @@ import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 /** The functions are called once the server has started. */
 export interface HttpServerNeeds extends Omit<OperatorServer, 'cluster' | 'requests' | 'watch'> {
   readonly port: () => SharedPort
-  /** Servers of the cluster, including dead ones: pages that they served continue here. */
+  /** The cluster's servers, including dead ones, so that pages served by any of them can fail over to this one. */
   readonly contacts: () => readonly Address[]
   readonly hashCounters: () => Pick<ShellCounters, 'hashes' | 'waitingHashes'>
   readonly refusals: RefusalLog
@@ -50,7 +50,7 @@ export class HttpServer {
   readonly requests: OperatorRequests
   readonly traces: TraceRoute
   readonly cluster: ClusterQueries
-  /** For the keyring. Undefined: the operator has chosen a token. */
+  /** The generated operator token, for the keyring. Undefined if the operator has configured one. */
   readonly localToken: string | undefined
   readonly answer: (request: IncomingMessage, response: ServerResponse) => void
   /** Why a request's host name or origin is not allowed. */
@@ -142,12 +142,12 @@ export class HttpServer {
     }
   }
 
-  /** For the metrics. */
+  /** Counts an event for the metrics. */
   count({ event }: ServerEvent): void {
     this.#eventCounts.set(event, (this.#eventCounts.get(event) ?? 0) + 1)
   }
 
-  /** For `jwp events`. */
+  /** Records an event for `jwp events`. */
   record(event: ServerEvent): void {
     this.#feed.record(event)
   }

@@ -15,7 +15,8 @@ export {
 } from './server-process-options.js'
 export { startServer, type RunningServer, type StopReason } from './start-server.js'
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in an `/internal` entry point.
+// The exports below are meant for JWP's own packages, but stay because they were released. New names of this kind
+// belong in an `/internal` entry point.
 export { findSecret, listLocalServers, type LocalServer } from './keyring.js'
 export { readPrivateJson, removeFile, writePrivateJson } from './private-file.js'
 export { describeTrouble } from './disk/disk-trouble.js'

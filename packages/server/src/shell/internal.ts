@@ -9,7 +9,7 @@ import { CannotStart, type ServerProcessOptions } from './server-process-options
 export { serverVersions } from './operator/server-versions.js'
 
 /**
- * Every check of a start that opens no port and no data folder.
+ * Runs the start-up checks that need neither a port nor the data folder.
  * @throws CannotStart
  */
 export function checkStart(options: ServerProcessOptions): void {

@@ -1,6 +1,6 @@
 /**
- * This server's entry in the local keyring, for as long as it runs: the folder may be removed meanwhile (a login
- * session ends, an operator cleans up), and come back.
+ * Keeps this server's entry in the local keyring while it runs. The entry is rewritten if it disappears, as when a
+ * login session ends or an operator cleans up.
  */
 import { access } from 'node:fs/promises'
 import { enterKeyring, fileKeyOf, keyringFileOf, leaveKeyring, type LocalServer } from './keyring.js'
@@ -16,7 +16,7 @@ export interface KeyringEvents {
 }
 
 export class KeyringEntry {
-  /** Undefined: the folder could not be used so far. */
+  /** The entry's file, or undefined if the runtime folder has not been usable so far. */
   #path: string | undefined
   #isLooking = false
   #hasLeft = false

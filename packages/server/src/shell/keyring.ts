@@ -1,6 +1,6 @@
 /**
- * The local keyring: each server on this machine leaves its port and secret in the user's runtime folder, so that
- * `jwp server -rp 3781` joins without `-s` and `jwp tree` finds the network without an address. For loopback only.
+ * The local keyring: each server on this machine stores its port and secret in the user's runtime folder, so that `jwp
+ * server -rp 3781` joins without `-s` and `jwp tree` finds the cluster without an address. For loopback only.
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,11 +12,13 @@ export interface LocalServer {
   readonly port: number
   readonly pid: number
   readonly secret: string
-  /** By which "jwp access" shows that it may change rules; undefined: the operator has given the server another one. */
+  /**
+   * The generated token that authorises commands such as "jwp access". Undefined if the operator has configured one.
+   */
   readonly operatorToken?: string | undefined
   readonly name: string
   readonly hostname: string
-  /** The one address it listens on. Undefined: all. */
+  /** The address that the server listens on, or undefined for all interfaces. */
   readonly bindHost?: string | undefined
   readonly clock: { readonly host: string; readonly port: number }
 }
@@ -43,7 +45,7 @@ export function listLocalServers(): LocalServer[] {
     .sort((a, b) => a.port - b.port)
 }
 
-/** The secret of the server that listens at this port on this machine. A folder that cannot be used knows none. */
+/** The secret of the local server on this port. Undefined if there is none, or the runtime folder is unusable. */
 export function findSecret(port: number, host?: string): string | undefined {
   try {
     const entries = [host, undefined].map((each) => readPrivateJson(keyringFileOf(fileKeyOf(port, each))))
@@ -59,8 +61,8 @@ export function enterKeyring(server: LocalServer): void {
 }
 
 /**
- * Removes only the entry of this server: one that took over the port meanwhile keeps its own. Never throws: leaving
- * continues without it.
+ * Removes this server's entry, but not that of a server that has taken over the port. Never throws, so that shutdown
+ * continues.
  */
 export function leaveKeyring(key: string): void {
   try {
@@ -74,8 +76,9 @@ export function leaveKeyring(key: string): void {
 }
 
 /**
- * The secret of the server that listened at this port last, whether it left or was killed. By it other servers
- * recognize it when it is started again without one, and it recognizes its configured parent when that one is down.
+ * The secret of the last server on this port, whether it shut down or was killed. A server that restarts without a
+ * configured secret reuses it, so that the others can still connect. It also supplies the secret of a configured parent
+ * that is down.
  */
 export function findFormerSecret(key: string): string | undefined {
   try {
@@ -84,7 +87,7 @@ export function findFormerSecret(key: string): string | undefined {
     const { secret } = (readPrivateJson(leftFileOf(key)) ?? {}) as { secret?: unknown }
     return typeof secret === 'string' ? secret : undefined
   } catch {
-    // A folder that cannot be used remembers none.
+    // An unusable runtime folder has no stored secret.
     return undefined
   }
 }

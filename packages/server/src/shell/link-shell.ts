@@ -1,4 +1,7 @@
-/** Carries links between the core and the transport: numbers them, translates messages, one frame per link and turn. */
+/**
+ * Connects server links to the core: assigns link ids, encodes and decodes messages, and sends one frame per link and
+ * turn.
+ */
 import {
   asLinkId,
   bytesOfRows,
@@ -26,7 +29,7 @@ export class LinkShell {
   /** Links with messages that wait for the end of the turn. */
   readonly #unflushed = new Set<Link>()
   readonly #progress = new WeakMap<Link, number>()
-  /** The version of the protocol, where a peer has said what it can speak. */
+  /** The negotiated protocol version of each link whose peer has announced its versions. */
   readonly #spoken = new WeakMap<Link, number>()
   /** Links that have asked for the status with the right secret, and so may send queries. */
   readonly #mayQuery = new WeakSet<Link>()
@@ -47,7 +50,7 @@ export class LinkShell {
     this.handle({ type: 'link-accepted', link: id, remoteHost: link.remoteHost })
   }
 
-  /** It may not even ask: the transport tells why. Nothing that it says is read. */
+  /** Rejects a link that the transport has refused, with the transport's reason. None of its input is read. */
   refused(link: Link, info: string): void {
     link.send(toWire({ type: 'AUTHENTICATION_FAIL', info }))
     link.close()
@@ -77,7 +80,7 @@ export class LinkShell {
   send({ link: id, message, admits }: ServerEffectOf<'send'>): void {
     const link = this.#links.get(id)
     if (link === undefined) return
-    // First what is said most.
+    // Try the packed encoding first, since it covers the most frequent messages.
     const packed = packMessage(message)
     if (packed !== undefined) link.send(packed, packed.byteLength)
     else if (message.type === 'STATUS_RESULT') this.#sendStatus(link, message)
@@ -89,7 +92,7 @@ export class LinkShell {
     }
   }
 
-  /** Before deadlines are looked at: the links that have received part of a message since the last time. */
+  /** Reports the links that have received part of a message since the last call. Call before timeouts are checked. */
   reportProgress(): void {
     for (const [id, link] of this.#links) {
       const { progress } = link
@@ -109,7 +112,7 @@ export class LinkShell {
     link.close()
   }
 
-  /** End of a turn. */
+  /** Sends the buffered messages, at the end of a turn. */
   flush(): void {
     for (const link of this.#unflushed) link.flush()
     this.#unflushed.clear()
@@ -122,7 +125,7 @@ export class LinkShell {
     this.#links.clear()
   }
 
-  /** A core knows nothing of disks and certificates. */
+  /** Adds the machine's facts to the status, since the core knows nothing of disks and certificates. */
   #sendStatus(link: Link, { type, status }: ServerMessageOf<'STATUS_RESULT'>): void {
     const result = toWire({ type, status: { ...status, machine: this.machine() } }, this.#spoken.get(link))
     link.send({ ...result, ...takesQueries })
@@ -158,7 +161,7 @@ export class LinkShell {
     }
   }
 
-  /** False when the link is gone, and with it what else came in the frame. */
+  /** Returns false if the link has closed, in which case the rest of the frame is dropped. */
   #received(id: LinkId, link: Link, raw: unknown): boolean {
     if (this.#links.get(id) !== link) return false
     if (!(raw instanceof Uint8Array) && this.#mayQuery.has(link) && isQuery(raw)) {
@@ -168,7 +171,7 @@ export class LinkShell {
     let message: ServerMessage | ForeignMessage
     try {
       message = raw instanceof Uint8Array ? unpackMessage(raw, true) : fromWire(raw, serverProtocolVersions)
-      // What is packed is said again and again, and never first.
+      // A packed message is never the first on a link, so it carries no version.
       const spoken = raw instanceof Uint8Array ? undefined : versionSpoken(raw)
       if (spoken !== undefined) this.#spoken.set(link, spoken)
     } catch (error) {
@@ -189,7 +192,7 @@ export class LinkShell {
   }
 }
 
-/** Of what is not bytes already. Only rows make such a message long; the rest is small change. */
+/** Estimates the size of a message that is not packed. Only snapshot rows make one large. */
 function approximateBytes(message: ServerMessage): number {
   if (message.type === 'SNAPSHOT' || message.type === 'SNAPSHOT_PART') return bytesOfRows(message)
   return 256

@@ -9,9 +9,8 @@ import { connectionLimitOf } from './heap-limit.js'
 import { CannotStart, type ServerProcessOptions } from './server-process-options.js'
 
 /**
- * Opens the port and closes it again: for callers that have to wait for something before they start, and want to know
- * at once that it would be in vain.
- * @throws CannotStart when the port cannot be had.
+ * Opens the port and closes it again, so that a caller that must wait before starting can fail early.
+ * @throws CannotStart if the port is unavailable
  */
 export async function checkPort(
   options: Pick<ServerProcessOptions, 'listenPort' | 'bindHost'>,
@@ -25,7 +24,7 @@ export async function checkPort(
   await new Promise((resolve) => probe.close(resolve))
 }
 
-/** @throws CannotStart when an address is none, or the port cannot be had. */
+/** @throws CannotStart if an address is invalid, or the port is unavailable */
 export async function listen(
   options: ServerProcessOptions,
   handlers: Parameters<typeof SharedPort.listen>[1],

@@ -1,4 +1,7 @@
-/** Keeps what `jwp doctor` wants to know of this machine. It is asked several times a second while somebody watches. */
+/**
+ * Collects facts about this machine for `jwp doctor`. They are read several times a second while the cluster is being
+ * watched.
+ */
 import { X509Certificate } from 'node:crypto'
 import { statfsSync } from 'node:fs'
 import { isIP } from 'node:net'

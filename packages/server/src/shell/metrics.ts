@@ -10,7 +10,7 @@ export interface ShellCounters {
   readonly linesIn: number
   readonly bytesOut: number
   readonly writes: number
-  /** Written to clients' sockets, and not taken by the system yet. */
+  /** Bytes written to clients' sockets that the kernel has not accepted yet. */
   readonly unsentBytes: number
   /** Logins and registrations that wait for a hash. */
   readonly waitingHashes: number
@@ -20,7 +20,7 @@ export interface ShellCounters {
   readonly refusals: RefusalCounts
 }
 
-/** What one scrape shows, all of one moment. */
+/** The values of one scrape, all read at the same moment. */
 export interface Snapshot {
   readonly status: ServerStatus
   readonly figures: ServerFigures
@@ -35,7 +35,7 @@ interface Figures {
   readonly counter: (name: string, help: string, read: Read) => void
 }
 
-/** @throws Error when their library cannot be loaded now */
+/** @throws Error if the metrics library cannot be loaded */
 export function serverMetrics(read: () => Snapshot): MetricsRegistry {
   let now = read()
   const registry = new MetricsRegistry(() => {

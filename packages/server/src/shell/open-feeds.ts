@@ -1,13 +1,13 @@
-/** Answers that go on for long. A token that is replaced must not keep open what it has opened. */
+/** Tracks streaming responses, so that those opened with a token end when that token is replaced. */
 import type { ServerResponse } from 'node:http'
 
 export class OpenFeeds {
   readonly #feeds = new Map<ServerResponse, () => string | undefined>()
 
-  /** @param whyNot its request would be refused, if it came now */
+  /** @param whyNot checks the request's authorisation again, and returns the reason if it fails */
   add(response: ServerResponse, whyNot: () => string | undefined): void {
     this.#feeds.set(response, whyNot)
-    // A line that is written behind the end, while a slow reader still reads, would end the process.
+    // Without a handler, a write after `end`, while a slow client is still reading, would crash the process.
     response.on('error', () => undefined)
     response.once('close', () => this.#feeds.delete(response))
   }

@@ -1,4 +1,4 @@
-/** Reads one client no faster than the core and the limit on its messages allow. */
+/** Pauses reading from one client when the core applies backpressure, or the client exceeds its rate limit. */
 import type { ClientConnection } from './client-connection.js'
 import { Pace } from '@jwp/transport'
 
@@ -14,8 +14,8 @@ export class PacedReader {
   #rests = false
 
   /**
-   * @param perSecond messages; undefined: as fast as they come
-   * @param onThrottled the limit has paused or resumed reading
+   * @param perSecond the message rate limit; undefined: unlimited
+   * @param onThrottled called when the limit pauses or resumes reading
    */
   constructor(
     private readonly connection: Pausable,
@@ -25,7 +25,7 @@ export class PacedReader {
     this.#pace = perSecond === undefined ? undefined : new Pace(perSecond, performance.now())
   }
 
-  /** The core wants no more of it. */
+  /** Pauses reading at the core's request. */
   pause(): void {
     this.#isPaused = true
     this.connection.pause()

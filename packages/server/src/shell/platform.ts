@@ -1,4 +1,4 @@
-/** Node's part of what a core borrows from its platform. */
+/** The core's `Platform` functions, implemented for Node. */
 import { hash } from 'node:crypto'
 import type { Platform } from '@jwp/protocol'
 

@@ -10,13 +10,13 @@ export function writePrivateJson(path: string, value: unknown): void {
     try {
       removeFile(draft)
     } catch {
-      // What is said is why it could not be written.
+      // Ignore a failed clean-up, so that the write error is the one thrown.
     }
     throw error
   }
 }
 
-/** Undefined when there is no such file, or it is no JSON: both mean that nothing is known. */
+/** Returns undefined if the file is missing, unreadable or not valid JSON. */
 export function readPrivateJson(path: string): unknown {
   try {
     return JSON.parse(readFileSync(path, 'utf8')) as unknown

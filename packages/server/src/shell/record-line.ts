@@ -5,7 +5,7 @@ import { recordResultShape, type RecordRequest } from '@jwp/protocol/internal'
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import { ClockConnection } from './clock-connection.js'
 
-/** What an older clock answers. */
+/** The error text of a clock that is too old to keep a record. */
 const unknownRequest = 'not a message of the clock protocol'
 
 export class RecordLine extends ClockConnection<RecordRequest> {

@@ -8,21 +8,21 @@ const protocols = ['json', 'http', 'mqtt', 'tls'] as const
 
 export interface RefusedClient extends Omit<ServerEffectOf<'client-refused'>, 'client' | 'type'> {
   readonly address: string
-  /** The common name of its certificate, valid or not. */
+  /** The common name of the client's certificate, valid or not. */
   readonly certificate?: string | undefined
   readonly protocol: (typeof protocols)[number]
 }
 
 export interface RefusalCounts {
-  /** By error code. */
+  /** Refused logins by error code. */
   readonly loginFailures: ReadonlyMap<string, number>
-  /** By protocol. */
+  /** Protocol errors by protocol. */
   readonly protocolErrors: ReadonlyMap<string, number>
 }
 
 const windowMs = 10_000
 const maxLines = 30
-/** One address cannot hide the others. */
+/** Keeps one address from using up the log lines of a window. */
 const maxLinesPerAddress = 10
 const maxNameLength = 128
 const maxInfoLength = 300
@@ -42,7 +42,7 @@ export class RefusalLog implements RefusalCounts {
     if (kind === 'protocol') this.protocolErrors.set(protocol, this.protocolErrors.get(protocol)! + 1)
     else this.loginFailures.set(code, this.loginFailures.get(code)! + 1)
     this.#timer ??= setTimeout(() => this.flush(), windowMs).unref()
-    // A client that gives no name of its own means that of its certificate.
+    // A client that sends no user name is identified by its certificate.
     const hasName = (texts.username ?? '') !== '' && texts.username !== anonymous
     const user = hasName ? texts.username : (texts.certificate ?? texts.username)
     const other = user === texts.certificate ? undefined : texts.certificate
@@ -50,7 +50,7 @@ export class RefusalLog implements RefusalCounts {
       name === '' ? undefined : name?.slice(0, maxNameLength),
     )
     const info = texts.info.slice(0, maxInfoLength)
-    // The text of a throttled login differs from second to second.
+    // Deduplicate throttled logins without their text, which changes every second.
     const key = JSON.stringify([
       kind,
       code,

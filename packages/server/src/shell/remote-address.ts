@@ -1,11 +1,11 @@
-/** Where the server to join is, and what it accepts. */
+/** Resolves the address and secret of the server to join. */
 import { asServerName, isLoopbackHost, type Address } from '@jwp/protocol'
 import { fileKeyOf, findFormerSecret, findSecret } from './keyring.js'
 import { CannotStart, type RemoteServer } from './server-process-options.js'
 
 /**
- * @param mayBeDown others are remembered who can be asked when this one does not run
- * @throws CannotStart when there is no secret to be found.
+ * @param mayBeDown there are stored contacts to fall back on, so the secret of a stopped server will do
+ * @throws CannotStart if no secret is found
  */
 export function addressOfRemote(
   { host, port, secret }: RemoteServer,

@@ -1,7 +1,7 @@
 /**
- * Salted scrypt verifiers, off the event loop. Two at a time at most: a storm of logins waits in line, and deliveries
- * do not wait for it. Right passwords are cached, so clients without tickets, such as MQTT devices, are not hashed at
- * every login.
+ * Computes salted scrypt verifiers off the event loop, at most two at a time, so that a burst of logins queues up
+ * without delaying deliveries. Correct passwords are cached, so clients without tickets, such as MQTT devices, need no
+ * hash at every login.
  */
 import { createHmac, randomBytes } from 'node:crypto'
 import PQueue from 'p-queue'
@@ -12,23 +12,23 @@ type Check = ServerEffectOf<'check-secret'>
 
 const saltBytes = 16
 /**
- * When more than these wait, further ones are refused at once: they could not be served before their deadline, and a
- * hash for a client that has gone is wasted.
+ * The queue's limit. Further requests are refused at once: they would miss their deadline, and their hashes would be
+ * wasted.
  */
 const maxWaiting = 256
 /**
- * The same for one that has waited for so long, in milliseconds: half of what a login has. On a machine that is slow for a
- * while, all hashes would else be made for clients that have given up, and no login would succeed.
+ * A request that has queued for this long, half the login timeout, is refused. Otherwise a temporarily slow machine
+ * would hash only for clients that have given up, and no login would succeed.
  */
 const longestWaitMs = 5_000
-/** About 200 bytes each. */
+/** The limit on cached passwords, at about 200 bytes each. */
 const maxCached = 10_000
 
 export class SecretHashing {
   readonly #queue = new PQueue({ concurrency: 2 })
   /** The cache holds HMACs of verifier and password. Their key is local to this process. */
   readonly #key = randomBytes(32)
-  /** By verifier; the least recently used is first. */
+  /** The HMACs of correct passwords by verifier, least recently used first. */
   readonly #right = new Map<string, string>()
   /** Concurrent checks of the right password share a hash. */
   readonly #pending = new Map<string, Promise<boolean>>()
@@ -70,13 +70,13 @@ export class SecretHashing {
     this.#answer(job, checked)
   }
 
-  /** A known result comes before the next socket is read, so it does not count against concurrent logins. */
+  /** A cached result resolves before the next socket is read, so it does not count against concurrent logins. */
   async #isRight(check: Check): Promise<boolean> {
     const { secret, verifier, ticket, isProven = false } = check
     const mac = this.#macOf(verifier, secret)
     const isKnown =
       isProven || this.#right.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
-    // Otherwise the absence of a quick answer would test guesses without a hash.
+    // Evict on a miss, or an attacker could test guesses by response time without waiting for a hash.
     if (!isKnown) this.#right.delete(verifier)
     const isRight = isKnown || (await this.#hashOrJoin(check, mac))
     if (isRight) this.#keep(verifier, mac)

@@ -6,13 +6,13 @@ import type { TlsIdentity } from '@jwp/lines'
 import type { ServerLogSettings } from './server-log.js'
 
 /**
- * Plain values are described in `core/server-options.ts`, with defaults, ranges and what more and less of each costs. What
- * has a structure of its own is here.
+ * Plain-valued options are described in `core/flags/server-options.ts`, with their defaults, ranges and trade-offs. The
+ * structured ones are declared here.
  */
 export interface ServerProcessOptions extends GivenOptions<Omit<ServerOptionValues, 'listenPort'>> {
   /** Port for clients, servers and HTTP alike (`-lp`). 0: any free one. */
   readonly listenPort: number
-  /** Port under which others reach us, if it is not the one we listen on: it is forwarded (`--advertise`). */
+  /** The port at which others reach this server, if it is forwarded to a different `listenPort` (`--advertise`). */
   readonly advertisedPort?: number | undefined
   /** The server to join (`-rh`, `-rp`, `-s`). Without it or `peers` the server founds a cluster of its own. */
   readonly remote?: RemoteServer | undefined
@@ -22,8 +22,8 @@ export interface ServerProcessOptions extends GivenOptions<Omit<ServerOptionValu
    */
   readonly peers?: readonly Pick<Endpoint, 'hostname' | 'port'>[] | undefined
   /**
-   * Asked for timestamps while we are root; by default on this machine, at the clock's default port. With `standbys` these are
-   * asked as well: whichever of them leads serves. A child takes over its parent's.
+   * The clock that this server asks for timestamps while it is root. Default: the clock's default port on this machine.
+   * With `standbys`, the current leader among them answers. A child adopts its parent's clock.
    */
   readonly clock?: ClockAddresses | undefined
   /** Keeps log, users, sessions and contacts beyond the process (`--data`). Without it they live in the cluster only. */
@@ -31,13 +31,13 @@ export interface ServerProcessOptions extends GivenOptions<Omit<ServerOptionValu
   /** Start another server when all are full (`--autoscale`). Needs `maxClients`. Undefined: none is started. */
   readonly autoscale?: AutoscaleOptions | undefined
   /**
-   * With it nothing but TLS is spoken, to clients, servers and the clock alike, and servers must show a certificate of its
-   * CA (`--tls-cert`, `--tls-key`, `--tls-ca`). The same for all of a cluster. Default: nothing but plain.
+   * Requires TLS for clients, servers and the clock, and a certificate from this CA for servers (`--tls-cert`,
+   * `--tls-key`, `--tls-ca`). Must be used by all servers of a cluster or by none. Default: plain TCP.
    */
   readonly tls?: TlsIdentity | undefined
-  /** A file: the client library for browsers, served as `/client.js`. Default: it is not served. */
+  /** The path of the client library for browsers, served as `/client.js`. Default: not served. */
   readonly clientLibrary?: string | undefined
-  /** A folder: the pages that show clusters, as `npm run build` makes them. Default: they are not served. */
+  /** The folder with the live page and the playground, as built by `npm run build`. Default: not served. */
   readonly site?: string | undefined
   readonly log?: ServerLogSettings | undefined
 }
@@ -51,14 +51,13 @@ export interface AutoscaleOptions extends GivenOptions<typeof autoscaleOptions> 
   /** @internal Further variables for `command`. */
   readonly commandEnvironment?: (() => Readonly<Record<string, string | undefined>>) | undefined
   /**
-   * How a server is started on this machine, on this port: a program and its arguments, to which `-lp`, `-rh`, `-rp` and
-   * `--end-when-idle` are added. Its secrets are in its environment (JWP_SECRET, JWP_PARENT_SECRET). Not asked when
-   * `command` is given, which starts a server wherever it likes.
+   * Returns the program and arguments that start a local server on this port. `-lp`, `-rh`, `-rp` and `--end-when-idle`
+   * are appended, and the secrets are passed in JWP_SECRET and JWP_PARENT_SECRET. Not called if `command` is given.
    */
   readonly program: (port: number) => {
     readonly file: string
     readonly args: readonly string[]
-    /** Changes to the environment that it inherits. Undefined removes a variable. */
+    /** Changes to the new server's inherited environment. Undefined removes a variable. */
     readonly environment?: Readonly<Record<string, string | undefined>>
   }
 }
@@ -72,19 +71,19 @@ export interface RemoteServer {
 
 /** The options that can be replaced while a server runs. An absent one is unchanged. */
 export interface Renewal {
-  /** For connections from now on. A server that speaks plain, or TLS, goes on doing so. */
+  /** The certificate and key for new connections. A running server cannot switch between TLS and plain TCP. */
   readonly tls?: TlsIdentity | undefined
   /** The contents of the file of `clientCa`. Open connections keep their users. */
   readonly clientCa?: Buffer | undefined
   readonly operatorToken?: string | undefined
   readonly httpToken?: string | undefined
-  /** What the file of `authJwtKey` holds now. Existing logins last until their tokens expire. */
+  /** The new contents of the `authJwtKey` file. Existing logins last until their tokens expire. */
   readonly authJwtKeys?: string | undefined
-  /** All of them together: a limit that is not among them has its default again. */
+  /** Replaces all runtime limits at once: an omitted limit returns to its default. */
   readonly limits?: GivenOptions<typeof liveOptions> | undefined
 }
 
-/** A server that cannot start. `code` is for programs, the message for people. */
+/** Thrown when a server cannot start. `code` is machine-readable, and the message is for the operator. */
 export class CannotStart extends Error {
   override readonly name: string = 'CannotStart'
 

@@ -22,9 +22,9 @@ const policy = [
 ].join('; ')
 
 /**
- * The live tree at `/tree` and the playground at `/play`, with their assets.
- * @param folder as `npm run build` makes it; undefined: there is none
- * @param isFirst the live tree is also what is seen at `/`
+ * The live page at `/tree` and the playground at `/play`, with their assets.
+ * @param folder the output of `npm run build`; undefined: no pages are served
+ * @param isFirst also serve the live page at `/`
  */
 export function siteRoutes(
   folder: string | undefined,

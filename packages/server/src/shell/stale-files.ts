@@ -1,6 +1,6 @@
 /**
- * What servers of long ago have left in the runtime folder. Every port that was ever used leaves a file of contacts,
- * a server that is killed leaves its entry in the keyring, one that leaves its secret, and one that another server has started leaves its log.
+ * Removes old servers' files from the runtime folder: each port's contacts, the keyring entries of killed servers, the
+ * secrets of servers that shut down, and the logs of autoscaled servers.
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -8,12 +8,12 @@ import { findSecret } from './keyring.js'
 import { removeFile } from './private-file.js'
 import { runtimeFolder } from './runtime-folder.js'
 
-/** A network that was not started for so long is not waited for, in milliseconds. */
+/** A cluster that has been down for this many milliseconds is not expected to restart. */
 const staleAfterMs = 30 * 24 * 3_600_000
 
 const pattern = /^(?:(?:contacts|server|left)-(\d+)(?:@(.+))?\.json|started-(\d+)\.log)$/
 
-/** Removes old files of servers that do not run. Never throws: a folder out of reach is none of its business. */
+/** Removes the old files of servers that are not running. Never throws, even if the folder is unusable. */
 export function removeStaleFiles(nowMs: number): void {
   try {
     const folder = runtimeFolder()
@@ -22,7 +22,7 @@ export function removeStaleFiles(nowMs: number): void {
       const port = match?.[1] ?? match?.[3]
       if (port === undefined) continue
       const path = join(folder, file)
-      // Written when something changed, which may be long ago in the life of a server that still runs.
+      // Age alone is not enough: files are written only on changes, so a running server's may be old too.
       if (
         statSync(path).mtimeMs < nowMs - staleAfterMs &&
         findSecret(Number(port), decodeURIComponent(match?.[2] ?? 'localhost')) === undefined

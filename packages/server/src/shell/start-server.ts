@@ -1,4 +1,4 @@
-/** A server process: makes the pieces of the shell, starts the core, and hands its effects out. */
+/** A server process: creates the shell's components, starts the core, and dispatches its effects. */
 import { randomBytes, type X509Certificate } from 'node:crypto'
 import { asServerName, type Address, type ClockAddresses, type ServerStatus } from '@jwp/protocol'
 import { defaultHost, settingsFrom, type Settings } from '@jwp/protocol/options'
@@ -42,9 +42,9 @@ import type { Renewal, ServerProcessOptions } from './server-process-options.js'
 import type { StopCode } from '../core/replication/tree/stop-code.js'
 
 export interface RunningServer {
-  /** Where others reach it. */
+  /** The server's advertised address. */
   readonly address: Address
-  /** Where it listens. */
+  /** The port that the server listens on. */
   readonly port: number
   status(): ServerStatus
   /** Leaves the cluster gracefully; resolves when it has, as `stopped` does. */
@@ -53,11 +53,11 @@ export interface RunningServer {
   note(info: string): void
   warn(info: string): void
   /**
-   * Puts something else in force, from now on.
-   * @throws Error when certificate and key are none, or not each other's: nothing is changed then
+   * Replaces certificates, tokens, keys or limits at runtime.
+   * @throws Error if the certificate or key is invalid, or they do not match; the old ones then stay in use
    */
   renew(renewal: Renewal): void
-  /** Resolves when the server has ended, however it came to that. */
+  /** Resolves when the server has stopped, for whatever reason. */
   readonly stopped: Promise<StopReason>
   /** Ends at once, without notifying its peers: what SIGKILL would do. For tests. */
   kill(): void
@@ -67,13 +67,11 @@ export interface StopReason {
   /** 0: a graceful exit. Else the process should exit with this code. */
   readonly exitCode: number
   readonly info: string
-  /** Set if it could not join its configured parent. */
+  /** Set if the server could not join its configured parent. */
   readonly code?: StopCode
 }
 
-/**
- * @throws CannotStart when the port cannot be had or the parent's secret is missing.
- */
+/** @throws CannotStart when the port is unavailable or the parent's secret is missing. */
 export async function startServer(options: ServerProcessOptions): Promise<RunningServer> {
   try {
     return await startOnce(options)
@@ -94,7 +92,7 @@ async function startOnce(options: ServerProcessOptions): Promise<ServerShell> {
   return shell
 }
 
-/** Where timestamps come from, for operators who wonder why a cluster has none, or another clock than they think. */
+/** The log line that tells the operator which clock this server uses for timestamps. */
 function describeClock(clock: ClockAddresses, joins: boolean): string {
   const { standbys = [], ...first } = clock
   const addresses = [first, ...standbys].map(({ host, port }) => `${host}:${port}`).join(', ')
@@ -115,7 +113,7 @@ class ServerShell implements RunningServer {
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
   readonly #http: HttpServer
-  /** All who dial have this object. Undefined: plain. */
+  /** TLS settings shared by all outgoing connections and renewed in place, or undefined for plain TCP. */
   readonly #dialTls: DialTls | undefined
   readonly #handle: CoreDriver['handle'] = (input) => this.#driver.handle(input)
   readonly #refusals = new RefusalLog((message, fields) => this.#log.warn(message, fields))
@@ -127,10 +125,10 @@ class ServerShell implements RunningServer {
   #port!: SharedPort
   #listenPort = 0
   #driver!: CoreDriver
-  /** Undefined: nothing but contacts outlives the process. */
+  /** The stores of `--data`. If undefined, only the contacts outlive the process. */
   #disk: DataStores | undefined
   #contacts!: ContactsKeeper
-  /** Servers of the cluster, also those that have died since: pages that they have served go on here. */
+  /** The cluster's servers, including dead ones, so that pages served by any of them can fail over to this one. */
   #knownServers: readonly Address[] = []
   #self!: Address
   #keyringEntry: KeyringEntry | undefined
@@ -195,7 +193,7 @@ class ServerShell implements RunningServer {
   }
 
   async start(): Promise<void> {
-    // Before the port opens: reading takes a while, and a folder that cannot be used is known at once.
+    // Open the data folder before the port: loading takes a while, and an unusable folder should fail early.
     this.#disk = await openData(this.#options)
     let port: SharedPort | undefined
     try {
@@ -238,7 +236,7 @@ class ServerShell implements RunningServer {
     }
   }
 
-  /** @throws CannotStart when its secret cannot be found */
+  /** @throws CannotStart if the parent's secret cannot be found */
   #parent(): Address | undefined {
     const { remote, listenPort } = this.#options
     if (remote === undefined) return undefined
@@ -247,7 +245,7 @@ class ServerShell implements RunningServer {
     return addressOfRemote(remote, { mayBeDown: remembered.length > 0 })
   }
 
-  /** The port is open; before a peer can connect, everything must be there. */
+  /** Completes the start synchronously once the port is open, so that everything exists before a peer can connect. */
   #begin(parent: Address | undefined): void {
     const port = this.#port.port
     this.#listenPort = port
@@ -259,7 +257,7 @@ class ServerShell implements RunningServer {
       name: asServerName(this.#options.name ?? `${host}:${advertisedPort}`),
       host,
       port: advertisedPort,
-      // Servers that remember this one from the run before still know its secret of then.
+      // Unless one is configured, reuse the previous run's secret, which other servers have in their contacts.
       secret:
         this.#options.secret ??
         this.#disk?.log.secret ??
@@ -274,7 +272,7 @@ class ServerShell implements RunningServer {
     const told = { ...this.#options, quotaMemoryBytes: quotaMemoryOf(this.#options) }
     const coreOptions = coreOptionsOf(told, {
       self: this.#self,
-      // The number of starts is new even when the wall clock was set back.
+      // The start counter keeps the incarnation unique even if the wall clock was set back.
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
       remote: parent,
       contacts: this.#contacts.contacts,
@@ -308,17 +306,18 @@ class ServerShell implements RunningServer {
     this.#checkCertificate(this.#options.tls)
     this.#disk?.start(this.#handle, this.warn)
     this.#driver.handle({ type: 'start' })
-    // Its library takes a while to load: not before the server has begun, and not when an unauthenticated peer asks.
+    // The metrics library is slow to load, so load it just after the start rather than on an unauthenticated peer's
+    // request.
     setImmediate(() => {
       try {
         this.#http.metrics()
       } catch {
-        // A request for them gets the error.
+        // A later request for `/metrics` retries, and reports the error.
       }
     })
   }
 
-  /** Keyring and contacts are conveniences: a server does well without them, and says so once. */
+  /** Warns once that the runtime folder is unusable. The server works without the keyring and stored contacts. */
   readonly #missRuntimeFolder = (error: unknown): void => {
     if (this.#missesRuntimeFolder) return
     this.#missesRuntimeFolder = true
@@ -327,7 +326,7 @@ class ServerShell implements RunningServer {
     )
   }
 
-  /** @throws CannotStart when what the disk holds is no log */
+  /** @throws CannotStart if the stored log is invalid */
   #makeDriver(options: ServerOptions): CoreDriver {
     const handlers: EffectHandlers = {
       links: this.#links,
@@ -486,7 +485,7 @@ class ServerShell implements RunningServer {
 
   readonly #report = ({ event }: ServerEffectOf<'report'>): void => {
     this.#http.count(event)
-    // Released programs may read every such login from `jwp events`.
+    // Non-MQTT logins bypass the rate limit, because released programs may rely on seeing each in `jwp events`.
     if (event.event === 'login' && event.protocol !== 'mqtt') this.#http.record(event)
     else this.#fedEvents.add(event)
     if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)

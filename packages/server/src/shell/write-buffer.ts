@@ -1,12 +1,12 @@
-/** Joins the chunks of large writes in the same memory again and again, which spares the allocator and the caches. */
+/** Concatenates the chunks of large writes into one reused buffer, which saves allocations and cache misses. */
 const capacity = 393_216
-/** A write that has to wait keeps the whole buffer, so small ones get their own. */
+/** Smaller writes get their own buffer, since a write that has to wait would pin the whole shared one. */
 const leastBytes = capacity / 8
 
 export class WriteBuffer {
   #memory: Buffer | undefined
 
-  /** The result is valid until the next call, unless it is given up. */
+  /** The result is valid until the next call, unless it is passed to `giveUp`. */
   join(chunks: readonly Uint8Array[]): Uint8Array {
     if (chunks.length === 1) return chunks[0]!
     let length = 0
@@ -21,12 +21,12 @@ export class WriteBuffer {
     return memory.subarray(0, length)
   }
 
-  /** For a write that is certain to wait, so that a stalled socket keeps at most one buffer. */
+  /** Copies the bytes of a write that is certain to wait, so that a stalled socket pins at most one shared buffer. */
   copyOut(bytes: Uint8Array): Uint8Array {
     return this.#holds(bytes) ? Buffer.from(bytes) : bytes
   }
 
-  /** A socket still refers to these bytes. */
+  /** Stops reusing the buffer, because a socket still refers to these bytes. */
   giveUp(bytes: Uint8Array): void {
     if (this.#holds(bytes)) this.#memory = undefined
   }

@@ -1,15 +1,15 @@
-/** Items by their deadlines, so that a timer visits only those that are due. A binary heap with an index. */
+/** A priority queue of items by deadline, so that a timer visits only those that are due. An indexed binary heap. */
 export class DeadlineQueue<Item> {
   readonly #items: Item[] = []
   readonly #dueMs: number[] = []
   readonly #slots = new Map<Item, number>()
 
-  /** Infinity if it is empty. */
+  /** The earliest deadline, or Infinity if the queue is empty. */
   get nextMs(): number {
     return this.#dueMs[0] ?? Infinity
   }
 
-  /** The item with that deadline. */
+  /** The item with the earliest deadline. */
   get next(): Item | undefined {
     return this.#items[0]
   }
@@ -45,7 +45,7 @@ export class DeadlineQueue<Item> {
     return due
   }
 
-  /** Places the item, beginning at this free slot. */
+  /** Inserts the item at this free slot, and sifts it up or down to restore the heap order. */
   #sift(slot: number, item: Item, dueMs: number): void {
     const times = this.#dueMs
     for (let parent; slot > 0 && times[(parent = (slot - 1) >> 1)]! > dueMs; slot = parent)

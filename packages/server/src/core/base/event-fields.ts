@@ -6,7 +6,7 @@
  */
 const ownFields = new Set(['server', 'level', 'message', 'timestamp', 'stack', 'splat'])
 
-/** `server` of an event becomes `event_server`. */
+/** Prefixes the event fields that clash with the logger's own: `server` becomes `event_server`. */
 export function besideOwnFields(details: object): Record<string, unknown> {
   return Object.fromEntries(
     Object.entries(details).map(([key, value]) => [

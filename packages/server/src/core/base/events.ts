@@ -9,7 +9,7 @@ export interface EventClient {
   readonly address?: string | undefined
 }
 
-/** For logs, the live tree and transcripts; never per message. */
+/** An event for logs, the live page and transcripts. None is emitted per message. */
 export type ServerEvent =
   | { readonly event: 'became-root'; readonly epochNumber: number }
   | { readonly event: 'became-child'; readonly parent: ServerId }
@@ -17,22 +17,24 @@ export type ServerEvent =
   | { readonly event: 'child-joined'; readonly child: ServerId; readonly size: number }
   | { readonly event: 'child-lost'; readonly child: ServerId; readonly why: string }
   | { readonly event: 'merging'; readonly withRoot: ServerId }
-  /** To a server that has fewer. Those sent on at their login are not counted. */
+  /** Clients were moved to a less loaded server. Redirects at login are not counted. */
   | { readonly event: 'clients-moved'; readonly to: string; readonly count: number }
   | { readonly event: 'entries-cut'; readonly from: number; readonly count: number }
-  /** After a partition longer than the retention: so many entries are known on our side only, and kept nowhere. */
+  /**
+   * After a partition longer than the retention, `count` entries that only our side had are no longer stored anywhere.
+   */
   | { readonly event: 'history-lost'; readonly count: number; readonly publishers: number }
   /**
-   * Two programs had one session on both sides of a partition, and named no holder: so many messages of one are in no
-   * log.
+   * Two programs used the same session on both sides of a partition without naming a `holder`, so `count` messages of
+   * one of them are lost.
    */
   | { readonly event: 'messages-replaced'; readonly count: number }
   | { readonly event: 'copying-history'; readonly entries: number }
-  /** `missing`: ranges that no server has. */
+  /** `missing` counts the ranges of history that no server has. */
   | { readonly event: 'history-copied'; readonly bytes: number; readonly missing: number }
   | { readonly event: 'clock-lost'; readonly info: string }
   | { readonly event: 'clock-back' }
-  /** Strict mode: it has stopped serving clients. */
+  /** Strict mode: this server cannot commit, and has stopped serving clients. */
   | { readonly event: 'not-committing'; readonly info: string }
   | { readonly event: 'committing' }
   /** The wall clock jumped: forward if positive (the machine slept, or the clock was set), else back. */
@@ -45,13 +47,14 @@ export type ServerEvent =
       readonly port: number
       readonly info: string
     }
-  /** Servers of the run before are asked as well: the configured parent is gone, or none is configured. */
+  /** The contacts stored by the previous run are polled too, because the configured parent is gone or there is none. */
   | { readonly event: 'asking-remembered'; readonly count: number; readonly named: string | undefined }
   /**
-   * The run before was in a network with so many others. No parent is configured, so this server founds its own tree.
+   * The previous run was in a cluster with `count` other servers. No parent is configured, so this server founds its
+   * own tree.
    */
   | { readonly event: 'remembered-left-alone'; readonly count: number }
-  /** It takes connections, and nothing that speaks JWP has answered on one of them for so long. */
+  /** The configured parent accepts connections, but has sent no JWP response for `forMs`. */
   | {
       readonly event: 'parent-says-nothing'
       readonly host: string
@@ -60,50 +63,50 @@ export type ServerEvent =
     }
   | { readonly event: 'refused'; readonly by: string; readonly why: string }
   | { readonly event: 'late-timers'; readonly lateMs: number }
-  /** No server of the tree answers for the users connected there. */
+  /** The users who were connected to `server` are offline, because that server is no longer in the tree. */
   | { readonly event: 'users-gone'; readonly server: PublisherId }
   /** A client has logged in here. The shell limits the rate of this event and the next two. */
   | ({ readonly event: 'login'; readonly device?: string } & EventClient)
-  /** The root reports the clients of a lost server. */
+  /** A client has disconnected. The root reports this for the clients of a lost server. */
   | ({ readonly event: 'disconnect'; readonly reason: string; readonly info: string } & EventClient)
-  /** `filter` is the first of `count` in one request. */
+  /** `filter` is the first of the `count` filters that were refused in one request. */
   | ({
       readonly event: 'subscription-refused'
       readonly filter: string
       readonly count: number
       readonly reason: string
     } & EventClient)
-  /** From the shell: how many more of each kind there were than it has shown. */
+  /** Emitted by the shell: how many client events of each kind its rate limit has suppressed. */
   | {
       readonly event: 'client-events-suppressed'
       readonly counts: Readonly<Record<string, number>>
       readonly forMs: number
     }
-  /** Its line is cut, or its process hangs. */
+  /** A client has timed out: its connection is broken, or its process hangs. */
   | { readonly event: 'client-silent'; readonly forMs: number; readonly username: string }
   | { readonly event: 'disk-failed'; readonly info: string }
   /** The disk has completed no write for this long. */
   | { readonly event: 'disk-stalled'; readonly forMs: number }
   | { readonly event: 'disk-recovered' }
-  /** All servers are full, `servers` of them with ours. */
+  /** Autoscaling starts a server because all are full. `servers` counts them, including this one. */
   | { readonly event: 'starting-server'; readonly servers: number }
   | { readonly event: 'server-came'; readonly newcomer: string; readonly afterMs: number }
   | { readonly event: 'start-failed'; readonly info: string }
-  /** Full, and the network has as many servers as it may have. */
+  /** All servers are full, and the cluster has reached its maximum size. */
   | { readonly event: 'at-most-servers'; readonly servers: number }
   | { readonly event: 'idle'; readonly forMs: number; readonly clients: number }
-  /** Idle for so long that it would end, but it is the last server. */
+  /** This server has been idle long enough to shut down, but stays because it is the last one. */
   | { readonly event: 'kept-as-last'; readonly forMs: number }
   /** An operator is about to stop this server: clients and children are sent to others. */
   | { readonly event: 'draining'; readonly children: number }
-  /** A root that is being drained: its children elect the next one. */
+  /** A draining root steps down, and its children elect the next root. */
   | { readonly event: 'stepping-down' }
-  /** Without clients and children it may be stopped. */
+  /** The server has no clients or children left, and may be stopped. */
   | { readonly event: 'drained' }
-  /** The operator has changed their mind. */
+  /** The operator has cancelled the drain. */
   | { readonly event: 'drain-ended' }
   | { readonly event: 'leaving' }
-  /** `of`: one of the topics or groups that they belong to. */
+  /** `of` names one of the topics or groups that the lost messages belong to. */
   | {
       readonly event: 'messages-lost'
       readonly kind: string

@@ -12,7 +12,7 @@ export interface CoreOptions {
   readonly remote: Address | undefined
   /** The same list on all servers, which may include this one (`--peers`). It decides who may found a cluster. */
   readonly peers?: readonly Address[] | undefined
-  /** When that run of a server began, in Unix milliseconds. Absent or undefined: unknown. */
+  /** When the server process with this id started, in Unix milliseconds. Absent or undefined: unknown. */
   readonly startedAtMs?: ((id: ServerId) => number | undefined) | undefined
   /** The options that must match on all servers, to compare with neighbours. */
   readonly settings?: ServerStatus['settings']
@@ -23,7 +23,7 @@ export interface CoreOptions {
   readonly contacts: readonly Address[]
   /** Undefined: no persistence. Without `history`, the history stays in memory. */
   readonly disk?: { readonly history?: object } | undefined
-  /** Used while we are root; a child learns its root's. */
+  /** The clock addresses to use as root. A child learns them from its root. */
   readonly clock: ClockAddresses
   /** Seeds jitter, so that a simulated run can be replayed. */
   readonly seed: number
@@ -67,7 +67,7 @@ export interface GrowthOptions {
 
 /** The user-configurable timings are in `server-options.ts`; these are internal. */
 export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 'diskTimeoutMs'> {
-  /** `--disk-timeout`. Absent: the disk is not timed. */
+  /** The value of `--disk-timeout`. If absent, disk writes have no timeout. */
   readonly diskTimeoutMs?: number
   /**
    * Minimum timeout for a join or poll; grows with measured latency and depth. Raise: one order survives longer
@@ -147,8 +147,13 @@ export interface Limits extends CoreSection<ServerOptionValues, 'limits'> {
    * many users behind one address may be told to retry.
    */
   readonly decidingPerAddress: number
-  /** Replaces how many expired publishers are remembered, so that simulations can exceed it. The same on all servers. */
+  /**
+   * Overrides how many expired publishers are remembered, so that simulations can exceed it. Must match on all servers.
+   */
   readonly expiredPublishers?: number | undefined
-  /** Replaces the share of the quota memory for messages to MQTT clients, so that simulations can exhaust it alone. */
+  /**
+   * Overrides the share of the quota memory for messages to MQTT clients, so that simulations can exhaust only that
+   * quota.
+   */
   readonly mqttQueueBytes?: number | undefined
 }

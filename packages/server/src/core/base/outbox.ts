@@ -1,27 +1,27 @@
-/** Collects what the core wants done while it handles one input. Each layer declares its own effects. */
+/** Collects the effects that the core produces while it handles one input. Each layer declares its own effects. */
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerEvent } from './events.js'
 
 export type OperatorEffect =
   /**
-   * To what an operator has asked for. `index`: it holds from this place on; absent: here, at once. `info`: it does not
-   * hold, and why.
+   * The answer to an operator's request. `index`: the log index at which the change takes effect; if absent, it took
+   * effect locally and at once. `info`: why the request failed.
    */
   | {
       readonly type: 'answer-operator'
       readonly request: number
       readonly index?: LogIndex
-      /** Of what was removed. */
+      /** How many items were removed. */
       readonly count?: number
       readonly info?: string
     }
-  /** Something that an operator may want to know. */
+  /** Reports an event to the operator. */
   | { readonly type: 'report'; readonly event: ServerEvent }
 
 export class Outbox<Effect = never> {
   #effects: (Effect | OperatorEffect)[] = []
 
-  /** @param onReport is told of each event, too */
+  /** @param onReport is called for each reported event */
   constructor(private readonly onReport: (event: ServerEvent) => void = () => undefined) {}
 
   push(effect: Effect | OperatorEffect): void {
@@ -41,7 +41,7 @@ export class Outbox<Effect = never> {
   }
 }
 
-/** What a component that only adds effects sees of it. */
+/** The view of the outbox for components that only add effects. */
 export type Effects<Effect> = Pick<Outbox<Effect>, 'push' | 'report'>
 
 const nothing: readonly never[] = []

@@ -17,7 +17,7 @@ type Keyed<Key, Row> = readonly (readonly [Key, Row | undefined])[]
 export interface TableChanges {
   /** Names whose accounts were deleted. They are removed before `users` are added. */
   readonly freed?: readonly string[] | undefined
-  /** Newly registered. */
+  /** Newly registered users. */
   readonly users: readonly RegisterBody[]
   /** The current state of each changed account. */
   readonly accounts?: readonly AccountRow[] | undefined
@@ -29,8 +29,8 @@ export interface TableChanges {
   readonly access?: readonly AccessRow[] | undefined
   /** The whole audit trail, if it has grown. */
   readonly audit?: readonly AuditRow[] | undefined
-  /** By topic. */
+  /** The changed retained messages, by topic. */
   readonly retained: Keyed<string, RetainedRow>
-  /** Of all other tables. An undefined value deletes the row. Absent below feature level 3. */
+  /** The changed rows of all other tables. An undefined value deletes the row. Absent below feature level 3. */
   readonly records?: readonly TableRecord[] | undefined
 }

@@ -3,13 +3,13 @@
  *
  * - nothing: only heartbeats without new information. All turns of an idle cluster;
  * - traffic: activities have advanced, but no server, client or account has changed. Most turns under load;
- * - news: anything else.
+ * - any other change, which needs all of the work.
  */
 export class TurnChanges {
   #has = true
   #hasTraffic = false
 
-  /** State has changed beyond the input's own link. A needless call costs only time. */
+  /** Records that state has changed beyond the input's own link. A needless call costs only time. */
   note(): void {
     this.#has = true
   }

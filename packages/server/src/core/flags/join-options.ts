@@ -2,7 +2,7 @@
 import { defaultHost, defineOptions, host, port, secretText } from '@jwp/protocol/options'
 import { groups } from './groups.js'
 
-/** Grouped as `remote`: the server to join. */
+/** The options under `remote`, which identify the server to join. */
 export const remoteOptions = defineOptions({
   port: {
     flag: 'rp',

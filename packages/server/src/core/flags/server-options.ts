@@ -494,7 +494,7 @@ export const liveOptions = {
 
 export { remoteOptions } from './join-options.js'
 
-/** Grouped as `data`. */
+/** The persistence options, which `startServer` takes under `data`. */
 export const dataOptions = defineOptions({
   path: {
     flag: 'data',
@@ -521,7 +521,7 @@ export const dataOptions = defineOptions({
   },
 })
 
-/** Grouped as `autoscale`. */
+/** The autoscaling options, which `startServer` takes under `autoscale`. */
 export const autoscaleOptions = defineOptions({
   maxServers: {
     flag: 'autoscale-max',

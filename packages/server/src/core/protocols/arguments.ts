@@ -14,7 +14,7 @@ import { InvalidCommand, RefusedMessage, type Decoded } from '../broker/common/i
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** A token or a certificate may supply the name. @throws InvalidCommand */
+/** Reads the login credentials. A token or a certificate may supply the user name. @throws InvalidCommand */
 export function credentialsOf(fields: Fields, hasCertificate = false): LoginCredentials {
   const given = tokenOf(fields)
   const username =
@@ -49,7 +49,7 @@ function optionalString(value: unknown, name: string, maxBytes: number): string 
   return value
 }
 
-/** Removes duplicates. @throws InvalidCommand */
+/** Validates a list of filters and removes duplicates. @throws InvalidCommand */
 export function filtersOf(value: unknown, name: string): readonly string[] {
   if (!Array.isArray(value)) throw new InvalidCommand(`${name} must be an array of filters`)
   if (value.length > maxFilters) throw new InvalidCommand(`a client has at most ${maxFilters} filters`)
@@ -60,7 +60,7 @@ export function filtersOf(value: unknown, name: string): readonly string[] {
   return [...new Set(value as readonly string[])]
 }
 
-/** Undefined: a broadcast. @throws RefusedMessage */
+/** The message's topic, or undefined for a broadcast. @throws RefusedMessage */
 export function topicOf({ topic }: Fields): string | undefined {
   if (topic === undefined || topic === null) return undefined
   const whyNot = whyNoTopic(topic)

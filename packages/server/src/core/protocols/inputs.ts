@@ -8,9 +8,9 @@ export type ClientInput =
   | (ClientOpening & {
       readonly type: 'client-opened'
       readonly dialect: 'lines' | 'write-utf' | 'mqtt'
-      /** Publish-only: it receives no messages, and its user does not count as online. */
+      /** The client only publishes: it receives no messages, and its user does not count as online. */
       readonly isVisitor?: boolean
-      /** It cannot follow a redirect, so it is never moved for balance. */
+      /** The client cannot follow a redirect, so load balancing never moves it. */
       readonly isPinned?: boolean
     })
   /** One line from `readClientLine`, including ACTIVITY_MESSAGE. An activity given only in `value` is serialised. */
@@ -24,7 +24,7 @@ export type ClientInput =
     }
   /** The client has closed its socket, but some of its packets still wait in the shell. */
   | { readonly type: 'mqtt-ending'; readonly client: ClientId }
-  /** The core has closed a connection, of which the shell had read this many further messages. */
+  /** The shell has dropped `count` messages that it had read from a connection before the core closed it. */
   | { readonly type: 'mqtt-dropped'; readonly clientId: string; readonly count: number }
   /** The answer to `mqtt-sample`: payloads by topic. */
   | { readonly type: 'mqtt-sampled'; readonly sample: ReadonlyMap<string, string> }

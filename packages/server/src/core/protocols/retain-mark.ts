@@ -4,6 +4,6 @@
  */
 import type { RetainMark } from '@jwp/protocol'
 
-/** To replace the line up to `firstMemberAt`. */
+/** The text that replaces the start of a stored line, up to `firstMemberAt`. */
 export const openingWith = (retain: RetainMark): string =>
   `{"command":"ACTIVITY_BROADCAST","retain":"${retain}",`

@@ -1,4 +1,4 @@
-/** What replication asks of the shell. */
+/** The effects that replication asks the shell to execute. */
 import type { Address, ClockAddress, LinkId, ServerMessage, Timestamp } from '@jwp/protocol'
 import type { RecordWrite } from '@jwp/protocol/internal'
 import type { StoreChange } from './storage/store-change.js'
@@ -6,13 +6,13 @@ import type { StopCode } from './tree/stop-code.js'
 
 export type ReplicationEffect =
   /**
-   * Open a link to a server. Answered by `link-opened` or `link-failed`, unless we `close` it first; perhaps by
-   * `link-connected` before that.
+   * Open a link to a server. Answered by `link-opened` or `link-failed`, unless we `close` it first. `link-connected`
+   * may precede either.
    */
   | { readonly type: 'dial'; readonly link: LinkId; readonly address: Address }
   /**
-   * `admits`: with this message an unknown peer becomes a child. It leaves at once, since the peer's deadline may be near,
-   * and in one frame with the log that follows it would come too late. From here on the peer's frames may be long.
+   * Send a message. `admits` marks the message that makes an unknown peer a child, and lifts the peer's frame size
+   * limit. It is flushed at once: in one frame with the log that follows, it could miss the peer's deadline.
    */
   | {
       readonly type: 'send'
@@ -20,16 +20,18 @@ export type ReplicationEffect =
       readonly message: ServerMessage
       readonly admits?: true
     }
-  /** Close after what was sent has left. Nothing of this link is reported any more. */
+  /** Close the link after flushing its output. No further inputs are reported for it. */
   | { readonly type: 'close'; readonly link: LinkId }
-  /** Ask for timestamps. Connect if needed; an answer that never comes is the core's business. */
+  /** Request timestamps from the clock, connecting if needed. The core handles the timeout. */
   | {
       readonly type: 'ask-clock'
       readonly clock: ClockAddress
       readonly nonce: number
       readonly count: number
       readonly atLeast: Timestamp
-      /** It has not answered several times: a connection that has carried a whole question in vain may be dead. */
+      /**
+       * The clock has timed out repeatedly, so replace a connection on which a request went unanswered: it may be dead.
+       */
       readonly anew?: true
     }
   /** Reads or writes the cluster's record, on a connection of its own. Answered by `record-answered`, if at all. */
@@ -38,12 +40,12 @@ export type ReplicationEffect =
       readonly clock: ClockAddress
       readonly nonce: number
       readonly write: RecordWrite | undefined
-      /** As in `ask-clock`. */
+      /** Replace a connection that may be dead, as in `ask-clock`. */
       readonly anew: boolean
     }
-  /** Remember these for the next start, newest first. Coalesce: only the last one counts. */
+  /** Store these contacts for the next start, newest first. Writes may be coalesced, since only the last counts. */
   | { readonly type: 'remember-contacts'; readonly contacts: readonly Address[] }
-  /** Write this change, after those before it, all or nothing. Answered by `stored` or `store-failed`. */
+  /** Write this change atomically, after all earlier ones. Answered by `stored` or `store-failed`. */
   | { readonly type: 'store'; readonly change: StoreChange }
-  /** The server is done: it has left in order, or it cannot go on. Exit with this code. */
+  /** Exit with this code, after a graceful shutdown or a fatal error. */
   | { readonly type: 'stop'; readonly exitCode: number; readonly info: string; readonly code?: StopCode }

@@ -1,4 +1,7 @@
-/** All that replication needs of the layer above it. It knows entries and their publishers, but not what they mean. */
+/**
+ * The interface through which replication calls the layer above it. Replication knows entries and their publishers, but
+ * not what they mean.
+ */
 import type {
   EntryRun,
   LinkId,
@@ -35,11 +38,11 @@ export interface ReplicationHost {
   readonly publishers: {
     isLocal(publisher: PublisherId): boolean
     all(): Iterable<PublisherId>
-    /** How many of them wait for the log to become shorter. */
+    /** How many local publishers are paused until the log shrinks. */
     backpressured(): number
     /** The parent has a copy of these entries. */
     held(range: NumberRange): void
-    /** Its entries up to `n` came with a snapshot at `index`. */
+    /** The publisher's entries up to `n` are covered by a snapshot at `index`. */
     logged(publisher: PublisherId, n: number, index: LogIndex): void
     /** Every server has applied the log up to `index`. */
     stable(index: LogIndex): void
@@ -47,10 +50,10 @@ export interface ReplicationHost {
     ownEntriesLost(): void
     arrived(run: EntryRun, from: 'client' | 'server'): void
   }
-  /** The projections under the retained log. */
+  /** The projections' tables at the base of the retained log. */
   readonly tables: {
     at(index: LogIndex): Tables
-    /** Adds to `unstored` what dropping `runs`, which follow `after` and end at `upTo`, changes of them. */
+    /** Adds to `unstored` the table changes caused by dropping `runs`, which cover the indexes (`after`, `upTo`]. */
     changes(
       unstored: TableChanges | undefined,
       runs: readonly LogRun[],
@@ -59,17 +62,23 @@ export interface ReplicationHost {
     ): TableChanges
     /** Validates what the wire format leaves to the projections. @throws RangeError */
     checked<Rows extends Tables>(tables: Rows): Rows
-    /** Called before a snapshot replaces them. The result is called afterwards, to publish again what it lacks. */
+    /**
+     * Called before a snapshot replaces the tables. The returned function is called afterwards, to republish what the
+     * snapshot lacks.
+     */
     beforeSnapshot(): () => void
     /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
     oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
   }
   /** The entries up to this index must leave the log, so that it fits the heap; 0: none. */
   readonly logMemory: { readonly excessUpTo: LogIndex }
-  /** In strict mode. */
+  /** Hooks for conditional publishes, present only in strict mode. */
   readonly conditions?:
     | {
-        /** The root asks it before it appends a run, and appends what it returns instead: the run's beginning. */
+        /**
+         * Called by the root before it appends a run. Returns the entries to append in place of the run's first
+         * entries.
+         */
         nextOf(run: EntryRun, firstTimestamp: number): EntryRun
         /** What to requeue for the runs that a promotion has truncated. */
         afterPromotion(runs: readonly LogRun[], isAnyCommitted: boolean): LogRun[]
@@ -77,9 +86,9 @@ export interface ReplicationHost {
     | undefined
   /** The table of publishers, which has a limit. */
   readonly publisherQuota: {
-    /** It is nearly full. */
+    /** Whether the table of publishers is nearly full. */
     readonly isCrowded: boolean
-    /** This publisher's user holds nearly all that it may. */
+    /** Whether this publisher's user has nearly used up its quota of publishers. */
     isSurplus(publisher: PublisherId): boolean
   }
   readonly expiredPublishers: {
@@ -92,16 +101,19 @@ export interface ReplicationHost {
     hasRules(): boolean
     /** A quarantine begins; the unrelated log is still in place. */
     begin(): void
-    /** `screen` must wait. */
+    /** While true, `screen` must not be called. */
     readonly isBusy: boolean
-    /** The cluster's log already has `by`, for these queued entries: another server may have screened them. */
+    /**
+     * The cluster's log already has the run `by` in place of these queued entries: another server may have screened
+     * them.
+     */
     overtaken(queued: readonly EntryRun[], by: EntryRun): void
     /** @param rules how much of the cluster's log has been applied; `later`: none, and everything passes for now */
     screen(queued: readonly EntryRun[], rules: 'complete' | 'incomplete' | 'later'): EntryScreen
   }
   /** Keeps messages beyond the log. */
   readonly archiver: {
-    /** It takes nothing until a later turn. */
+    /** Whether the archiver accepts no more entries until a later turn. */
     readonly isBusy: boolean
     /** @returns up to where the log may drop its entries now; call again for the rest */
     archive(upTo: LogIndex, old: OldEntries): LogIndex
@@ -121,7 +133,7 @@ export interface ReplicationHost {
   }
   /** The host's own traffic on links between servers. */
   readonly messages: {
-    /** False: the host does not know this message from that side. */
+    /** Returns false if the host does not expect this message from that direction. */
     handle(link: LinkId, message: ServerMessage, from: 'child' | 'parent'): boolean
     offered(link: LinkId, message: ServerMessageOf<'OFFER'>): void
     linkGone(link: LinkId): void
@@ -131,19 +143,22 @@ export interface ReplicationHost {
   /** The host's part in a graceful shutdown. */
   readonly shutdown: {
     begin(): void
-    /** False: not done yet. */
+    /** Continues the shutdown, and returns whether the host's part is done. */
     advance(): boolean
     nextDeadlineMs(): number | undefined
-    /** How long it has been closing clients. The wait for replication begins afterwards. */
+    /** How long the host has been closing clients. The wait for replication begins afterwards. */
     readonly closingMs: number
-    /** It will still publish something. */
+    /** Whether the host still has entries to publish. */
     readonly isPublishing: boolean
   }
-  /** Told of a change of the tree before replication acts on it, before the log flows again, and afterwards. */
+  /**
+   * Listeners for tree changes: `first` runs before replication reacts, `beforeLog` before log replication resumes, and
+   * `afterLog` afterwards.
+   */
   readonly treeListeners: Readonly<Record<'beforeLog' | 'afterLog', readonly TreeListener[]>> & {
     readonly first: TreeListener
   }
   readonly logFollower: LogFollower
-  /** In the order in which they are applied, replication's own included. */
+  /** All projections, including replication's own, in the order in which they are applied. */
   readonly projections: readonly LogProjection[]
 }

@@ -1,4 +1,4 @@
-/** All that the layers above may use of replication. `host.ts` is the other direction. */
+/** The interface that replication offers to the layers above it. `host.ts` declares what it needs from them. */
 import type { Commit } from './log/commit.js'
 import type { LevelGate } from './log/level-gate.js'
 import type { LiveTraffic } from './log/live-traffic.js'
@@ -70,7 +70,7 @@ export type LogView = Pick<
   | 'skippedAt'
 >
 
-/** Reading the log. */
+/** Services for reading the log. */
 export interface LogServices {
   readonly log: LogView
   readonly commit: Pick<Commit, 'applied' | 'index'>
@@ -81,7 +81,7 @@ export interface LogServices {
   readonly clusterLevel: ClusterLevel
 }
 
-/** Appending to it. */
+/** Services for appending to the log. */
 export interface WriteServices {
   readonly ownEntries: Pick<
     OwnEntries,

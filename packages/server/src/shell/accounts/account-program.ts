@@ -1,7 +1,7 @@
 /**
- * Asks a program that the operator has named. A question is a line to it, and its next line is the answer. It may
- * answer one question and end, or go on: then it is asked again. Each process has one question at a time, so that no
- * line needs a number, and one that hangs delays no other login.
+ * Authenticates through the operator's command (`--auth-command`), with one line per request and per response. The
+ * program may exit after one response, or keep running and be reused. Each process handles one request at a time, so
+ * lines need no ids, and a hung process delays no other login.
  */
 import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
@@ -13,16 +13,16 @@ type Check = Parameters<AccountSource['ask']>[2]
 
 export class AccountProgram implements AccountSource {
   readonly #running = new Set<ProgramProcess>()
-  /** They have answered, and wait for another question. */
+  /** Processes that have responded and are waiting for another request. */
   readonly #idle: ProgramProcess[] = []
 
-  /** @param command a line for the shell */
+  /** @param command a shell command line */
   constructor(private readonly command: string) {}
 
   async ask(question: string, withinMs: number, check?: Check): Promise<string> {
     const untilMs = performance.now() + withinMs
     for (let known = this.#idle.pop(); known !== undefined; known = this.#idle.pop()) {
-      // It may end at the moment in which it is asked.
+      // An idle process may exit just as it gets the request; then try the next.
       const answer = await this.#askOne(known, question, untilMs, check)
       if (answer !== undefined) return answer
     }
@@ -52,7 +52,7 @@ export class AccountProgram implements AccountSource {
     try {
       check?.(answer)
     } catch (error) {
-      // Its real answer may follow, and would be taken for that of the next user.
+      // The real response may still follow, and would be mistaken for the next user's.
       program.kill()
       throw error
     }
@@ -66,11 +66,11 @@ class ProgramProcess {
   readonly #lines = new LineSplitter(longestAnswer)
   #settle: ((answer: string | Error | undefined) => void) | undefined
   isGone = false
-  /** How it has ended. */
+  /** How the process ended, for error messages. */
   fate = 'it has just begun'
 
   constructor(command: string, onGone: () => void) {
-    // A group of its own, so that whatever the shell has started ends with it. What it says on stderr is for people.
+    // Use a separate process group, so that the shell's children are killed with it. Its stderr goes to the operator.
     this.#child = spawn(command, {
       shell: true,
       // On Windows, the programs of a detached shell would write to a new console instead of the pipe.
@@ -88,23 +88,25 @@ class ProgramProcess {
     this.#child.once('error', (error) => {
       gone(error.message)
     })
-    // Not at `exit`: its last line may still be on its way then.
+    // Wait for `close`, not `exit`, at which the last line may still be unread.
     this.#child.once('close', (code, signal) => {
       gone(signal === null ? `exit code ${code}` : signal)
     })
-    // It has ended: `close` tells.
+    // A write fails if the process has exited, which the `close` handler reports.
     this.#child.stdin.on('error', () => undefined)
     this.#child.stdout.on('data', (chunk: Buffer) => {
       const [line, ...more] = this.#lines.push(chunk)
       if (this.#lines.flaw !== undefined) this.#fail(this.#lines.flaw)
       else if (more.length > 0 || (line !== undefined && this.#settle === undefined))
-        // The next answer would be another one's.
+        // An extra line would be mistaken for the response to the next request.
         this.#fail('it wrote more than one line for a request')
       else if (line !== undefined) this.#settle?.(line.toString())
     })
   }
 
-  /** Undefined: it has ended. Rejects when it hangs, or says what is no answer; then it is killed. */
+  /**
+   * Resolves to undefined if the process has exited. On a timeout or malformed output, kills the process and rejects.
+   */
   ask(question: string, withinMs: number): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       if (this.isGone) return resolve(undefined)
@@ -126,7 +128,7 @@ class ProgramProcess {
     this.#signal('SIGTERM')
   }
 
-  /** Nothing that it has said, or still says, is read any more. */
+  /** Kills the process and discards its unread output. */
   kill(): void {
     this.#signal('SIGKILL')
     this.#child.stdout.destroy()
@@ -139,7 +141,7 @@ class ProgramProcess {
 
   #signal(signal: 'SIGTERM' | 'SIGKILL'): void {
     const { pid } = this.#child
-    // The shell may have ended while what it has started goes on.
+    // Signal the whole group: the shell may have exited while its children keep running.
     if (pid === undefined || this.isGone) return
     signalGroup(pid, signal)
   }

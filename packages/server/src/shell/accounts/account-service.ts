@@ -1,4 +1,4 @@
-/** Asks a web service: a question is the body of a POST, and the answer is that of a response with code 200. */
+/** Authenticates through a web service (`--auth-url`): POSTs the request, and expects the answer with status 200. */
 import { readBody } from '../read-body.js'
 import { longestAnswer, type AccountSource } from './account-source.js'
 
@@ -28,6 +28,6 @@ export class AccountService implements AccountSource {
   }
 
   end(): void {
-    // What is under way has its own time limit.
+    // Nothing to close: pending requests have their own timeouts.
   }
 }

@@ -1,13 +1,13 @@
-/** Whoever knows accounts outside of the network: gets one question as JSON, and gives one answer. */
+/** An external authentication backend, which gives one response to each JSON request. */
 export interface AccountSource {
   /**
-   * Rejects when there is no answer, with words for the log. After `withinMs` nobody waits any more.
-   * @param check throws for a text that is no answer: for sources that must know, to stay in step
+   * Rejects with a message for the log if there is no response within `withinMs`.
+   * @param check throws for an invalid response; used by backends that must keep requests and responses in step
    */
   ask(question: string, withinMs: number, check?: (answer: string) => unknown): Promise<string>
-  /** The server ends. */
+  /** Called when the server shuts down. */
   end(): void
 }
 
-/** More than that is no answer, in bytes. */
+/** The maximum size of a response, in bytes. */
 export const longestAnswer = 65_536

@@ -1,6 +1,6 @@
 /**
- * Good answers, for a while: many clients come back at once when a server has died. Secrets are not kept, only their
- * traces.
+ * Caches successful authentications, since many clients reconnect at once when a server dies. Entries are keyed by an
+ * HMAC of the request, so no secret is kept.
  */
 import { createHmac, randomBytes } from 'node:crypto'
 import type { AccountAnswer } from './read-account.js'
@@ -8,9 +8,9 @@ import type { AccountAnswer } from './read-account.js'
 const mostAnswers = 10_000
 
 export class AnswerCache {
-  /** New in each process: a trace is good for nothing elsewhere. */
+  /** The HMAC key is random in each process, so a digest is useless elsewhere. */
   readonly #key = randomBytes(32)
-  /** The oldest is first. */
+  /** The cached answers by request digest, oldest first. */
   readonly #answers = new Map<string, { readonly answer: AccountAnswer; readonly sinceMs: number }>()
 
   constructor(private readonly lifetimeMs: number) {}
@@ -26,7 +26,7 @@ export class AnswerCache {
     const { answer } = found
     if (ageMs >= this.lifetimeMs) this.#answers.delete(trace)
     else if (!answer.ok || answer.validMs === undefined) return answer
-    // What was to last for an hour lasts for an hour from the answer on.
+    // An answer's validity counts from when it was given, so subtract its age.
     else if (answer.validMs > ageMs) return { ...answer, validMs: answer.validMs - ageMs }
     return undefined
   }

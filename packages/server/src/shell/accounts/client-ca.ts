@@ -5,7 +5,7 @@ import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } fr
 import type { ServerInputOf } from '@jwp/server/core'
 import { CannotStart, type ServerProcessOptions } from '../server-process-options.js'
 
-/** Undefined: client certificates are not accepted. @throws CannotStart */
+/** Loads the client CAs, or returns undefined if client certificates are not accepted. @throws CannotStart */
 export function openClientCa({
   clientCa,
   tls,
@@ -60,7 +60,7 @@ export function checkSeparate(authorities: readonly X509Certificate[], { ca, cer
     )
 }
 
-/** An HTTP connection may have outlived its certificate. */
+/** Converts the certificate for the core, and checks its expiry again: an HTTP connection may have outlived it. */
 export function certificateForCore(
   certificate: PeerCertificate | undefined,
   unixMs: number,

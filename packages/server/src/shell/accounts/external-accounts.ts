@@ -7,22 +7,22 @@ import { readAccount, type AccountAnswer } from './read-account.js'
 import type { TokenReader } from './token-reader.js'
 
 export interface OutsideAccountsOptions {
-  /** Undefined: only tokens let users in. */
+  /** The authentication backend, or undefined if users log in only with tokens. */
   readonly source: AccountSource | undefined
-  /** Undefined: the source is asked about tokens, too. */
+  /** Verifies tokens locally. If undefined, the backend checks them too. */
   readonly tokens: Pick<TokenReader, 'read' | 'renewKeys'> | undefined
   readonly withinMs: number
   readonly cacheMs: number
   readonly handle: (input: ServerInput) => void
-  /** The source has begun to fail, or to answer again. */
+  /** Called when the backend starts failing, and when it recovers. */
   readonly warn: (info: string) => void
 }
 
 type Question = ServerEffectOf<'ask-accounts'>['question']
 
-/** Questions that are under way at once. A program is started so many times. */
+/** The maximum number of concurrent requests, and so of `--auth-command` processes. */
 const mostAtOnce = 4
-/** When more than these wait, further ones could not be answered before their clients have given up. */
+/** The queue's limit. Further requests could not be answered before their clients time out. */
 const maxWaiting = 256
 
 export class ExternalAccounts {
@@ -78,7 +78,7 @@ export class ExternalAccounts {
   }
 
   async #askSource(source: AccountSource, question: Question, afterMs: number): Promise<AccountAnswer> {
-    // With the address: the answer may depend on it.
+    // The cache key includes the client's address, since the answer may depend on it.
     const trace = this.#cache.traceOf(JSON.stringify(question))
     const cached = (): AccountAnswer | undefined => this.#cache.find(trace, performance.now(), afterMs)
     const known = cached()
@@ -88,14 +88,16 @@ export class ExternalAccounts {
     return this.#queue.add(async () => {
       const meanwhile = cached()
       if (meanwhile !== undefined) return meanwhile
-      // Else a slow source would be asked only for clients that have given up, and no login would succeed.
+      // Skip expired requests, or a slow backend would serve only clients that have given up, and no login would
+      // succeed.
       if (performance.now() > untilMs) throw new Error('the authentication backend timed out')
       return this.#askNow(source, question, trace)
     })
   }
 
   async #askNow(source: AccountSource, question: Question, trace: string): Promise<AccountAnswer> {
-    // Whose a token is must be said: a source that knows no tokens may compare one missing secret with another.
+    // For a token, the response must name the user. A backend that ignores tokens might otherwise accept a missing
+    // secret.
     const asked = question.token === undefined ? question.username : undefined
     const read = (text: string): AccountAnswer => readAccount(text, asked)
     try {
@@ -115,7 +117,7 @@ export class ExternalAccounts {
     this.options.warn('the authentication backend has recovered')
   }
 
-  /** Said once, until it answers again. */
+  /** Warns once per outage. */
   #failed(info: string): void {
     if (this.#isFailing) return
     this.#isFailing = true
@@ -123,7 +125,7 @@ export class ExternalAccounts {
   }
 }
 
-/** A client that says its name means this name, and no other. */
+/** Rejects a token that belongs to a user other than the one that the client named. */
 function forName(username: string | undefined, answer: AccountAnswer): AccountAnswer {
   if (!answer.ok || username === undefined || answer.username === username) return answer
   return {

@@ -1,7 +1,7 @@
 /** The public keys in a file or a JWKS response: PEM keys and certificates, a JWKS, or a single JWK. */
 import { createPublicKey, type JsonWebKey } from 'node:crypto'
 
-/** Never empty. */
+/** A non-empty list of public keys. */
 export type KeySet = readonly JsonWebKey[]
 
 const onlyPublic = 'it contains a private key: pass only the public key'

@@ -1,8 +1,8 @@
-/** The library for signed tokens. It is loaded by servers that take some: the others start without. */
+/** Loads `jose`, the JWT library, on demand, so that servers that accept no tokens start without it. */
 import { createRequire } from 'node:module'
 import type { KeyObject } from 'node:crypto'
 
-/** Finds the key for a token by what its head says. */
+/** Finds the verification key for a token's header. */
 export type KeyFinder = (header: object) => Promise<KeyObject | object>
 
 export type Claims = Readonly<Record<string, unknown>>
@@ -16,7 +16,7 @@ export interface TokenChecks {
   readonly audience?: string
 }
 
-/** What we need of it. */
+/** The part of the `jose` API that the server uses. */
 export interface Jose {
   jwtVerify(token: string, keys: KeyFinder, checks: TokenChecks): Promise<{ readonly payload: Claims }>
   decodeProtectedHeader(token: string): { readonly alg?: unknown }
@@ -28,7 +28,7 @@ export interface Jose {
   createLocalJWKSet(keys: { readonly keys: readonly object[] }): KeyFinder
 }
 
-/** Not by `import()`, which the bundle of `jwp` cannot say. */
+/** Uses `require`, because the `jwp` bundle does not support `import()`. */
 export function loadJose(): Jose {
   return createRequire(import.meta.resolve('@jwp/server'))('jose') as Jose
 }

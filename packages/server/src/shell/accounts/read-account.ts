@@ -1,4 +1,4 @@
-/** What an answer says, or what is wrong with it. */
+/** Parses and validates the authentication backend's responses. */
 import {
   count,
   flag,
@@ -42,7 +42,7 @@ export function readAccount(answer: string, asked: string | undefined): AccountA
   return { ok: true, username: nameFrom(username), rules: permissions, validMs: secondsInMs(seconds) }
 }
 
-/** @throws Error: it is no name that anybody can have */
+/** @throws Error if the user name is missing or too long */
 export function nameFrom(username: unknown): string {
   if (typeof username !== 'string' || username === '') throw new Error('the response has no user name')
   if (utf8Length(username) > maxUsernameBytes)

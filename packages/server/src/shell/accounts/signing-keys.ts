@@ -30,7 +30,7 @@ export class SigningKeys {
   readonly #warn: (info: string) => void
   readonly #nowMs: () => number
   #keys: KeySet | undefined
-  /** What the source held last. Keys from `replace` stay until it changes. */
+  /** The text last loaded from the file or URL. Keys set by `replace` stay in force until it changes. */
   #text: string | undefined
   #loadedMs = -Infinity
   /** When the rate limit has recovered from all reloads so far. */

@@ -1,4 +1,4 @@
-/** Says who has a signed token (JWT), by the public keys of its issuer. */
+/** Verifies a signed token (JWT) with its issuer's public keys, and returns its user. */
 import type { KeySet } from './key-set.js'
 import { loadJose, type Claims, type KeyFinder } from './load-jose.js'
 import { nameFrom, rulesFrom, type AccountAnswer } from './read-account.js'
@@ -12,7 +12,7 @@ export interface TokenSettings {
   readonly nameClaim: string
 }
 
-/** Those of key pairs. A shared secret would let every server make tokens. */
+/** Only asymmetric algorithms: a shared secret would let every server issue tokens. */
 const algorithms = ['RS', 'PS', 'ES'].flatMap((kind) => [256, 384, 512].map((bits) => `${kind}${bits}`))
 /** The issuer's clock may be ahead by this much: a fresh token must work at once. */
 const notBeforeSkewSeconds = 60
@@ -52,7 +52,7 @@ export class TokenReader {
     }
   }
 
-  /** Undefined: none of the keys has signed it. */
+  /** Verifies the token, or returns undefined if none of these keys has signed it. */
   async #readWith(
     keys: KeySet | undefined,
     token: string,
@@ -63,7 +63,7 @@ export class TokenReader {
       try {
         const { payload } = await this.#jose.jwtVerify(token, finder, {
           algorithms: [...algorithms, 'EdDSA', 'Ed25519'],
-          // One without an end could not be taken back by anybody.
+          // A token without an expiry could never be revoked.
           requiredClaims: ['exp', nameClaim],
           clockTolerance: notBeforeSkewSeconds,
           currentDate: new Date(unixMs),
@@ -90,7 +90,9 @@ export class TokenReader {
     }
   }
 
-  /** One for each key, since several may fit a token's header. A key without an id, as from PEM, fits any `kid`. */
+  /**
+   * One finder per key, since several keys may fit a token's header. A key without an id, as from PEM, fits any `kid`.
+   */
   #findersOf(keys: KeySet): readonly KeyFinder[] {
     const finders =
       this.#finders.get(keys) ??
@@ -115,7 +117,7 @@ interface TokenError extends Error {
   readonly reason?: string
 }
 
-/** Without what is in the token. Undefined: the signature was not verified. */
+/** The reason for a rejection, without any of the token's content. Undefined: the signature was not verified. */
 function whyRejected({ code, claim, reason }: TokenError): string | undefined {
   if (code === 'ERR_JWT_EXPIRED') return expired
   if (code !== 'ERR_JWT_CLAIM_VALIDATION_FAILED') return undefined

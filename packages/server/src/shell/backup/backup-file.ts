@@ -1,6 +1,6 @@
 /**
- * A backup as a file: a line of text about it, then what a parent tells a new child, in the frames in which it does, and
- * a checksum of all that. Whoever has only a part of it notices.
+ * The backup file format: a header line, the frames that a parent would send to a new child, and a checksum of all
+ * that, which reveals a truncated file.
  */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
@@ -40,10 +40,10 @@ export interface AboutBackup {
   /** The format. Up to 3, it is the server protocol version of the messages. */
   readonly protocol: number
   readonly software: string
-  /** In seconds, as people read it. */
+  /** When the backup was made, in ISO 8601 with a precision of seconds. */
   readonly made: string
   readonly server: string
-  /** Registered then. */
+  /** The number of registered users. */
   readonly names: number
   readonly retainedTopics: number
 }
@@ -61,10 +61,10 @@ export const aboutBackupOf = (
   retainedTopics,
 })
 
-/** What this says is for people. */
+/** The file is not a usable backup. The message is meant for the operator. */
 export class NoBackup extends Error {}
 
-/** Other work gets its turn between two messages. */
+/** Encodes a backup, and yields to the event loop between messages. */
 export async function* backupBytes(
   about: AboutBackup,
   messages: Iterable<BackupMessage>,
@@ -110,7 +110,7 @@ export interface BackupFile {
   readonly history?: () => AsyncIterable<HistoryPart>
 }
 
-/** @throws NoBackup when it is none, not whole, or written by a version that this one does not know */
+/** @throws NoBackup if the file is not a backup, is truncated, or has an unsupported format */
 export async function openBackup(path: string): Promise<BackupFile> {
   try {
     const { line, checksum, bytes } = await endsOf(path)
@@ -161,7 +161,9 @@ async function endsOf(path: string): Promise<Ends> {
   }
 }
 
-/** Versions first: all the rest may be another in others. */
+/**
+ * Parses the header and checks the format version, before the rest is read: other versions may lay it out differently.
+ */
 function aboutFrom(path: string, line: Buffer): AboutBackup {
   let about: Partial<AboutBackup>
   try {

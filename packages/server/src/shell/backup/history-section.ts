@@ -11,7 +11,7 @@ import { historyFolder } from '../disk/set-aside.js'
 
 export interface HistoryCounts {
   readonly messages: number
-  /** Of those, the messages that were unreadable on the server's disk. */
+  /** How many of the messages were unreadable on the server's disk. */
   readonly damaged: number
 }
 

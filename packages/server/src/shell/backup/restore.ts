@@ -1,4 +1,4 @@
-/** From a backup to a data folder that a server can begin with, and what a backup holds. */
+/** Checks a backup, and restores it into a data folder from which a server can start. */
 import { randomBytes } from 'node:crypto'
 import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -16,19 +16,19 @@ import { CannotStart } from '../server-process-options.js'
 import { NoBackup, openBackup, type AboutBackup } from './backup-file.js'
 import { countHistory, restoreHistory, type HistoryCounts } from './history-section.js'
 
-/** What file systems put into a folder that nobody has used yet. */
+/** Names that the operating system creates in an otherwise empty folder. */
 const ofFileSystem = new Set(['lost+found', '.DS_Store'])
 
 export interface BackupContents {
   readonly about: AboutBackup
-  /** Of the log, as far as it was kept for those who were away. */
+  /** The number of retained log entries. */
   readonly entries: number
-  /** Absent if the backup has none. */
+  /** Absent if the backup has no history. */
   readonly history?: HistoryCounts
 }
 
 /**
- * Reads all of it, as `restore` will.
+ * Reads the whole backup to validate it.
  * @throws NoBackup
  */
 export async function checkBackup(path: string): Promise<BackupContents> {
@@ -43,9 +43,9 @@ export async function checkBackup(path: string): Promise<BackupContents> {
 }
 
 /**
- * Makes a data folder with which a server founds a new network. Nothing is left of it if that fails.
+ * Creates a data folder from which a server founds a new cluster. On failure, the folder is left empty.
  * @throws NoBackup
- * @throws CannotStart when the folder is in use, or cannot be used
+ * @throws CannotStart when the folder is not empty, or cannot be used
  */
 export async function restoreBackup(
   path: string,
@@ -84,9 +84,9 @@ async function fill(folder: string, state: StoredState): Promise<void> {
     // A restored cluster is a new one: no server of the original can join it.
     const changes = [{ ...change, commit, highestEpochNumber, oldestLevel: newestLevel }]
     await new ChangeWriter(tables, readContents(tables).shape).write([{ changes }], 0)
-    // It belongs to no server yet: the first that starts with it takes it.
+    // Store no server name: the first server that starts with this folder claims it.
     tables.root.transactionSync(() => {
-      // Newer entries have brought a newer one.
+      // Writing newer kinds of entries may already have set a newer format.
       if (fact(tables, 'format', count) === undefined)
         tables.digests.put(tables.facts, 'format', encodeRecord(firstFormat))
       tables.digests.put(tables.facts, 'starts', encodeRecord(1))
@@ -116,7 +116,7 @@ function namesIn(folder: string): string[] {
   }
 }
 
-/** Its checksum is right, so it was written like this. */
+/** Reports a read error as an invalid backup. The checksum has matched, so the file was written that way. */
 async function understood<Result>(path: string, read: () => Promise<Result>): Promise<Result> {
   try {
     return await read()

@@ -1,21 +1,21 @@
 /**
- * The environment of a server that is started here. Secrets are not arguments: a process list shows arguments to
- * every user.
+ * The environment variables of an autoscaled server. Secrets are not passed as arguments, which every user can see in
+ * the process list.
  */
 import type { Address, ClockAddresses } from '@jwp/protocol'
 
 export interface NewServer {
-  /** Where others shall reach it: a suggestion, if a command starts it elsewhere. */
+  /** The new server's advertised host. Only a suggestion if `--autoscale-command` starts it elsewhere. */
   readonly host: string
   readonly port: number
-  /** The secret that it asks of servers that join it. */
+  /** The secret that other servers need to join the new one. */
   readonly secret: string
   readonly parent: Address
   readonly clock: ClockAddresses
   readonly maxClients: number
-  /** Most servers in the whole network. */
+  /** The maximum number of servers in the cluster. */
   readonly maxServers: number
-  /** It shall end when it was not needed for so long, in ms. */
+  /** The new server shuts down after being idle for this many milliseconds. */
   readonly idleMs: number
 }
 

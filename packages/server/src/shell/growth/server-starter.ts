@@ -1,4 +1,4 @@
-/** Executes the core's request for another server: a process on this machine, or a command that knows better. */
+/** Starts another server at the core's request, as a local process or through `--autoscale-command`. */
 import { randomBytes } from 'node:crypto'
 import type { Address, ClockAddresses } from '@jwp/protocol'
 import { argvOf, settingsFrom } from '@jwp/protocol/options'
@@ -11,21 +11,21 @@ import { startProcess, type StartedProcess, type StartOrder } from './start-proc
 
 export interface StarterSettings {
   readonly autoscale: AutoscaleOptions
-  /** Ourselves, as others reach us. */
+  /** This server's advertised address. */
   readonly self: Address
-  /** Under which a process of this machine reaches us. */
+  /** The host at which a local process reaches this server. */
   readonly nearHost: string
-  /** Where it shall listen, if not everywhere. */
+  /** The address on which the new server listens, or undefined for all interfaces. */
   readonly bindHost: string | undefined
   readonly clock: ClockAddresses
   readonly maxClients: number
   readonly handle: (input: ServerInput) => void
-  /** For the log: what a program printed may hold more than clients should read. */
+  /** Logs a warning. The program's output goes only here, since it may contain details that clients must not see. */
   readonly warn: (info: string) => void
 }
 
 export class ServerStarter {
-  /** The attempt under way; what is heard of earlier ones is of no interest. */
+  /** The current attempt. Results of earlier attempts are ignored. */
   #attempt: number | undefined
   #process: StartedProcess | undefined
 
@@ -54,7 +54,7 @@ export class ServerStarter {
     this.#process = started
     const failure = await started.ended
     const { command } = this.settings.autoscale
-    // A command may well end when it has started something; a server that ends will not come.
+    // A command may exit successfully once it has launched a server, but a server process that exits will never join.
     if (failure === undefined && command !== undefined) return
     if (attempt !== this.#attempt) return
     this.#reportOutput()

@@ -1,6 +1,6 @@
 /**
- * Starts a process that outlives us: a session of its own, so that neither our terminal nor our end ends it, and a file
- * for what it prints, since a pipe would break with us.
+ * Starts a process that outlives this one. It gets its own session, so that closing our terminal or exiting does not
+ * stop it, and writes its output to a file, since a pipe would break when we exit.
  */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
@@ -12,23 +12,23 @@ import { signalGroup } from '../signal-group.js'
 export interface StartOrder {
   readonly file: string
   readonly args: readonly string[]
-  /** `file` is a line for the shell. */
+  /** Whether `file` is a shell command line. */
   readonly shell: boolean
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** Names the file of its output. */
+  /** The new server's port, used in the name of its output file. */
   readonly port: number
 }
 
 export interface StartedProcess {
-  /** How it ended: undefined for exit code 0. Never rejects. */
+  /** Resolves with why the process failed, or with undefined for exit code 0. Never rejects. */
   readonly ended: Promise<string | undefined>
-  /** The last line that it printed. */
+  /** The last line of the process's output. */
   lastWords(): string
-  /** SIGTERM to it and what it has started. Nothing, if it has ended already. */
+  /** Sends SIGTERM to the process group, unless the process has already exited. */
   end(): void
 }
 
-/** The most of a line that is kept. */
+/** The reported output line is truncated to this many characters. */
 const maxWords = 500
 
 export function startProcess({ file, args, shell, environment, port }: StartOrder): StartedProcess {
@@ -67,7 +67,7 @@ export function startProcess({ file, args, shell, environment, port }: StartOrde
   }
 }
 
-/** Without a folder to write to, what it prints is lost, and the server comes all the same. */
+/** Opens the output file. Without a writable folder the output is discarded, and the server still starts. */
 function openOutput(port: number): { path: string; output: number } {
   try {
     const path = join(runtimeFolder(), `started-${port}.log`)

@@ -1,7 +1,9 @@
 /** Checks for the fields of a POST body. Each throws an error that tells the operator what is wrong. */
 import { maxOperatorWordsLength } from '@jwp/protocol'
 
-/** Who makes a change, as `jwp log --admin` shows it: a name of the operator's own choice. The token alone proves anything. */
+/**
+ * The operator's self-declared name, which `jwp log --admin` shows. It is not verified: only the token authenticates.
+ */
 export function operatorNameIn(by: unknown): string {
   return lineIn(by, 'the operator name') ?? ''
 }

@@ -11,7 +11,7 @@ import { walkNetwork, type StatusTarget, type WalkResult } from '../watch/walk-n
 import { jobLimitMs, JobRunner } from './job-runner.js'
 
 export interface Answers<Answer> extends ClusterAnswer {
-  /** By server name. */
+  /** The answers by server name. */
   readonly answers: ReadonlyMap<string, Answer>
 }
 
@@ -21,7 +21,7 @@ interface ClusterQueriesNeeds {
   readonly tls: DialTls | undefined
 }
 
-/** Shorter than the time after which a server closes a silent link. */
+/** Idle links are closed after this long, before the peer would time them out. */
 const idleMs = 30_000
 
 export class ClusterQueries {
@@ -33,12 +33,12 @@ export class ClusterQueries {
     this.#lines = new StatusLines(needs.tls)
   }
 
-  /** At this server. @throws Busy */
+  /** Runs a job on this server. @throws Busy */
   run<Result>(job: Job<Result>): Promise<Result> {
     return this.#jobs.run(job)
   }
 
-  /** For another server. Both are JSON. */
+  /** Answers another server's query. The query and the answer are JSON. */
   readonly answer = async (query: string): Promise<string> =>
     JSON.stringify(await this.run(this.needs.core().queries.answer(JSON.parse(query) as ServerQuery)))
 

@@ -33,7 +33,7 @@ const drainRoute = ({ core, handle, self, requests }: OperatorServer): OperatorR
           } else if (body['afterDrain'] === true) return [409, { error: 'the drain was cancelled' }]
         }
         const before = now()
-        // After the response is sent.
+        // Shut down only after the response has been sent.
         setImmediate(() => handle({ type: 'leave' }))
         return [200, before]
       }
@@ -57,15 +57,15 @@ const promoteRoute = ({ core, self, requests }: OperatorServer): OperatorRoute =
 export interface LevelAnswer extends Partial<ServerVersions> {
   /** The cluster's level. */
   readonly level: number
-  /** The newest that all of its servers speak. */
+  /** The newest feature level that all servers support. */
   readonly speaks: number
   /** The names of the servers that do not support `newest`. */
   readonly behind: readonly string[]
-  /** The newest that this server speaks. */
+  /** The newest feature level that this server supports. */
   readonly newest: number
 }
 
-/** `jwp level`: GET reports the cluster's level and the newest that its servers speak; POST raises it. */
+/** `jwp level`: GET reports the cluster's feature level and the newest that its servers support; POST raises it. */
 const levelRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute => ({
   path: '/level',
   read: async () => {
@@ -89,7 +89,7 @@ const levelRoute = ({ core, cluster, requests }: OperatorServer): OperatorRoute 
 export interface LoadAnswer {
   /** The server's monotonic clock, in Unix milliseconds. */
   readonly nowMs: number
-  /** Without secrets. */
+  /** The server's status, without secrets. */
   readonly status: ServerStatus
   readonly figures: ServerFigures
   readonly report: LoadReport
@@ -123,7 +123,7 @@ const loadRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
 
 export interface ListedServer {
   readonly name: string
-  /** `host:port`, as it advertises itself. */
+  /** The server's advertised `host:port`. */
   readonly place: string
 }
 

@@ -1,24 +1,24 @@
-/** What has happened to this server and its clients, for operators who watch: the last events, and those that come. */
+/** The events of this server and its clients, for operators: keeps the recent ones, and streams new ones. */
 import { randomBytes } from 'node:crypto'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
 import { isAboutClient } from '../client-event-limit.js'
 import { wordsFor } from '../event-words.js'
 
-/** Of about 200 bytes each. */
+/** The number of events kept per category, at about 200 bytes each. */
 const maxKept = 1_000
 
-/** One event as a line of JSON, with the fields that it has in the log. Undefined: the server ends. */
+/** Receives each event as a JSON line with the same fields as in the log, and undefined when the server shuts down. */
 type Listener = (line: string | undefined) => void
 
 export class EventFeed {
-  /** Events about clients are many, and must not push out what happens to the tree. */
+  /** Client events are kept separately, since they are frequent and would push out the events about the tree. */
   readonly #kept = { clients: new Array<Kept>(), others: new Array<Kept>() }
   readonly #listeners = new Set<Listener>()
-  /** With the count, it lets a reader who asks again tell what it has seen. */
+  /** A random prefix of event ids. The ids let a reader that reconnects skip the events that it has seen. */
   readonly #run = randomBytes(6).toString('hex')
   #count = 0
 
-  /** @param server its name */
+  /** @param server returns this server's name */
   constructor(private readonly server: () => string) {}
 
   record(event: ServerEvent): void {
@@ -29,13 +29,13 @@ export class EventFeed {
     for (const listener of this.#listeners) listener(line)
   }
 
-  /** With the fields that all events have. */
+  /** Formats an event as a JSON line, and adds the fields that all events have. */
   lineOf(fields: object): string {
     const eventId = `${this.#run}.${++this.#count}`
     return `${JSON.stringify({ timestamp: new Date().toISOString(), server: this.server(), ...fields, eventId })}\n`
   }
 
-  /** The last so many, oldest first. */
+  /** The last `count` events, oldest first. */
   last(count: number): readonly string[] {
     const { clients, others } = this.#kept
     const all = [...clients, ...others].sort((a, b) => a.place - b.place)
@@ -47,7 +47,7 @@ export class EventFeed {
     this.#listeners.clear()
   }
 
-  /** @returns ends it */
+  /** @returns a function that removes the listener */
   follow(listener: Listener): () => void {
     this.#listeners.add(listener)
     return () => {
@@ -57,7 +57,7 @@ export class EventFeed {
 }
 
 interface Kept {
-  /** In the order in which they happened. */
+  /** The event's sequence number. */
   readonly place: number
   readonly line: string
 }

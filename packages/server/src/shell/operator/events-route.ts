@@ -1,15 +1,18 @@
-/** `jwp events`: GET `/server-events?last=N`, and with `follow=true` all that comes, until the reader ends it. */
+/**
+ * `jwp events`: GET `/server-events?last=N` returns recent events. With `follow=true` it streams new ones until the
+ * reader disconnects.
+ */
 import type { ServerResponse } from 'node:http'
 import { liveStreamHeaders } from '@jwp/transport'
 import type { EventFeed } from './event-feed.js'
 import { refuse, type OperatorRoute } from './operator-api.js'
 
-/** Who has not read so much is told later how many events it has missed. */
+/** A reader with more unread bytes than this misses events, and is later told how many. */
 const mostUnreadBytes = 262_144
-/** An empty line: a reader whose server hangs, or whose line is cut, notices that. */
+/** The interval of heartbeats (empty lines), by which a reader detects a hung server or a broken connection. */
 const beatEveryMs = 5_000
 
-/** @param whyFull there is no room for one more reader: it counts as a client */
+/** @param whyFull why the connection limit refuses another reader, which counts as a client */
 export function eventsRoute(
   feed: Pick<EventFeed, 'last' | 'follow' | 'lineOf'>,
   whyFull: (response: ServerResponse) => string | undefined,

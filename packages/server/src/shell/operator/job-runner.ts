@@ -1,7 +1,7 @@
 /** Runs the core's queries in short slices between turns, so that they do not delay live messages. */
 import type { Job } from '../../core/broker/monitoring/job.js'
 
-/** With a rest after each slice, queries take under a third of a core, and leave the others to live traffic. */
+/** With a pause after each slice, queries use under a third of a CPU core, and leave the rest to live traffic. */
 const [sliceMs, restMs] = [0.4, 1]
 const maxJobs = 64
 /** A job that takes longer is abandoned. */
@@ -18,7 +18,7 @@ interface Running {
 }
 
 export class JobRunner {
-  /** They take turns, so that a long one holds up no other. */
+  /** The jobs run round-robin, so that a long one does not block the others. */
   readonly #jobs: Running[] = []
   #next: NodeJS.Timeout | undefined
 

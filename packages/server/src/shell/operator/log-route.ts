@@ -1,4 +1,4 @@
-/** `jwp log`: a range of the log that this server keeps, or what operators have changed. Secrets and their hashes stay here. */
+/** `jwp log`: a range of this server's retained log, or the audit trail. Secrets and their hashes are left out. */
 import { LogRun, unixMsOfTimestamp, type AuditRow, type LogIndex } from '@jwp/protocol'
 import { entryWords } from '@jwp/server/core'
 import { nodePlatform } from '../platform.js'

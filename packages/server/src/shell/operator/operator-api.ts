@@ -35,18 +35,18 @@ export interface OperatorServer {
 
 export interface OperatorRoute {
   readonly path: string
-  /** A live page with an operator's pass may use it. */
+  /** Whether the live page may use this route with an operator's pass. */
   readonly isForPages?: boolean
-  /** GET. */
+  /** Handles GET. */
   readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>
-  /** POST with JSON. The message of an error that it throws is sent with status 400. */
+  /** Handles POST with a JSON body. If it throws, the error's message is sent with status 400. */
   readonly change?: (body: Record<string, unknown>) => Promise<OperatorAnswer>
-  /** GET, where the answer is long or never ends: it writes the response itself. */
+  /** Handles a GET with a long or endless response, which the handler writes itself. */
   readonly stream?: (query: URLSearchParams, response: ServerResponse) => void
 }
 
 export class OperatorApi {
-  /** @param token returns the current one */
+  /** @param token returns the current operator token */
   constructor(
     private readonly token: () => string,
     private readonly feeds: OpenFeeds,
@@ -55,7 +55,7 @@ export class OperatorApi {
     private readonly isOperatorPass: (pass: string) => boolean = () => false,
   ) {}
 
-  /** False: not one of these routes. */
+  /** Handles the request, or returns false if its path is not an operator route. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const [path, query] = (request.url ?? '').split(/\?(.*)/s)
     const route = this.routes.find((each) => each.path === path)
@@ -117,7 +117,7 @@ export function whyNoOperator(
   return isSameText(given, token) || isPass?.(given) === true ? undefined : 'wrong operator token'
 }
 
-/** For a route that writes its response itself. */
+/** Sends an error, for a route that writes its own response. */
 export function refuse(response: ServerResponse, code: number, error: string): void {
   send(response, [code, { error }])
 }

@@ -1,11 +1,11 @@
-/** What operators have asked of the core, until it answers: a change holds when the log has it. */
+/** Tracks operators' requests until the core answers them. A change takes effect once it is committed. */
 import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 
 export type OperatorAnswer = readonly [code: number, answer: object]
 
 type WithoutRequest<Input> = Input extends { request: number } ? Omit<Input, 'request'> : never
 
-/** How long to wait for the log, in milliseconds: while servers search for one another it takes nothing. */
+/** How long to wait for the commit, in milliseconds. Nothing is committed while the tree is healing. */
 const withinMs = 10_000
 
 export class OperatorRequests {

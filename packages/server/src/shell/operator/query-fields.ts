@@ -13,7 +13,7 @@ export function onlyParameters(query: URLSearchParams, ...names: readonly string
     throw new Error(`unknown parameter ${JSON.stringify(unknown.slice(0, 64))}: expected ${names.join(', ')}`)
 }
 
-/** Undefined if it is absent or empty. */
+/** Validates a text parameter. Returns undefined if it is absent or empty. */
 export function textIn(value: unknown, what: string): string | undefined {
   if (value === undefined || value === null || value === '') return undefined
   if (typeof value !== 'string' || value.length > maxTextLength)
@@ -41,8 +41,8 @@ export function limitIn(query: URLSearchParams, max: number = pageLimits.max): n
 export const pageParameters = ['sort', 'order', 'limit', 'cursor']
 
 /**
- * @param sorts the first is the default
- * @param byName those that ascend by default; numbers descend
+ * @param sorts the allowed sort keys, of which the first is the default
+ * @param byName the text keys, which ascend by default; numeric keys descend
  */
 export function pageIn<Sort extends string>(
   query: URLSearchParams,

@@ -6,7 +6,7 @@ import type { NetworkView } from '../watch/network-view.js'
 export interface ServerVersion {
   readonly name: string
   readonly version: string
-  /** The newest feature level that it supports. Servers report it from level 6 on. */
+  /** The newest feature level that the server supports. Servers report it from level 6 on. */
   readonly speaks?: number | undefined
 }
 

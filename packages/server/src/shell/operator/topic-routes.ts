@@ -28,7 +28,7 @@ const listRoute = (server: OperatorServer): OperatorRoute => ({
     const reports = page.entries.map(([, report]) => report)
     const { complete, unanswered } = await subscribersOf(server, reports)
     const topics = reports.map(complete)
-    // A topic that was asked for by name, and of which nothing is known.
+    // Leave out a topic that was requested by name but is not in use.
     if (page.total === 1 && topics.length === 1 && isUnused(topics[0]!))
       return [200, { topics: [], total: 0, unanswered }]
     return [200, { topics, ...pagedOf(request, page), unanswered } satisfies TopicPage]
@@ -57,7 +57,7 @@ const treeRoute = (server: OperatorServer): OperatorRoute => ({
   },
 })
 
-/** Asks every server. `complete` puts the sum into one of the reports. */
+/** Asks every server for its subscriber counts. `complete` adds a topic's total to its report. */
 async function subscribersOf(
   { cluster }: OperatorServer,
   reports: readonly TopicReport[],

@@ -1,4 +1,4 @@
-/** What `jwp trace` gets of each server: lines of JSON, as long as it stays. */
+/** `jwp trace`: streams this server's trace as JSON lines until the reader disconnects. */
 import type { ServerResponse } from 'node:http'
 import { whyNoRuleFilter } from '@jwp/protocol'
 import type { ServerEffectOf, ServerInput, TraceWish } from '@jwp/server/core'
@@ -10,8 +10,8 @@ const maxPerSecond = 50
 /** A reader with this many unread bytes gets nothing until it catches up. */
 const maxUnreadBytes = 1_048_576
 /**
- * Whatever becomes of an operator's machine, no trace is left on for longer, in milliseconds. The command asks again when
- * its answer ends.
+ * The maximum duration of a trace, in milliseconds, in case the operator's machine vanishes. `jwp trace` reconnects
+ * when the response ends.
  */
 const longestMs = 600_000
 
@@ -55,7 +55,7 @@ export class TraceRoute implements OperatorRoute {
   }
 }
 
-/** A string is an error message. */
+/** @returns the trace request, or an error message */
 function traceRequestFrom(query: URLSearchParams): TraceWish | string {
   const filter = query.get('filter') ?? undefined
   const whyNot = filter === undefined ? undefined : whyNoRuleFilter(filter)

@@ -6,7 +6,7 @@
 export interface QueryMessage {
   readonly type: 'QUERY'
   readonly id: number
-  /** As JSON. */
+  /** The query as JSON. */
   readonly query: string
 }
 
@@ -18,7 +18,7 @@ export interface QueryResult {
   readonly error?: string
 }
 
-/** The field of STATUS_RESULT. */
+/** The field in STATUS_RESULT by which a server announces that it accepts queries. */
 export const takesQueries = { takesQueries: true } as const
 
 const fieldOf = (raw: unknown, name: string): unknown => (raw as Record<string, unknown> | null)?.[name]

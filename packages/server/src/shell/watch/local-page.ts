@@ -1,6 +1,6 @@
 /**
- * The live page on a port of its own, for the user who started the servers: it outlives each of them, and may kill them.
- * Only this machine reaches it, and only who has the address with its code may do something.
+ * Serves the live page on its own port, for the user who started the servers, so that the page outlives them and can
+ * kill them. It listens on loopback only, and requires the code in its URL.
  */
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -22,13 +22,13 @@ export interface LocalPageOptions {
 }
 
 export interface LocalPage {
-  /** Good once, and for ten minutes: the user may have to copy it. */
+  /** The page's URL. Its code is valid once, and for ten minutes, since the user may have to copy it. */
   readonly address: string
   readonly close: () => void
 }
 
 const codeLifeMs = 600_000
-/** The servers are this machine's own, and few: a kill is to be seen at once. */
+/** A short poll interval, so that a kill shows at once. That is cheap, since the servers are few and local. */
 const everyMs = 200
 const mostPages = 50
 

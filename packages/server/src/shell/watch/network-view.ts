@@ -1,4 +1,4 @@
-/** What a walk over the network has seen: the servers that answered, and those that did not. */
+/** The result of a walk over the cluster: the servers that answered, and those that did not. */
 import type { Endpoint, ServerId, ServerStatus } from '@jwp/protocol'
 
 export interface NetworkView {
@@ -6,33 +6,33 @@ export interface NetworkView {
   readonly silent: readonly SilentServer[]
 }
 
-/** Another server named it, but it did not answer. */
+/** A server that another one listed, but that did not answer. */
 export interface SilentServer {
   readonly endpoint: Endpoint
-  /** Known when a parent named it as its child. */
+  /** The server's id, known only if a parent listed it as a child. */
   readonly id: ServerId | undefined
-  /** In words, e.g. "connection refused". */
+  /** A human-readable reason, such as "connection refused". */
   readonly reason: string
 }
 
-/** A server with everything that hangs below it. */
+/** A server with its subtree. */
 export interface TreeNode {
   readonly status: ServerStatus
   readonly children: readonly TreeNode[]
-  /** Children that it names and that did not answer. */
+  /** The children that this server lists but that did not answer. */
   readonly silentChildren: readonly SilentServer[]
 }
 
 export interface Forest {
-  /** Roots, orphans, and servers whose parent is out of sight. One root and nothing else: the tree is whole. */
+  /** Roots, orphans, and servers whose parent did not answer. An intact tree has one root here and nothing else. */
   readonly tops: readonly TreeNode[]
   /** Silent servers that no visible server has as its child. */
   readonly silent: readonly SilentServer[]
 }
 
 /**
- * Hangs every server below the parent that it names itself. Statuses are taken one after the other while the
- * tree may be moving, so they can contradict each other; a server is drawn once all the same.
+ * Arranges the servers in trees, each under the parent that it reports. Statuses are collected at different times and
+ * can contradict each other, but each server still appears exactly once.
  */
 export function forestOf(view: NetworkView): Forest {
   const byId = new Map(view.servers.map((status) => [status.id, status]))
@@ -58,7 +58,7 @@ export function forestOf(view: NetworkView): Forest {
   }
 
   const nodes = tops.sort(rootsFirst).map(nodeOf)
-  // Mixed old and new statuses can look like a ring, which has no top.
+  // A mix of old and new statuses can form a cycle, which is not reachable from any top node.
   for (const status of byId.values()) if (!drawn.has(status.id)) nodes.push(nodeOf(status))
   return { tops: nodes, silent: view.silent.filter((silent) => !claimed.has(silent)) }
 }

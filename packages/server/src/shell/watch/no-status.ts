@@ -1,15 +1,15 @@
-/** Why a server has not said how it is. */
+/** Thrown when a server's status cannot be fetched. */
 export class NoStatus extends Error {
   readonly why:
-    /** Nothing listens there, it does not answer, or it is no server. */
+    /** Nothing listens at the address, the peer does not answer, or it is not a JWP server. */
     | 'unreachable'
-    /** The secret that was shown is not its own. */
+    /** The server rejected the secret. */
     | 'secret'
-    /** It wants TLS, or another certificate. */
+    /** The server requires TLS, or a different certificate. */
     | 'tls'
-    /** It seems to speak no TLS. */
+    /** The server does not seem to use TLS. */
     | 'no-tls'
-    /** Its certificate is signed by nobody that this side trusts. */
+    /** The server's certificate is not signed by a trusted CA. */
     | 'untrusted'
     /** No version of the protocol in common. */
     | 'version'

@@ -13,7 +13,10 @@ export type AskOperatorApi = (
   body: object | undefined,
 ) => Promise<{ readonly code: number; readonly text: string }>
 
-/** What a server allows an operator pass. The token behind the relay could do much more, such as take a backup. */
+/**
+ * Only the routes that a server allows with an operator pass. The relay's token could do much more, such as take a
+ * backup.
+ */
 const methodsByPath = new Map([
   ['/clients', ['GET']],
   ['/clients/show', ['GET']],
@@ -25,7 +28,7 @@ const methodsByPath = new Map([
   ['/groups', ['GET', 'POST']],
 ])
 
-/** As on a server. */
+/** The same limit as in a server's operator API. */
 const maxBodyBytes = 16_384
 
 type Answer = Awaited<ReturnType<AskOperatorApi>>
@@ -36,7 +39,7 @@ export class OperatorRelay {
     private readonly whyNoAccess: (request: IncomingMessage) => string | undefined,
   ) {}
 
-  /** False: not one of these routes. */
+  /** Handles the request, or returns false if its path is not a relayed route. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const methods = methodsByPath.get(request.url?.split('?', 1)[0] ?? '')
     if (methods === undefined) return false

@@ -13,7 +13,7 @@ const maxPasses = 1_000
 
 export class Passes {
   readonly #codes = new Map<string, { readonly untilMs: number; readonly scope: Scope }>()
-  /** Oldest first. */
+  /** The issued passes, oldest first. */
   readonly #passes = new Map<string, Scope>()
 
   constructor(private readonly codeLifeMs = usualCodeLifeMs) {}
@@ -25,7 +25,7 @@ export class Passes {
     return code
   }
 
-  /** Undefined: the code is unknown, used or expired. */
+  /** Exchanges a code for a pass. Returns undefined if the code is unknown, used or expired. */
   trade(code: string): string | undefined {
     const issued = this.#codes.get(code)
     this.#codes.delete(code)
@@ -36,7 +36,7 @@ export class Passes {
     return pass
   }
 
-  /** The operator token has been replaced. */
+  /** Revokes all codes and passes, when the operator token has been replaced. */
   withdraw(): void {
     this.#codes.clear()
     this.#passes.clear()

@@ -1,4 +1,4 @@
-/** Makes what pages are shown out of what the servers have said of themselves. Nothing in it is a secret. */
+/** Builds the live page's sample of the cluster from the servers' statuses. It contains no secrets. */
 import {
   isReservedTopic,
   type LogEntry,
@@ -9,7 +9,7 @@ import {
 } from '@jwp/protocol'
 import type { NetworkView, SilentServer } from './network-view.js'
 
-/** @param atMs when they were asked, in Unix milliseconds */
+/** @param atMs when the servers were polled, in Unix milliseconds */
 export function sampleOf(
   { servers, silent }: NetworkView,
   atMs: number,
@@ -35,7 +35,7 @@ export function sampleOf(
   }
 }
 
-/** Servers learn of a loss at different times, so any of them counts. */
+/** The servers that any server reports as lost, since they learn of a loss at different times. */
 function lostAmong(
   servers: readonly ServerStatus[],
   sampled: readonly SampledServer[],
@@ -68,7 +68,7 @@ function sampledServer(
     healed: search && {
       lost: names.get(search.lost) ?? nameIn(search.lost),
       tookMs: Math.round(search.tookMs),
-      // To a tenth of a second: the way of the answer differs from time to time, and would look like news.
+      // Round to 100 ms, or varying response latency would look like a change.
       atMs: Math.round((atMs - search.agoMs) / 100) * 100,
     },
   }
@@ -87,14 +87,14 @@ function silentServer(
   }
 }
 
-/** An id begins with the name. */
+/** Extracts the name from a server id, `name#incarnation`. */
 const nameIn = (id: ServerId): string => id.slice(0, id.lastIndexOf('#'))
 
-/** Of so many messages, the last ones, the topics are counted: at each look, while others wait for their messages. */
+/** Topics are counted over only this many recent entries, since each sample blocks deliveries while it counts. */
 const countedMessages = 200
 const shownTopics = 8
 
-/** Whose inbox gets how much is nobody's business, and stays out. */
+/** The most frequent topics in the recent log. Reserved topics, such as users' inboxes, are private and left out. */
 export function busiestTopics(
   entryAt: (index: number) => LogEntry | undefined,
   last: number,

@@ -1,4 +1,4 @@
-/** The tree as one server can see it: it knows itself, asks its neighbours, and the servers that they list. */
+/** Samples the tree from one server: takes its own status, then polls its neighbours and the servers that they list. */
 import type { Address } from '@jwp/protocol'
 import type { DialTls } from '@jwp/lines'
 import type { ServerCore } from '@jwp/server/core'
@@ -12,7 +12,7 @@ const everyMs = 1_000
 export interface ServerWatchNeeds {
   readonly self: () => Address
   readonly core: () => ServerCore
-  /** Undefined: plain. */
+  /** TLS settings, or undefined for plain TCP. */
   readonly tls: DialTls | undefined
 }
 
@@ -24,7 +24,10 @@ export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
       ? Promise.resolve(core().status())
       : lines.ask(target)
   }
-  /** Those that answered the last time: no server lists one that has just lost its parent. */
+  /**
+   * The servers that answered the last poll. They are polled again, since no server lists one that has just lost its
+   * parent.
+   */
   let known: readonly StatusTarget[] = []
   return new TreeWatch({
     everyMs,
@@ -37,7 +40,7 @@ export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
       const { answered, ...view } = await walkNetwork([self(), ...known], ask)
       const asked = new Set(known.map(({ host, port }) => `${host}:${port}`))
       known = answered
-      // One that only we remember has gone.
+      // Leave out a silent server that only our last poll knows of: it has left the cluster.
       const peers = new Set(
         core()
           .status()

@@ -1,6 +1,5 @@
 /**
- * A line to one server on which it can be asked again and again how it is: STATUS, first on a link of its own.
- * Questions may overlap; answers come in the order of the questions.
+ * A connection to one server for repeated STATUS requests. Requests may overlap, and responses arrive in request order.
  */
 import {
   fromWire,
@@ -17,7 +16,7 @@ import { isQueryResult, offersQueries, type QueryMessage } from './link-queries.
 import { NoStatus } from './no-status.js'
 import type { StatusTarget } from './walk-network.js'
 
-/** From the question to the answer. A server that is busy answers late; one that hangs, never. */
+/** The response timeout, which tells a hung server from a busy one. */
 const answerLimitMs = 2_000
 
 const tlsFailures = { handshake: 'no-tls', 'unknown-ca': 'untrusted' } as const
@@ -37,7 +36,7 @@ export class StatusLine {
   readonly #queries = new Map<number, Question<string>>()
   #queryCount = 0
   #takesQueries = false
-  /** Why nothing can be asked on this line any more. */
+  /** Why this connection has failed, if it has. */
   #failure: NoStatus | undefined
 
   constructor(target: StatusTarget, tls: DialTls | undefined) {
@@ -103,7 +102,7 @@ export class StatusLine {
     link.flush()
   }
 
-  /** @throws MalformedMessage for what is no message of ours. */
+  /** @throws MalformedMessage if this is not a server protocol message */
   #read(raw: unknown): void {
     if (isQueryResult(raw)) {
       const query = this.#queries.get(raw.id)

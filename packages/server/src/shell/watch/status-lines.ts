@@ -1,4 +1,7 @@
-/** Lines to all servers that a walk has met, kept open from walk to walk: looking often must not cost much. */
+/**
+ * A pool of status connections to the cluster's servers. They stay open between walks, so that frequent polling is
+ * cheap.
+ */
 import type { ServerStatus } from '@jwp/protocol'
 import type { DialTls } from '@jwp/lines'
 import { StatusLine } from './status-line.js'
@@ -7,10 +10,10 @@ import type { AskStatus, StatusTarget } from './walk-network.js'
 export class StatusLines {
   #lines = new Map<string, StatusLine>()
 
-  /** @param tls undefined: plain */
+  /** @param tls TLS settings, or undefined for plain TCP */
   constructor(private readonly tls?: DialTls) {}
 
-  /** A line that has failed is dialled anew. */
+  /** Fetches a server's status, and reconnects first if its connection has failed. */
   readonly ask: AskStatus = (target): Promise<ServerStatus> => {
     const key = keyOf(target)
     let line = this.#lines.get(key)

@@ -3,13 +3,13 @@ import { treeChange, type TreeSample } from '@jwp/protocol'
 
 export interface TreeWatchNeeds {
   readonly look: () => Promise<TreeSample>
-  /** From one look to the next, at least. */
+  /** The minimum interval between samples. */
   readonly everyMs: number
   /** Called when the last watcher has left. */
   readonly rest?: (() => void) | undefined
 }
 
-/** @param change as JSON: it is made once for all */
+/** @param change the change as JSON, encoded once for all watchers */
 type Watcher = (change: string) => void
 
 export class TreeWatch {
@@ -25,8 +25,8 @@ export class TreeWatch {
   }
 
   /**
-   * @param watcher gets the whole tree first, and then what is different
-   * @returns ends it
+   * @param watcher gets the whole tree first, and then the changes
+   * @returns a function that removes the watcher
    */
   follow(watcher: Watcher): () => void {
     this.#watchers.add(watcher)

@@ -1,11 +1,11 @@
 /**
- * Finds all servers of a network from one or a few of them: asks each for its status, then all servers that its
- * answer names. Answers carry the secrets of others only if the right one was shown.
+ * Discovers all servers of a cluster from one or a few: asks each for its status, and then the servers that the status
+ * lists. A status includes other servers' secrets only if the request had the right secret.
  */
 import { isLocalhost, isLoopbackHost, type Address, type ServerId, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView, SilentServer } from './network-view.js'
 
-/** The servers to ask, and the secrets to show them. */
+/** A server to poll, and its secret. */
 export interface StatusTarget {
   readonly host: string
   readonly port: number
@@ -17,11 +17,11 @@ export type AskStatus = (target: StatusTarget) => Promise<ServerStatus>
 export interface WalkResult extends NetworkView {
   /** Servers that answered: where the next walk may start. */
   readonly answered: readonly StatusTarget[]
-  /** Why each target of the start that failed did so. */
+  /** The errors of the starting targets that failed. */
   readonly failures: readonly unknown[]
 }
 
-/** Asks all servers of a level at once; resolves when no new one is named. Never rejects. */
+/** Walks breadth-first, polling each level concurrently, until no new server is listed. Never rejects. */
 export async function walkNetwork(start: readonly StatusTarget[], ask: AskStatus): Promise<WalkResult> {
   const asked = new Set<string>()
   const servers = new Map<ServerId, ServerStatus>()
@@ -60,7 +60,7 @@ export async function walkNetwork(start: readonly StatusTarget[], ask: AskStatus
 
 interface Candidate {
   readonly target: StatusTarget
-  /** Set for a child that its parent named: then its silence is worth drawing there. */
+  /** Set for a child that its parent listed, so that it can be shown under that parent even if it does not answer. */
   readonly id: ServerId | undefined
 }
 
@@ -80,7 +80,7 @@ function namedBy(status: ServerStatus, asked: StatusTarget): Candidate[] {
   }))
 }
 
-/** All names of this machine are one place. */
+/** Treats all names for localhost as the same host. */
 const keyOf = ({ host, port }: StatusTarget) =>
   `${isLocalhost(host) ? 'localhost' : host.toLowerCase()}:${port}`
 

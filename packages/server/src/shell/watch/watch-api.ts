@@ -1,6 +1,6 @@
 /**
- * What the live page asks for: the tree as server-sent events, a pass for a code, and, where it may do something to the
- * servers, that.
+ * The live page's API: streams the tree as server-sent events, exchanges codes for passes, and performs actions on
+ * servers where that is allowed.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { visibleJson } from '@jwp/protocol'
@@ -17,17 +17,17 @@ const maxBodyBytes = 1_024
 export interface WatchApiNeeds {
   readonly watch: TreeWatch
   readonly passes: Passes
-  /** Undefined: who may see the tree never changes. */
+  /** Ends streams whose access is revoked. Absent if access rights never change. */
   readonly feeds?: Pick<OpenFeeds, 'add'>
-  /** Why this request may ask nothing here. */
+  /** Why the request's host name or origin is not allowed. */
   readonly whyForeign: (request: IncomingMessage) => string | undefined
-  /** Why it may not see the tree without a pass. */
+  /** Why the request may not see the tree without a pass. */
   readonly whyNoAccess: (request: IncomingMessage) => string | undefined
-  /** Why it gets no code. */
+  /** Why the request may not obtain a code. */
   readonly whyNoCode: (request: IncomingMessage) => string | undefined
-  /** There is no room for one more reader. */
+  /** Why the connection limit refuses another reader. */
   readonly whyFull: (request: IncomingMessage, response: ServerResponse) => string | undefined
-  /** Does something to a server, and resolves with why not. Undefined: the page can only look. */
+  /** Performs an action on a server, and resolves with an error message if it fails. Absent: the page is read-only. */
   readonly act?: ((does: string, name: string) => Promise<string | undefined>) | undefined
 }
 
@@ -36,7 +36,7 @@ type Answer = readonly [code: number, value: object]
 export class WatchApi {
   constructor(private readonly needs: WatchApiNeeds) {}
 
-  /** False: not one of these routes. */
+  /** Handles the request, or returns false if its path is not one of the live page's routes. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const path = request.url?.split('?', 1)[0] ?? ''
     if (!['/tree/events', '/tree/pass', '/tree/code', '/tree/act'].includes(path)) return false
@@ -77,7 +77,7 @@ export class WatchApi {
         return
       }
       if (isBehind) {
-        // What it has missed is in the whole tree, which comes first.
+        // The page has missed changes, so subscribe again, which sends the whole tree first.
         isBehind = false
         unfollow()
         unfollow = watch.follow(write)
@@ -114,15 +114,15 @@ export class WatchApi {
 }
 
 /**
- * Who may see the tree of a server without a pass. One with a token does not trust loopback: a local proxy
- * would forward any client's requests.
+ * Why this request may not see the tree without a pass. A server with a token does not trust loopback, since a local
+ * proxy would forward any client's requests.
  */
 export function whyNoTree(request: IncomingMessage, access: HttpAccessOptions): string | undefined {
   if (access.token !== undefined && bearerOf(request) === undefined) return 'this server requires its token'
   return whyNoAccess(request, access)
 }
 
-/** Undefined: it is not an object, or too long. */
+/** The parsed JSON body, or undefined if it is too long or not an object. */
 async function bodyOf(request: IncomingMessage): Promise<Record<string, unknown> | undefined> {
   try {
     const text = await readBody(request, maxBodyBytes)

@@ -24,7 +24,7 @@ function decoded(text: string): string | undefined {
   try {
     return decodeURIComponent(levels.join(''))
   } catch {
-    // A partial character would change the topic.
+    // Reject invalid encodings: replacing a partial character would change the topic.
     return undefined
   }
 }

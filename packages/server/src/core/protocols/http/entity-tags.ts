@@ -10,7 +10,7 @@ export interface ConditionHeaders {
 
 export const entityTagOf = (timestamp: Timestamp): string => `"${cursorAt(timestamp)}"`
 
-/** Shells drop the quotes, and a proxy that compresses the response adds `W/`. Either still names one message. */
+/** Parses entity tags leniently: command shells drop the quotes, and a proxy that compresses the response adds `W/`. */
 const tagsIn = (header: string): string[] =>
   header.split(',').map((tag) => tag.trim().replace(/^(?:W\/)?"(.*)"$/, '$1'))
 

@@ -1,6 +1,7 @@
 /**
- * One stream of server-sent events, without I/O. The subscriber cannot speak, so this acts for it: it logs in, subscribes,
- * drops duplicates, and keeps the subscriber's last event id at a position from which any server can continue.
+ * One stream of server-sent events, without I/O. The subscriber cannot send commands, so the session logs in and
+ * subscribes on its behalf, drops duplicates, and keeps the last event id at a position from which any server can
+ * continue.
  */
 import {
   publisherOf,
@@ -21,11 +22,11 @@ import { loginCommand, subscribeCommand, type HttpLogin } from './http-commands.
 
 export interface EventRequest {
   readonly credentials: HttpLogin['credentials']
-  /** Empty: broadcasts. */
+  /** The topic filters. If empty, the stream carries broadcasts. */
   readonly filters: readonly string[]
   /** History to send first. */
   readonly from: ReplayStart | undefined
-  /** From `Last-Event-ID`, with the log that leads there and a fresh token. */
+  /** The position from `Last-Event-ID`, with the lineage up to it and a fresh session token. */
   readonly resume:
     { readonly cursor: EventCursor; readonly lineage: Lineage; readonly session: SessionToken } | undefined
 }
@@ -34,7 +35,7 @@ export interface EventSessionOutput {
   toServer(command: Decoded<Command>): void
   /** Text of the stream. The first call accepts the request. */
   write(text: string): void
-  /** Before anything was written: the server's reason to reject the request. */
+  /** Rejects the request with the server's reason. Called only before the first `write`. */
   reject(command: ServerCommand): void
   end(): void
 }
@@ -55,7 +56,7 @@ export class EventSession {
   readonly #numbers = new Map<PublisherId, number>()
   /** `#numbers` at the last truncation of the log: these messages may come again at other positions. */
   #beforeTruncation = new Map<PublisherId, number>()
-  /** Written before the previous heartbeat. */
+  /** The position written by the previous heartbeat, which the next heartbeat confirms. */
   #written: LogPosition | undefined
 
   constructor(
@@ -99,7 +100,7 @@ export class EventSession {
 
   /** @param json the message as one line */
   message({ epoch, index, publisher, n, past }: LinePosition, json: string): void {
-    // Before the subscription holds, a user's durable subscriptions may already deliver.
+    // A user's durable subscriptions may deliver before the subscription is confirmed.
     if (!this.#isOpen) this.#open()
     const { pending } = this.#cursor
     if (past !== undefined) {
@@ -155,9 +156,9 @@ export class EventSession {
     const { filters, from, resume } = this.request
     if (resume === undefined) this.#cursor = { ...this.#cursor, ...at }
     if (filters.length === 0) return this.#open()
-    // Forbidden filters are named right after the login: if PONG comes first, there are none.
+    // The server reports forbidden filters right after the login, so if PONG comes first, there are none.
     if (!this.#beginsWithPast) return this.output.toServer({ type: 'ping' })
-    // With the position, history ends where it ended for the first server that was asked.
+    // On resumption, pass the position, so that the replay ends at the same index as on the first server.
     const { epoch, index } = this.#cursor
     this.#subscribe(resume === undefined ? from : { ...from, epoch, index })
   }
@@ -178,7 +179,8 @@ export class EventSession {
     this.#open()
     const { missed, index: to } = answer
     if (missed === undefined || this.request.resume === undefined) return this.#tellIncomplete(answer)
-    // They were published after its position. All retained messages follow.
+    // The missed messages were published after the subscriber's position: report a gap, and resend all retained
+    // messages.
     const { index, pending } = this.#cursor
     this.#cursor = { ...this.#cursor, pending: pending && { ...pending, retainedUpTo: 0 } }
     this.output.write(sse.gap({ command: 'GAP', from: index + 1, to, missed, lineage: [] }, this.#cursor))
@@ -225,7 +227,7 @@ export class EventSession {
     if (this.#advance({ epoch, index }, mayGoBack)) this.output.write(sse.position(this.#cursor))
   }
 
-  /** False: the subscriber has been there, though this server may not have known it. */
+  /** Moves the cursor. Returns false if the subscriber has already reached this position, perhaps on another server. */
   #advance({ epoch, index }: LogPosition, mayGoBack = false): boolean {
     const { pending, ...last } = this.#cursor
     if (!mayGoBack && epoch === last.epoch && index <= last.index) return false

@@ -5,7 +5,7 @@ import { InvalidCommand } from '../../broker/common/invalid-command.js'
 import { attempt, filtersOf } from '../arguments.js'
 import { valuesIn } from './address-query.js'
 
-/** Ignoring one of these would answer with another page than the one that was meant. */
+/** Mistaken parameter names and their corrections. Ignoring them would silently return the wrong page. */
 const mistaken = {
   cursor: 'before or after',
   from: 'after',
@@ -15,7 +15,7 @@ const mistaken = {
   topics: 'topic',
 }
 
-/** A string is an error message. Undefined: invalid percent-encoding. */
+/** @returns the command, an error message, or undefined for invalid percent-encoding */
 export function historyRequestOf(address: string): CommandOf<'history'> | string | undefined {
   const [topics, befores, afters, limits] = ['topic', 'before', 'after', 'limit'].map((name) =>
     valuesIn(address, name),
@@ -38,7 +38,7 @@ export function historyRequestOf(address: string): CommandOf<'history'> | string
   return { type: 'history', id: 0, filters, broadcasts: filters.length === 0, before, after, limit }
 }
 
-/** A relative reference, so that it also holds behind a proxy with a sub-path. */
+/** The link to the next page. It is relative, so that it also works behind a proxy with a sub-path. */
 export function nextPageQuery({ filters, after, limit }: CommandOf<'history'>, cursor: string): string {
   const pairs = [
     ...filters.map((filter) => `topic=${encodeURIComponent(filter)}`),
@@ -48,7 +48,7 @@ export function nextPageQuery({ filters, after, limit }: CommandOf<'history'>, c
   return `?${pairs.join('&')}`
 }
 
-/** A cursor starts with a letter. @throws InvalidCommand */
+/** Parses a page bound: a cursor, which starts with a letter, or a time. @throws InvalidCommand */
 function boundOf(text: string | undefined): string | number | undefined {
   if (text === undefined || /^[a-z]/i.test(text)) return text
   if (/^\d{10}$/.test(text))

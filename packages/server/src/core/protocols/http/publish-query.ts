@@ -17,7 +17,7 @@ export function publishOptionsOf(
   const retain = valuesIn(url, 'retain')?.[0]
   if (retain !== undefined && !['', 'true', 'false'].includes(retain)) return 'retain must be true or false'
   const isRetained = retain !== undefined && retain !== 'false'
-  // Ignoring it would turn a compare-and-set into a plain write.
+  // Ignoring `ifLast` would turn a compare-and-set into a plain write.
   if (valuesIn(url, 'ifLast')?.length !== 0)
     return 'ifLast is not available over HTTP: use the header If-Match'
   if (valuesIn(url, 'expirySeconds')?.length !== 0) return 'over HTTP, expirySeconds is named expiry'

@@ -73,7 +73,7 @@ export const sseMessages = encodeOnce(({ run, first, past }: MessageBatch, platf
   }))
 })
 
-/** Undefined: no server wrote this id. */
+/** Returns undefined if the id is not in the format that servers write. */
 export function parseEventId(id: string): EventCursor | undefined {
   const [, index, replayed, retained, name] = /^(\d{1,15})(?:\.(\d{1,15})\.(\d{1,15}))? (.+)$/.exec(id) ?? []
   if (name === undefined) return undefined

@@ -36,7 +36,7 @@ export function newSecretOf({ newSecret }: Fields): string {
   return secret
 }
 
-/** The subscription is to outlive the connection. @throws InvalidCommand */
+/** Whether the subscription should outlive the connection. @throws InvalidCommand */
 export function isDurable({ durable }: Fields): boolean {
   if (durable !== undefined && durable !== null && typeof durable !== 'boolean')
     throw new InvalidCommand('durable must be true or false')

@@ -183,7 +183,7 @@ function messageOf(
   }
 }
 
-/** A name of another type becomes the empty one, which no user has. */
+/** The user name in a publish. A non-string becomes the empty string, which matches no user. */
 const senderOf = ({ username }: Fields): string | undefined =>
   username === undefined || username === null ? undefined : typeof username === 'string' ? username : ''
 

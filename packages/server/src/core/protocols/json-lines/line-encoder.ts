@@ -34,7 +34,7 @@ function addLines(chunks: Uint8Array[], batch: MessageBatch, platform: Platform)
 }
 
 const maxReplayEndings = 1_024
-/** By topic. A replay of interleaved topics needs one for every message. */
+/** Cached line endings by topic. A replay of interleaved topics needs one for every message. */
 const replayEndings = new Map<string | undefined, Uint8Array>()
 
 function endingOf({ run: { topic }, past }: MessageBatch, platform: Platform): Uint8Array {

@@ -9,7 +9,7 @@ import type { ClientFeatures } from '../../broker/common/client-state.js'
 import { credentialsOf, filtersOf, type Fields } from '../arguments.js'
 import { cursorsOf, isCount, isObject } from './command-shapes.js'
 
-/** @throws InvalidCommand: a line of a wrong shape must not cost a hash */
+/** Validates all fields first, so that a malformed login costs no password hash. @throws InvalidCommand */
 export function loginRequestOf(fields: Fields, hasCertificate = false): LoginRequest {
   const { username, secret, token } = credentialsOf(fields, hasCertificate)
   const features = featuresOf(fields['features'] ?? [])
@@ -58,7 +58,7 @@ export function featuresOf(asked: unknown): ClientFeatures {
   }
 }
 
-/** A malformed age allows no cached answer. */
+/** The maximum age of a cached authentication result. A malformed value becomes 0, which bypasses the cache. */
 const maxAgeOf = ({ maxAgeMs }: Fields): number | undefined =>
   maxAgeMs === undefined || isCount(maxAgeMs) ? maxAgeMs : 0
 
@@ -86,7 +86,7 @@ function ackLevelOf(fields: Fields): AckLevel {
 }
 
 /**
- * The holder of the session; empty: the client does not say.
+ * Identifies the program that uses the session; empty if the client sends none.
  * @throws InvalidCommand
  */
 function holderOf(fields: Fields): string {
@@ -104,7 +104,7 @@ function placedUpToOf({ placedUpTo }: Fields): number | undefined {
   return placedUpTo
 }
 
-/** The device of the user that logs in; empty: the client does not say. @throws InvalidCommand */
+/** The name of the user's device; empty if the client sends none. @throws InvalidCommand */
 function deviceOf({ device }: Fields): string {
   if (device === undefined || device === null) return ''
   const whyNot = whyNoDevice(device)

@@ -1,4 +1,7 @@
-/** From a login to CONNACK: logs the connection, waits for the previous holder, and publishes its will. */
+/**
+ * The steps from login to CONNACK: logs the connection, waits for the session's previous connection to end, and
+ * publishes that connection's will.
+ */
 import { noWait, sessionKeyOf, type Holder, type WillRow } from '../../broker/services.js'
 import type { ClientState, Member } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
@@ -14,10 +17,10 @@ export class Connecting implements Holder {
   readonly expiryMs: number
   stamp = 0
   will: WillRow | undefined
-  /** Why its will is dropped. Unless an ACL denies it, the client is admitted, as Mosquitto would. */
+  /** Why this connection's will was dropped. Unless an ACL denies the will, the client is admitted, as in Mosquitto. */
   willRejection: Rejection | undefined
   isPresent = false
-  /** While it waits for the previous holder. */
+  /** The deadline of the wait for the session's previous connection; undefined when not waiting. */
   deadlineMs: number | undefined
   #pending = noWait
   #lossTest: (() => boolean | undefined) | undefined
@@ -39,13 +42,13 @@ export class Connecting implements Holder {
     return this.expiryMs > 0
   }
 
-  /** As the log shows it to operators. */
+  /** The session's identity, as logged for operators. */
   get identity(): { username: string; clientId: string; expiryMs: number } {
     const { member, expiryMs } = this
     return { username: member.username, clientId: this.needs.connectionLog.idOf(this.client)!, expiryMs }
   }
 
-  /** Its entry has been applied. */
+  /** Whether this connection's `connect` entry has been applied. */
   get isLogged(): boolean {
     return this.#step !== 'logging'
   }
@@ -55,13 +58,13 @@ export class Connecting implements Holder {
     return info === undefined ? this.#log(this.packet.cleanStart) : { reason: reasons.unavailable, info }
   }
 
-  /** @returns true: CONNACK may leave */
+  /** @returns whether CONNACK may be sent */
   advance(): boolean {
     const { admission, persistent, sessionOperations, time } = this.needs
     if (this.#pending.n > sessionOperations.committed) return false
     const row = persistent.sessions.get(this.key)
     if (row?.stamp !== this.stamp || row.endedAt !== undefined) {
-      // This server had not yet applied a connection with a higher stamp.
+      // This server had not yet applied a connection with a higher stamp, so log again with a new stamp.
       this.#log(this.packet.cleanStart)
       return false
     }
@@ -74,15 +77,15 @@ export class Connecting implements Holder {
     const hasLostOwn = (this.#lossTest ??= admission.lossTest(this.client, this.key))()
     const hasLost = hasLostOwn === false ? this.needs.groupReports.hasMissedFor(this.key) : hasLostOwn
     if (hasLost === undefined) return false
-    // It holds readers of the history, and this object lives as long as the connection.
+    // Release the test, which holds history readers, since this object lives as long as the connection.
     this.#lossTest = undefined
-    // Session Present = 0 reveals the loss.
+    // Start a clean session, so that Session Present = 0 tells the client that it has lost messages.
     if (hasLost) {
       this.needs.overflows.add(this.member.username, this.clientId)
       this.#log(true)
     } else {
       this.#step = 'wills'
-      // So that "offline" cannot overwrite what this connection publishes.
+      // Publish pending wills first, so that an "offline" will cannot overwrite what this connection publishes.
       for (const [, will] of persistent.all(this.key, 'w'))
         if (will.dueAt !== undefined) this.#pending = this.needs.publishing.publishWill(will)
     }
@@ -100,7 +103,7 @@ export class Connecting implements Holder {
         publishing.acceptWill(member, message, isPersistent ? 1_000 * will.delaySeconds : 0),
       )
     const isRejected = accepted !== undefined && 'reason' in accepted
-    // Every bridge has a will for its state, which its operator may not know of.
+    // Do not refuse a bridge for its state will: every bridge sets one, and its operator may not know of it.
     const isForbidden = isRejected && accepted.reason === reasons.notAuthorized && !isBridgeState(will!.topic)
     if (isForbidden && this.stamp === 0)
       return { ...accepted, info: `the will was refused: ${accepted.info}` }

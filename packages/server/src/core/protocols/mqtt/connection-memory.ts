@@ -4,25 +4,25 @@ import type { ClientState } from '../../broker/common/client-state.js'
 import { reasons, type ClientPacket } from './packets.js'
 import type { Rejection } from './refusals.js'
 
-/** Before CONNACK a connection may have no user, so addresses share this. */
+/** Memory for packets that arrive before CONNACK. It is shared out by address, since there may be no user yet. */
 const beforeConnackBytes = 8_388_608
-/** So much needs no room, so that a usual client is not refused. */
+/** Each connection's first bytes are exempt from the limits, so that an ordinary client is never refused. */
 const firstBytes = 4_096
 
 export class ConnectionMemory {
-  /** As the shell has reported it. */
+  /** The heap that the client's topic aliases take, as reported by the shell. */
   aliasBytes = 0
   #countedAliasBytes = 0
   #earlyBytes = 0
 
-  /** @param beforeConnack of all connections, by address */
+  /** @param beforeConnack the memory that all connections use before CONNACK, by address */
   constructor(
     private readonly needs: ClientServices,
     private readonly client: ClientState,
     private readonly beforeConnack: Usage,
   ) {}
 
-  /** For CONNECT, and each packet that waits for CONNACK. */
+  /** Reserves memory for CONNECT, or for a packet that waits for CONNACK. */
   hold(packet: ClientPacket): Rejection | undefined {
     return this.#take(bytesOf(packet))
   }
@@ -43,13 +43,15 @@ export class ConnectionMemory {
     return undefined
   }
 
-  /** At CONNACK, or at the end. */
+  /** Releases the reserved memory, at CONNACK or when the connection ends. */
   release(): void {
     this.beforeConnack.add(this.client.addressGroup ?? '', -beyondFirst(this.#earlyBytes))
     this.#earlyBytes = 0
   }
 
-  /** After the login. MQTT cannot refuse an alias, only close the connection. */
+  /**
+   * Charges the topic aliases to the logged-in user's quota. MQTT cannot refuse an alias, only close the connection.
+   */
   countAliases(): Rejection | undefined {
     const more = this.aliasBytes - this.#countedAliasBytes
     if (more === 0) return undefined

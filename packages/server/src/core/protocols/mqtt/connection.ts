@@ -37,12 +37,12 @@ import { appended } from '../../base/appended.js'
  */
 const receiveMaximum = 1_024
 const connectWithinMs = 10_000
-/** Logins queue under load. */
+/** The timeout for CONNACK. It is long because logins queue under load. */
 const acceptWithinMs = 60_000
-/** Reading pauses beyond so many deferred packets, or if one has a payload. */
+/** Reading pauses when more packets than this are deferred, or if one has a payload. */
 const maxDeferred = 64
 
-/** Of the acknowledgements, only PUBREL. */
+/** A packet that must be handled in order. Among the acknowledgements, that is only PUBREL. */
 type Request = Acknowledgement | Extract<ClientPacket, { type: 'publish' | 'subscribe' | 'unsubscribe' }>
 
 export class Connection {
@@ -60,7 +60,7 @@ export class Connection {
   readonly #deferred = new Fifo<Request>()
   #hasDeferredPayload = false
   #hasAliases = false
-  /** Its socket has closed before CONNACK. */
+  /** The socket closed before CONNACK, but the client's pipelined packets are still to be handled. */
   #isLingering = false
   #login: QueuedLogin | undefined
   #unknownName: string | undefined
@@ -72,9 +72,9 @@ export class Connection {
   /** Packets written since the socket became full. */
   #unread = 0
   readonly backlog: InputBacklog
-  /** It has logged in, and waits for the input of the connection that it will take over. */
+  /** The client has logged in, and waits until the connection that it takes over has no pending input. */
   #isQueued = false
-  /** Something other than its own messages has happened since `advance`, or its session waits. */
+  /** Whether `advance` must run the session: something other than a publish has happened, or the session is waiting. */
   isSessionDue = true
 
   /** @param isSessionBusy whether a connection to this server holds that session, and has input waiting */
@@ -94,17 +94,20 @@ export class Connection {
     return this.#isOver
   }
 
-  /** A client that has closed its socket leaves by itself, once its last packets are handled. */
+  /**
+   * Whether a drain may close this connection. One whose client has closed its socket ends by itself, after its last
+   * packets.
+   */
   get isDrainable(): boolean {
     return this.session !== undefined && !(this.backlog.isEnding && this.backlog.delaysClose())
   }
 
-  /** False: packets that all subscribers share may exceed its limit. */
+  /** Whether the client has no Maximum Packet Size, and so can be sent the packets that all subscribers share. */
   get takesAnySize(): boolean {
     return this.#connect?.maximumPacketSize === undefined
   }
 
-  /** When it is closed unless the client sends something. */
+  /** When the connection times out unless the client sends something. */
   get timeoutMs(): number {
     const { openedMs, heardMs } = this.client
     if (this.session === undefined)
@@ -131,7 +134,7 @@ export class Connection {
     else this.close(this.#connect && { reason: reasons.unavailable, info: 'the cluster did not answer' })
   }
 
-  /** Undefined before CONNACK. */
+  /** The connection's details for operators; undefined before CONNACK. */
   get view(): ClientView | undefined {
     const { session, connecting } = this
     if (session === undefined) return undefined
@@ -183,22 +186,22 @@ export class Connection {
     }
   }
 
-  /** The broker's answers and notices. */
+  /** Handles the broker's answers and notices. */
   handle(event: ClientEvent): void {
     if (this.#isOver) return
     if (event.type === 'logged-in') {
       this.#leaveQueue()
-      // Without a member, a redirect follows.
+      // A client without `member` was not admitted here, and is about to be redirected.
       if (this.client.member !== undefined) this.#loggedIn()
     } else if (event.type === 'unsubscribed')
-      // The ACLs filter each message, and may allow it again later.
+      // Keep the denied filters: the ACLs are checked for each message, and may allow them again later.
       this.needs.topicReaders.add(this.client.id, event.filters)
     else if (event.type === 'jobs-missed' || (event.type === 'gap' && this.session?.misses(event) === true))
       this.#endForLoss()
     else if (event.type === 'redirected') this.#tellUnavailable('use another server')
     else if (event.type === 'refused') {
       const { code, info } = event
-      // A will is a message of its user, who may publish no more.
+      // Drop the will, because its user may no longer publish.
       if (code === 'banned' || code === 'account-deleted' || code === 'name-taken') this.#keepsWill = false
       const isBadLogin = code === 'malformed' && this.session === undefined
       this.#tell({ reason: isBadLogin ? reasons.badCredentials : reasonFor(code), info }, code)
@@ -206,9 +209,9 @@ export class Connection {
   }
 
   /**
-   * Sends what is due.
-   * @param isIsolated a persistent session gets no acknowledgements
-   * @returns whether it must be called again after the next turn, or the one entry that it waits for
+   * Sends the packets that are due.
+   * @param isIsolated this server is cut off, so a persistent session gets no acknowledgements
+   * @returns whether to call again after the next turn, or the one entry whose commit the connection waits for
    */
   advance(isIsolated: boolean): boolean | PendingEntry {
     const { sessionOperations, readFlow, streams, outbox } = this.needs
@@ -220,7 +223,8 @@ export class Connection {
     if (this.isSessionDue) {
       const isWaiting = session.advance() || this.#deferred.length > 0
       packets = takeCommitted(session.outgoing, committed, undefined)
-      // This turn's packets are held until it ends, so they count until the next one, unless they are few.
+      // Packets stay in memory until the turn ends, so they count against the quota until the next one, unless they are
+      // few.
       const leaving = packets !== undefined && packets.length > leastWindow ? packets.length : 0
       session.queueing.account(leaving)
       this.isSessionDue = isWaiting || session.outgoing.length + leaving > 0
@@ -288,7 +292,7 @@ export class Connection {
     sessionOperations.add({ does: 'end', key, stamp, expiryMs, keepsWill, reason: reasonOf(departure) })
   }
 
-  /** Continues its login, and runs the requests that may run now. */
+  /** Continues the login, and runs the deferred requests that are ready. */
   #prepare(): void {
     if (this.#isQueued && !this.#isOver) this.#begin(this.connecting!)
     if (!this.#isOver && !this.#isQueued && this.session === undefined && this.connecting?.advance() === true)
@@ -326,7 +330,7 @@ export class Connection {
   #logIn(packet: Connect): void {
     const { clients, readFlow, options } = this.needs
     const { version, clientId, cleanStart, username = '', password } = packet
-    // In version 5, only its will gives a bridge away.
+    // In MQTT 5, a bridge can be recognised only by its will's topic.
     const isBridge = packet.isBridge ?? isBridgeState(packet.will?.topic ?? '')
     this.#connect = { ...packet, password: undefined, isBridge }
     this.client.heldBytes = heapCosts.mqttConnection + textBytes(username)
@@ -360,7 +364,7 @@ export class Connection {
     this.logins.add(this.#login)
   }
 
-  /** The client's own, or an assigned one. */
+  /** The client id from CONNECT, or a generated one if that was empty. */
   get #clientId(): string {
     return this.#connect!.clientId || `jwp-${this.client.freshToken.slice(0, 19)}`
   }
@@ -385,7 +389,7 @@ export class Connection {
 
   #begin(connecting: Connecting): void {
     this.#isQueued = this.isSessionBusy(connecting.key)
-    // The other connection's input can run out without an event.
+    // Poll, because no event signals that the other connection's input has run out.
     connecting.deadlineMs = this.#isQueued ? this.needs.time.nowMs : undefined
     const rejection = this.#isQueued ? undefined : connecting.begin()
     if (rejection !== undefined) this.close(rejection)
@@ -394,7 +398,7 @@ export class Connection {
   #accept(connecting: Connecting): void {
     const packet = this.#connect!
     const { expiryMs, clientId, isPresent, willRejection } = connecting
-    // Other sessions may have brought their stored subscriptions since this one logged in.
+    // Check the quota again: the user's other sessions may have loaded their stored subscriptions since this login.
     const isTakeover = this.needs.connectionUsage.hasTakenOver(this.client.id)
     const info =
       isPresent && !isTakeover
@@ -403,7 +407,7 @@ export class Connection {
     if (info !== undefined) return this.close({ reason: reasons.unavailable, info })
     const { maxKeepAliveMs } = this.needs.options.limits
     const asked = packet.keepAliveSeconds
-    // Version 3.1.1 cannot be told.
+    // MQTT 3.1.1 has no Server Keep Alive, so the limit applies only to version 5.
     const most = packet.version === 5 ? Math.ceil(maxKeepAliveMs / 1_000) : 0
     this.#keepAliveSeconds = most > 0 && (asked === 0 || asked > most) ? most : asked
     this.#send({
@@ -506,7 +510,8 @@ export class Connection {
     const most = this.#connect!.version === 5 ? receiveMaximum : Infinity
     const noReceipt = packet.qos === 2 ? this.#receiving!.whyNoReceipt(packet.id, most) : undefined
     if (noReceipt !== undefined) return this.close(noReceipt)
-    // A bridge may publish before it subscribes, and must not get that back either.
+    // Tag the message with its session for No Local. A bridge always needs the tag, since it may publish before it
+    // subscribes.
     const isNamed = subscriptions.noLocal > 0 || this.#connect!.isBridge === true
     const rejection = this.#receiving!.publish(packet, isNamed)
     if (rejection !== undefined) this.drops.add(this.connecting!, 'a message', packet.topic, rejection)

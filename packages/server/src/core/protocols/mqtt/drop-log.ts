@@ -4,7 +4,9 @@ import type { ClientOutput } from '../../broker/common/client-outbox.js'
 import { isBridgeState } from './receiving.js'
 import type { Rejection } from './refusals.js'
 
-/** Every bridge has a state, which its operator may not want. */
+/**
+ * Dropped bridge state messages are logged rarely: every bridge sends them, even if its operator does not want them.
+ */
 const bridgeStatesEveryMs = 3_600_000
 
 export class DropLog {

@@ -34,7 +34,7 @@ export class Fifo<Item> {
     return undefined
   }
 
-  /** Counted from the first. */
+  /** The item at this offset from the front. */
   at(position: number): Item | undefined {
     return position === 0 ? this.first : this.#rest?.[this.#head + position - 1]
   }

@@ -5,9 +5,9 @@
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
 
-/** A slowed client is read in steps, so its input has run out only this long after the last pause. */
+/** A throttled client is read in bursts, so its input counts as exhausted only this long after the last pause. */
 const calmMs = 500
-/** How long a close waits for the input of a client that has closed its socket, and of one that may send for ever. */
+/** How long a close waits for pending input: if the client has closed its socket, and if it is still connected. */
 const [maxWaitMs, maxLiveWaitMs] = [60_000, 5_000]
 
 export class InputBacklog {

@@ -1,6 +1,6 @@
 /**
- * A map in which most connections have at most one entry. It needs no `Map` for that, which takes 184 bytes and two
- * cache misses. Entries that are added during an iteration may be missed.
+ * A map optimised for at most one entry, which is what most connections need. It then allocates no `Map`, which takes
+ * 184 bytes and two cache misses. Entries that are added during an iteration may be missed.
  */
 export class LazyMap<Key, Value> {
   size = 0

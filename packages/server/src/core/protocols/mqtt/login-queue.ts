@@ -3,7 +3,9 @@
  * prompt retry, which MQTT devices do not make. Addresses take turns, so that one fleet does not delay the others.
  */
 
-/** Both are well below the limits of the login guard and the hashing queue, which other protocols share. */
+/**
+ * Limits on concurrent logins, well below those of the login guard and the hashing queue, which other protocols share.
+ */
 const maxRunning = 64
 const maxRunningPerAddress = 32
 
@@ -14,7 +16,7 @@ export interface QueuedLogin {
 
 export class LoginQueue {
   readonly #running = new Set<QueuedLogin>()
-  /** The address whose turn is next comes first. */
+  /** The waiting logins by address, in round-robin order. */
   readonly #waiting = new Map<string, Set<QueuedLogin>>()
 
   add(login: QueuedLogin): void {
@@ -23,14 +25,14 @@ export class LoginQueue {
     else this.#waiting.set(address, (this.#waiting.get(address) ?? new Set<QueuedLogin>()).add(login))
   }
 
-  /** It is decided, or its client has left. */
+  /** Call when the login is decided, or its client has left. */
   remove(login: QueuedLogin): void {
     this.#running.delete(login)
     const logins = this.#waiting.get(login.address)
     if (logins?.delete(login) === true && logins.size === 0) this.#waiting.delete(login.address)
   }
 
-  /** Starts as many as there is room for. */
+  /** Starts as many waiting logins as the limits allow. */
   advance(): void {
     // An address that is set again moves to the end, and is visited again.
     for (const [address, logins] of this.#waiting) {

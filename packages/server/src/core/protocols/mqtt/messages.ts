@@ -21,7 +21,7 @@ export interface Stored {
   readonly topic: string
   readonly payload: Uint8Array
   readonly qos: QoS
-  /** It was published with the retain flag. */
+  /** Whether the message was published with the retain flag. */
   readonly isRetained: boolean
   readonly properties: Uint8Array | undefined
   readonly expiresUnixMs: number | undefined
@@ -97,7 +97,7 @@ export const expirySecondsOf = (
   return leftMs <= 0 ? -1 : Math.min(lifetimeSeconds, Math.ceil(leftMs / 1_000))
 }
 
-/** It is only for clients that are connected when it is published. */
+/** Whether the message is only for clients that are connected when it is published. */
 export const isLiveOnly = ({ qos, lifetimeSeconds }: Stored): boolean => qos === 0 || lifetimeSeconds === 0
 
 /** FNV-1a of topic and payload. */

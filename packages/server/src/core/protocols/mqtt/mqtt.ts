@@ -25,7 +25,10 @@ import { appended } from '../../base/appended.js'
 /** A sweep that is later than this follows a stall. */
 const stallMs = 500
 
-/** Each then reads its backlog. After a failover thousands are ready at once, and one turn for all would miss heartbeats. */
+/**
+ * Limits CONNACKs per turn, since each session then reads its backlog. After a failover thousands are ready at once,
+ * and one turn for all would miss heartbeats.
+ */
 const maxAcceptedPerTurn = 128
 
 const isBatch = (event: StreamItem): event is MessageBatch => event.run !== undefined
@@ -33,27 +36,30 @@ const isBatch = (event: StreamItem): event is MessageBatch => event.run !== unde
 export class Mqtt implements Adapter {
   readonly #needs: MqttNeeds
   readonly #connections = new Map<ClientId, Connection>()
-  /** Nearly always one. The arrays are replaced, not changed. */
+  /** Connections by session key, nearly always one each. The arrays are replaced, never modified. */
   readonly #byKey = new Map<string, readonly Connection[]>()
-  /** Those with something to send or to wait for. */
+  /** The connections that have something to send or to wait for. */
   readonly #active = new Set<Connection>()
-  /** Those that wait only for the commit of the entry with this number. A fleet has thousands, in every turn. */
+  /**
+   * The connections that wait only for a commit, with the awaited entry's number. They are not visited in each turn,
+   * since a fleet has thousands.
+   */
   readonly #parked = new Map<Connection, number>()
-  /** No parked connection waits for an earlier one. */
+  /** A lower bound on the entry numbers that parked connections wait for. */
   #firstAwaited = Infinity
   readonly #changedKeys = new Set<string>()
   readonly #logins = new LoginQueue()
   readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
-  /** Acknowledgements are held, and no input tells when that ends. */
+  /** This server is cut off and withholds acknowledgements. No input signals the end of that, so sweeps poll for it. */
   #isIsolated = false
   #sweptMs = 0
-  /** Input does not postpone an entry here. It is checked and set again when it is due. */
+  /** The connections' deadlines. Input does not update them: each is checked and rescheduled when it is due. */
   readonly #timeouts = new DeadlineQueue<Connection>()
-  /** Those that were admitted as `anonymous` under an unknown name. */
+  /** The connections that were admitted as `anonymous` under an unregistered name. */
   readonly #guests = new Set<Connection>()
   #knownNames = 0
-  /** As of the last turn. */
+  /** The applied index at the end of the last turn. */
   #applied: LogIndex = 0
   /** A stream was started or released after this turn's delivery. */
   hasMore = false
@@ -238,7 +244,7 @@ export class Mqtt implements Adapter {
     }
   }
 
-  /** After each turn's delivery. */
+  /** Advances the active connections. Called after each turn's deliveries. */
   flush(): void {
     this.hasMore = false
     this.#applied = this.#needs.commit.applied
@@ -275,7 +281,7 @@ export class Mqtt implements Adapter {
     const { nowMs } = time
     this.statistics.tick()
     if (nowMs < this.#nextSweepMs) return
-    // After a stall, their input may be unread in the sockets.
+    // Time no connection out after a stall, since its input may be unread in the socket.
     const wasLate = nowMs - this.#nextSweepMs > stallMs
     this.#sweptMs = nowMs
     for (const connection of this.#timeouts.takeDue(nowMs)) {

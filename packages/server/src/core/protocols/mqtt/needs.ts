@@ -31,7 +31,10 @@ export type MqttEffect =
       readonly batches: readonly MessageBatch[]
       readonly unixMs: number
     }
-  /** Answer with `mqtt-sampled`. Connections are those of the cluster, and subscriptions those at this server. */
+  /**
+   * Sample the `$SYS` statistics, and answer with `mqtt-sampled`. The connection counts cover the cluster, and
+   * `subscriptions` this server.
+   */
   | {
       readonly type: 'mqtt-sample'
       readonly connected: number

@@ -31,7 +31,7 @@ export interface Connect {
   readonly receiveMaximum?: number | undefined
   readonly maximumPacketSize?: number | undefined
   readonly hasAuthenticationMethod?: boolean
-  /** Before version 5, the codec gives its subscriptions No Local and Retain As Published. */
+  /** The client is a bridge. Before version 5, the codec sets No Local and Retain As Published on its subscriptions. */
   readonly isBridge?: boolean
 }
 
@@ -83,7 +83,7 @@ export type ServerPacket =
       readonly assignedClientId?: string | undefined
       readonly sessionExpirySeconds?: number | undefined
       readonly receiveMaximum?: number
-      /** Replaces the client's. */
+      /** Server Keep Alive, which overrides the client's interval. */
       readonly keepAliveSeconds?: number | undefined
     }
   | Acknowledgement

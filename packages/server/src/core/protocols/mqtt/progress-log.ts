@@ -12,11 +12,13 @@ import type { Session } from './session.js'
 export const sweepEveryMs = 125
 /** How often progress follows the log without acknowledgements, and stalls are looked for. */
 const periodMs = 30_000
-/** Sessions that cannot follow the watermark log their idle marks in steps of this size, which keeps turns short. */
+/**
+ * Limits how many idle sessions that cannot follow the watermark log their progress in one sweep, to keep turns short.
+ */
 const maxIdleMarks = 500
 
 export class ProgressLog {
-  /** Every other session either follows the watermark and is up to date with its stream, or needs no progress. */
+  /** The sessions that sweeps visit. All others follow the watermark and are up to date, or need no logged progress. */
   readonly #unsettled = new Map<Session, Connection>()
   readonly #stalls: SessionWarnings
   #periodEndMs = 0
@@ -57,7 +59,7 @@ export class ProgressLog {
     const { time, watermark } = this.needs
     const isPeriodOver = time.nowMs >= this.#periodEndMs
     if (isPeriodOver) this.#periodEndMs = time.nowMs + periodMs
-    // After a late sweep there is no time for another.
+    // A late sweep cannot leave recent acknowledgements to the next one, so treat them all as due.
     if (time.nowMs >= this.#dueMs + sweepEveryMs)
       for (const session of this.#unsettled.keys()) session.awaited = session.sending.newestAcknowledged
     const mark = Math.max(watermark.mark, this.#nextMark(isPeriodOver))
@@ -87,8 +89,11 @@ export class ProgressLog {
   }
 
   /**
-   * The watermark either stays below the slowest follower, and each that had acknowledged more by the last sweep logs that itself, or it
-   * passes the slow ones, and each of those logs twice: to stop following, and to follow again. The cheaper one wins.
+   * Chooses the next watermark, by whichever option needs fewer log entries:
+   *
+   * - It stays at the slowest following session. Each session that had acknowledged more by the last sweep logs its own
+   *   progress.
+   * - It passes the slow sessions. Each of them logs twice: to stop following, and to follow again.
    */
   #nextMark(isPeriodOver: boolean): LogIndex {
     const { log, streams, watermark } = this.needs

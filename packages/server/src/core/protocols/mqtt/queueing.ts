@@ -1,6 +1,6 @@
 /**
- * Moves a session's stream and retained messages into its send queue, in order, and holds the stream while the queue is
- * long. What its user has no room for stays in the log, and is read again later.
+ * Moves a session's stream and retained messages into its send queue, in order, and pauses the stream while the queue
+ * is long. Messages that exceed the user's quota stay in the log, and are read again later.
  */
 import { isExactFilter, LogRun, type LogIndex, type RetainedRow } from '@jwp/protocol'
 import type { MessageBatch } from '../../broker/common/stream-event.js'
@@ -17,7 +17,7 @@ import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 /** The stream pauses while this many messages, or bytes, wait for the window. */
 const holdAt = 1_024
 const holdAtBytes = 1_048_576
-/** A client may have so short a queue whatever its quota, so that it makes progress. */
+/** A client may queue this many bytes regardless of its quota, so that it makes progress. */
 const leastBytes = 8_192
 /** Retained messages that may wait for one client. */
 const maxRetained = 1_000_000
@@ -26,7 +26,7 @@ const maxRetained = 1_000_000
 interface RetainedRows {
   readonly request: RetainedRequest
   readonly rows: readonly RetainedRow[]
-  /** The packet id of a message that the previous connection has left; 0: it had not been sent. */
+  /** For a message resumed from the previous connection: its packet id, or 0 if it had not been sent. */
   readonly resumedId: number | undefined
   taken: number
 }
@@ -34,12 +34,12 @@ interface RetainedRows {
 export class Queueing {
   readonly #retained = new Fifo<RetainedRows>()
   #retainedCount = 0
-  /** The stream has delivered beyond this index, and must return to it. */
+  /** Queueing stopped at this index although the stream delivered more, so the stream must be rewound to it. */
   #stoppedAt: LogIndex | undefined
-  /** Of the user's quota, as of the start of this step, less what has been queued since. */
+  /** The bytes left of the user's quota: read at the start of each step, and reduced as messages are queued. */
   #room = 0
   #isHeld = false
-  /** As last counted against the quota. */
+  /** The bytes last charged to the quota. */
   #countedBytes = 0
 
   /** @param outgoing packets that have left the send queue, and wait for the log */
@@ -68,7 +68,7 @@ export class Queueing {
     return this.#retainedCount - (this.#retained.first?.taken ?? 0)
   }
 
-  /** How many retained messages a subscription may still bring. */
+  /** How many more retained messages may wait for this client. */
   get roomForRetained(): number {
     return maxRetained - this.#retainedCount
   }
@@ -77,7 +77,8 @@ export class Queueing {
   deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
     const { streams, platform } = this.needs
     if (this.#stoppedAt !== undefined) return
-    // One message always fits an idle client. Reading again would repeat what the stream has left out after a truncation.
+    // Ignore the quota for a single message to an idle client, and while the stream deduplicates after a truncation,
+    // since rewinding would repeat the messages that it left out.
     const isSingle = batches.length === 1 && batches[0]!.run.count === 1 && this.isIdle
     this.#room = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaRoom
     const most = this.#room === Infinity ? Infinity : holdAt
@@ -100,7 +101,10 @@ export class Queueing {
     this.#countRetained(rows, 1)
   }
 
-  /** Expects the retained messages that the previous connection has left, each at its place among the others. */
+  /**
+   * Schedules the retained messages that the previous connection did not finish, in their original order among the
+   * other messages.
+   */
   resumeRetained(
     assigned: readonly Assignment[],
     matching: (filter: string) => readonly RetainedRow[],
@@ -133,7 +137,7 @@ export class Queueing {
     }
   }
 
-  /** Queues the retained messages that are due, as far as there is room. */
+  /** Queues the retained messages that are due, as far as the quota allows. */
   fill(): void {
     if (this.#retained.length === 0) return
     this.#room = this.#quotaRoom
@@ -189,7 +193,7 @@ export class Queueing {
     return this.#room > 0 || this.#isShorterThan(leastBytes)
   }
 
-  /** Less than a byte counts as none. */
+  /** The bytes left of the user's queue quota, rounded down. */
   get #quotaRoom(): number {
     return Math.floor(this.needs.quotas.mqttQueues.roomOf(this.client.member!.username))
   }
@@ -199,7 +203,7 @@ export class Queueing {
     this.sending.add(message, match, request, id)
   }
 
-  /** @returns whether all of them were queued, with at most `most` messages in the queue */
+  /** @returns whether all retained messages due by `position` were queued, with at most `most` messages in the queue */
   #queueRetainedUpTo(position: LogIndex, most: number): boolean {
     for (let next = this.#retained.first; next !== undefined && next.request.after <= position;) {
       if (!this.#canQueue || this.sending.queued >= most) return false
@@ -225,7 +229,7 @@ export class Queueing {
     this.#queue(message, { qos, retain: true, subscriptionIds }, request, resumedId)
   }
 
-  /** If it has been replaced since, only the log has it. */
+  /** The topic's retained message with this index. If it has been replaced since, it is read from the log. */
   #retainedAt(topic: string, index: LogIndex): RetainedRow | undefined {
     const { retained, log, commit, policies } = this.needs
     const row = retained.of(topic)

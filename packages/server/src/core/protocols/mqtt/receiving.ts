@@ -18,11 +18,11 @@ import {
 import { reasonFor, type Rejection } from './refusals.js'
 import { levelFive } from '../../broker/common/level-five.js'
 
-/** Where a Mosquitto bridge says whether it is connected. Nothing else under `$SYS` can be published. */
+/** Whether this is the topic of a Mosquitto bridge's connection state. Nothing else under `$SYS` can be published. */
 export const isBridgeState = (topic: string): boolean =>
   /^\$SYS\/broker\/connection\/[^/]+\/state$/.test(topic)
 
-/** By QoS. Frozen, so that the codec encodes each only once. */
+/** The metadata of messages without properties, by QoS. Frozen, so that the codec encodes each only once. */
 const plainMeta: readonly MessageMeta[] = [0, 1, 2].map((qos) => Object.freeze({ qos }))
 
 /** Decodes a message or a will, and passes it to the broker's `use`. */
@@ -65,9 +65,9 @@ export class Receiving {
   readonly replies = new Fifo<readonly [ServerPacket, PendingEntry]>()
   /** The ids received at QoS 2 on this connection and not yet released. */
   readonly #open = new LazyMap<number, true>()
-  /** Of the latest message. */
+  /** The log entry of the client's latest message. */
   published = noWait
-  /** Until then, its messages may also be on their way from a lost server. */
+  /** Until this time, the client may be resending messages that are also still on their way from a lost server. */
   readonly #resendsUntilMs: number
 
   constructor(
@@ -81,7 +81,10 @@ export class Receiving {
     this.#resendsUntilMs = mayResend ? needs.time.nowMs + resendsWithinMs : 0
   }
 
-  /** Why the connection must close rather than take this id at QoS 2. The client then sends the message again. */
+  /**
+   * Reserves a QoS 2 packet id, or returns why the connection must close instead. The client then sends the message
+   * again.
+   */
   whyNoReceipt(id: number, most: number): Rejection | undefined {
     if (this.#open.size + (this.#open.has(id) ? 0 : 1) > most)
       return { reason: reasons.receiveMaximumExceeded, info: `more than ${most} messages are in flight` }
@@ -89,7 +92,7 @@ export class Receiving {
     return info === undefined ? undefined : { reason: reasons.quotaExceeded, info }
   }
 
-  /** @param isNamed the message must name its session */
+  /** @param isNamed tag the message with its session, for No Local */
   publish(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): Rejection | undefined {
     const { persistent, publishing } = this.needs
     const { id, qos } = packet
@@ -116,7 +119,8 @@ export class Receiving {
       return pending
     }
     this.published = pending
-    // Not at QoS 2: a negative PUBREC frees the id, so that a resend of the delivered message would repeat it.
+    // Report the failure to retain only at QoS 1. A negative PUBREC would free the id, and a resend would duplicate the
+    // delivered message.
     if (unretained !== undefined && qos === 1 && this.version === 5) {
       this.replies.push([{ type, id, reason: unretained.reason }, pending])
       return unretained
@@ -131,17 +135,24 @@ export class Receiving {
     const { key, stamp } = this.holder
     const isLogged = this.#isLogged(id)
     if (this.#open.delete(id)) this.needs.connectionUsage.add(this.client.id, -heapCosts.openPacketId)
-    // Otherwise the client reuses the id, and the next server takes a new message for a repeat.
+    // Log the release before PUBCOMP. Otherwise the client reuses the id, and the next server mistakes a new message
+    // for a duplicate.
     const pending = isLogged ? this.needs.sessionOperations.add({ does: 'release', key, stamp, id }) : noWait
     this.replies.push([{ type: 'pubcomp', id }, pending])
   }
 
-  /** A connection without session expiry may have resumed a session that has this id open. */
+  /**
+   * Whether this QoS 2 id is tracked in the log. Even a connection without session expiry may have resumed a session
+   * that has it open.
+   */
   #isLogged(id: number): boolean {
     return this.holder.isPersistent || this.needs.persistent.get(this.holder.key, 'i', id) !== undefined
   }
 
-  /** Names the connection where a merge could bring the message after those of the client's next one. */
+  /**
+   * The message's metadata. It identifies the connection if a merge could order the message after those of the client's
+   * next connection.
+   */
   #metaOf(packet: Extract<ClientPacket, { type: 'publish' }>, isNamed: boolean): MessageMeta | undefined {
     const { isolation, levelGate, persistent, time } = this.needs
     const { key: session, stamp, isPersistent } = this.holder

@@ -8,9 +8,9 @@ import { reasons } from './packets.js'
 export interface Rejection {
   readonly reason: number
   readonly info: string
-  /** Of a message: it was published, and only not retained. */
+  /** For a message: it was published, but could not be retained. */
   readonly isDelivered?: boolean
-  /** Of a connection: why it ends, where the reason code does not tell. */
+  /** For a connection: why it ends, if the reason code is ambiguous. */
   readonly cause?: DisconnectReason
 }
 
@@ -60,15 +60,15 @@ const causes: Readonly<Record<number, DisconnectReason>> = {
   [reasons.notAuthorized]: 'login-ended',
 }
 
-/** For a rejection that closes the connection. */
+/** The disconnect cause to report for a rejection that closes the connection. */
 export const causeOfRejection = ({ reason, info, cause }: Rejection): Cause => ({
   reason: cause ?? causes[reason] ?? (violations.has(reason) ? 'protocol-error' : 'server-unavailable'),
   info: reason === reasons.keepAliveTimeout ? undefined : info,
 })
 
 /**
- * Undefined: an accepted connection ends for another reason than a protocol error.
- * @param code the broker's, if it has refused
+ * Classifies a refusal for logs and metrics. Returns undefined if an accepted connection ends without a protocol error.
+ * @param code the broker's refusal code, if any
  */
 export function classify(
   reason: number,

@@ -28,7 +28,7 @@ export interface SendingNeeds {
   /** Logs `progress` in this turn, if the session is persistent. */
   logProgress(): PendingEntry
   isCommitted(pending: PendingEntry): boolean
-  /** It has been purged, or the current ACLs deny it. */
+  /** Whether the message has been purged, or the current ACLs deny it. */
   isWithdrawn(message: Stored): boolean
 }
 
@@ -39,11 +39,14 @@ export interface Job {
 }
 
 export interface Delivery extends Match {
-  /** Once it is sent, only a retained one stays, without its payload. So a client that never acknowledges holds little. */
+  /**
+   * Cleared once sent, so that a client that never acknowledges holds little memory. A retained message stays, without
+   * its payload.
+   */
   message: Stored | undefined
-  /** Its log index in the stream. 0: it has none, as a retained message, or after the log was truncated. */
+  /** The message's log index in the stream; 0 for a retained message or a job, or after the log was truncated. */
   index: LogIndex
-  /** Only of a message that is sent because it is retained. */
+  /** The subscription's request, if the message is sent because it is retained. */
   readonly request?: RetainedRequest | undefined
   readonly job?: Job | undefined
   id: number
@@ -53,44 +56,49 @@ export interface Delivery extends Match {
 /** Messages in flight, for clients that set no lower limit. Each QoS 2 message is in every progress entry. */
 const maxInFlight = 1_024
 const maxExactlyOnce = 128
-/** With this many messages from the oldest unacknowledged one on, the acknowledged ones must be forgotten. */
+/**
+ * Limits the messages tracked from the oldest unacknowledged one on. At the limit, the acknowledged ones are compacted.
+ */
 const maxSpan = 4_096
-/** Acknowledged messages beyond the mark add up over connections, and must fit a progress entry. */
+/** Limits out-of-order acknowledgements, which accumulate across connections and must fit in a progress entry. */
 const maxAcknowledged = 32_768
-/** Both limits, while the client's user has no room for more. */
+/** The limit on queued and on tracked messages while the user's quota is exhausted. */
 export const leastWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
-/** It keeps the mark from passing it. */
+/** Whether this delivery is unacknowledged, and so holds back the session's progress mark. */
 const isOpen = ({ index, state, qos }: Delivery): boolean =>
   index > 0 && qos > 0 && state !== 'done' && state !== 'received'
 
 export class Sending {
   readonly #queue = new Fifo<Delivery>()
-  /** From the oldest unacknowledged message on, in order. */
+  /** The sent messages in order, from the oldest unacknowledged one on. */
   readonly #sent = new Fifo<Delivery>()
   readonly #inFlight = new LazyMap<number, Delivery>()
   #exactlyOnce = 0
-  /** From the previous connection, until the stream brings them again. */
+  /**
+   * Indexes acknowledged beyond the progress mark, also on earlier connections. They are skipped if the stream brings
+   * them again.
+   */
   readonly #acknowledged = new LazyMap<LogIndex, true>()
   readonly #resumed = new LazyMap<number, Assignment>()
   readonly #resumedAt = new LazyMap<LogIndex, Assignment>()
-  /** Released ids, which are free once that is committed. */
+  /** Released packet ids, each of which can be reused once its entry is committed. */
   readonly #retired = new LazyMap<number, PendingEntry>()
   #lastId: number
   /** Unacknowledged messages that were truncated from the log, each with the index that the log was truncated to. */
   #truncated: (readonly [Delivery, end: LogIndex])[] | undefined
-  /** The first of the queue, which were read in an earlier turn and may have been withdrawn since. */
+  /** How many messages at the front of the queue were read in an earlier turn, and may have been withdrawn since. */
   #waited = 0
-  /** Of the stream. */
+  /** The log index up to which the stream has been read. */
   #position: LogIndex = 0
   /** Every message up to here is acknowledged, unless it is in flight or waits to be resent. */
   #settledUpTo: LogIndex
   queuedBytes = 0
   /** Counts the messages that have left the queue or the window. */
   moves = 0
-  /** The highest index acknowledged since progress was last logged. Infinity: that message had none. */
+  /** The highest index acknowledged since progress was last logged; Infinity for a message without an index. */
   newestAcknowledged: LogIndex = 0
 
   /** @param seed differs between connections, so that a late acknowledgement matches no new message */
@@ -127,7 +135,7 @@ export class Sending {
     return this.inFlight >= this.window || this.#exactlyOnce >= maxExactlyOnce || !this.#hasRoom(maxSpan)
   }
 
-  /** Messages from the oldest unacknowledged one on. */
+  /** The number of sent messages from the oldest unacknowledged one on. */
   get tracked(): number {
     return this.#sent.length
   }
@@ -156,7 +164,7 @@ export class Sending {
       if (request !== undefined && id === 0 && qos > 0) unsent.add(request, message!)
   }
 
-  /** @param id of the previous connection, for a retained message */
+  /** @param id for a retained message, its packet id on the previous connection */
   add(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
     const index = request === undefined ? message.index : 0
     const before = index === 0 ? this.#resumed.get(id) : this.#resumedAt.get(index)
@@ -178,7 +186,7 @@ export class Sending {
     })
   }
 
-  /** At QoS 0 or 1. */
+  /** Queues a message of a shared subscription, at QoS 0 or 1. */
   addJob(message: Stored, { qos, retain, subscriptionIds }: Match, job: Job): void {
     this.queuedBytes += message.payload.length
     this.#queue.push({
@@ -194,7 +202,7 @@ export class Sending {
     })
   }
 
-  /** Returns the jobs of this shared subscription that have not been sent to their group. */
+  /** Gives this shared subscription's unsent jobs back to their group. */
   returnQueued(share: object): void {
     this.#queue.retain(({ job, message }) => {
       if (job?.share !== share) return true
@@ -204,7 +212,10 @@ export class Sending {
     })
   }
 
-  /** The stream has come this far, so earlier assignments that have not come again were purged or are denied. */
+  /**
+   * Records the stream's position. Resumed in-flight messages that it has passed without delivering were purged or are
+   * denied.
+   */
   reached(position: LogIndex): void {
     this.#position = position
     if (this.#resumedAt.size === 0) return
@@ -224,8 +235,8 @@ export class Sending {
   }
 
   /**
-   * Sends what the window allows.
-   * @param span a lower limit of `tracked`
+   * Sends as many queued messages as the window allows.
+   * @param span the maximum for `tracked`, if lower than the default
    */
   pump(unixMs: number, span = maxSpan): void {
     const { receiveMaximum, maximumPacketSize } = this.needs
@@ -262,14 +273,14 @@ export class Sending {
       const isTooLarge = maximumPacketSize < Infinity && publishLength(packet) > maximumPacketSize
       if (isTooLarge || isWithdrawn || (!dup && (left ?? 0) < 0)) {
         if (dup) this.abandon(id)
-        // Otherwise a later connection with a higher limit would get it out of order.
+        // Record an oversized message as done, or a later connection with a higher limit would get it out of order.
         if (isTooLarge && qos > 0 && this.#sent.length > 0) this.#sent.push({ ...next, state: 'done' })
         next.job?.settle(isTooLarge && !isWithdrawn ? 'too-large' : 'done')
         continue
       }
       if (qos > 0) this.#track(next, id, qos === 1 ? 'qos-1' : 'qos-2')
       else next.job?.settle('done')
-      // Otherwise the next server would send it under another id, as a new message.
+      // Log a QoS 2 packet id before sending, or the next server would send the message again under another id.
       this.needs.send(packet, qos === 2 && !dup ? this.needs.logProgress() : noWait)
     }
   }
@@ -291,7 +302,8 @@ export class Sending {
       // An id of the previous connection is answered once its message has been sent again.
       if (delivery === undefined && this.#resumed.has(id)) return
       if (state === 'qos-2') delivery!.state = 'received'
-      // Otherwise the client forgets the id, and the next server delivers the message again.
+      // Log the PUBREC before PUBREL. Otherwise the client forgets the id, and the next server delivers the message
+      // again.
       return this.needs.send({ type: 'pubrel', id }, this.needs.logProgress())
     }
     const expected = type === 'puback' ? 'qos-1' : type === 'pubrec' ? 'qos-2' : 'received'
@@ -302,15 +314,18 @@ export class Sending {
     this.newestAcknowledged = Math.max(this.newestAcknowledged, delivery!.index || Infinity)
     this.#inFlight.delete(id)
     if (state !== 'qos-1' && delivery!.index > 0) this.#acknowledged.set(delivery!.index, true)
-    // The mark passes these, and a session that logs no progress must forget them too.
+    // Drop the acknowledged prefix here, since a session that logs no progress would otherwise keep it.
     while (this.#sent.first?.state === 'done') this.#acknowledged.delete(this.#sent.shift()!.index)
     if (state === 'qos-1') return
     this.#exactlyOnce--
-    // Otherwise a repeated PUBREL could release a newer message under this id.
+    // Reuse the id only after the log has its release, or a repeated PUBREL could release a newer message.
     this.#retired.set(id, this.needs.logProgress())
   }
 
-  /** Everything up to the result is acknowledged. @param position up to where the stream has been read */
+  /**
+   * The progress mark: the index up to which every message is acknowledged.
+   * @param position the index up to which the stream has been read
+   */
   markAt(position: LogIndex): LogIndex {
     const sent = this.#sent.find(isOpen)?.index ?? Infinity
     const queued = this.#queue.find(isOpen)?.index ?? Infinity
@@ -349,7 +364,7 @@ export class Sending {
   }
 
   /**
-   * The assignments are in the order of sending.
+   * The session's progress for the log, with the in-flight packet ids in the order of sending.
    * @param isFinal include the QoS 1 messages that the stream would bring again anyway, under new ids
    */
   progress(position: LogIndex, isFinal: boolean): ProgressRow {
@@ -401,7 +416,8 @@ export class Sending {
   #makeRoom(span: number): boolean {
     if (this.#hasRoom(span)) return true
     this.compact(this.#position)
-    // Below feature level 6, or behind a truncated message. QoS 1 may repeat at the next connection, but QoS 2 must not.
+    // Compaction fails below feature level 6, or behind a truncated message. Then forget QoS 1 acknowledgements: those
+    // messages may repeat on the next connection, but QoS 2 messages must not.
     if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
     return this.#hasRoom(span)
   }
@@ -432,7 +448,7 @@ export class Sending {
     }
   }
 
-  /** Undefined: all ids wait for the log. */
+  /** The next free packet id, or undefined if all are in use or wait for a commit. */
   #freeId(): number | undefined {
     if (this.#retired.size > 0) this.#freeRetired()
     if (this.#retired.size + this.#resumed.size + this.#inFlight.size >= maxId) return undefined

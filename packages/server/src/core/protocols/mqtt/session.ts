@@ -30,11 +30,14 @@ import { UnsentRetained } from './unsent-retained.js'
 import { levelFive } from '../../broker/common/level-five.js'
 
 const maxFilters = 65_536
-/** Per filter. Each is compared with every message. */
+/** Limits the replaced or ended subscriptions kept per filter, since each is compared with every message. */
 const maxFormer = 64
-/** For a session's next connection: the retained messages that are stored by topic, and the filters of the rest. */
+/**
+ * Limits the unsent retained messages that are logged by topic for the next connection, and the filters that cover the
+ * rest.
+ */
 const maxUnsent = 1_024
-/** With more messages in flight, progress lists only those that an acknowledgement has overtaken. */
+/** With more messages in flight than this, a progress entry lists only those that an acknowledgement has overtaken. */
 const maxSingled = 64
 
 const subscribeRefusals = [
@@ -47,7 +50,7 @@ export class Session implements SendingNeeds {
   readonly subscriptions = new Subscriptions()
   readonly sending: Sending
   readonly shares: Shares
-  /** In order; each waits for its entry and for those before it. */
+  /** Packets to send in order, each once its log entry is committed. */
   readonly outgoing = new Fifo<readonly [ServerPacket, PendingEntry]>()
   readonly queueing: Queueing
   readonly receiveMaximum: number
@@ -58,14 +61,14 @@ export class Session implements SendingNeeds {
   readonly #isBridge: boolean
   #progressEntry = noWait
   #logged: LogIndex
-  /** How many checks in a row have found it waiting for its client, with this value of `Sending.moves`. */
+  /** How many consecutive checks have found delivery waiting for the client, with this value of `Sending.moves`. */
   #stall: { readonly moves: number; checks: number } | undefined
   /** QoS 1 messages were acknowledged since progress was last logged. */
   hasAdvanced = false
   #follows = false
   #hasFollowed = false
   #mustRenew = false
-  /** What it had acknowledged at the last sweep, if that has neither logged it nor covered it by the watermark. */
+  /** The highest index acknowledged by the last sweep, if it is neither logged nor covered by the watermark yet. */
   awaited: LogIndex | undefined
 
   constructor(
@@ -133,7 +136,7 @@ export class Session implements SendingNeeds {
   deliver(batches: readonly MessageBatch[]): void {
     this.queueing.deliver(batches, (message) => {
       let match = this.subscriptions.match(message, this.holder)
-      // A bridge would retain it.
+      // Clear the retain flag of an outdated value, which a bridge would otherwise retain.
       if (match?.retain === true && this.needs.retained.wasOvertaken(message.topic, message.index))
         match = { ...match, retain: false }
       if (match === undefined || message.index > this.connectedAt) return match
@@ -150,7 +153,10 @@ export class Session implements SendingNeeds {
       : { filters, upTo: Infinity }
   }
 
-  /** Lost QoS 0 messages do not count, nor those that the previous connection has passed. */
+  /**
+   * Whether this gap loses messages that the session must get. QoS 0 messages do not count, nor those that the previous
+   * connection has passed.
+   */
   misses({ from, to, missed }: Extract<ClientEvent, { type: 'gap' }>): boolean {
     if (missed === 0) return false
     return to <= this.sending.settledUpTo
@@ -180,11 +186,11 @@ export class Session implements SendingNeeds {
       }
       if (whyNoFilter(filter) !== undefined) {
         if (whyNoFilter(filter.replace(/^\$/, '_')) !== undefined) return reasons.badFilter
-        // Nothing is published under other reserved names.
+        // Grant other `$` filters without subscribing: nothing is published under them.
         if (!isSysFilter(filter)) return options.qos
       }
       if (!readingRights.mayUseFilter(this.client, filter)) return reasons.notAuthorized
-      // Presence has no backlog.
+      // Room presence has no backlog, so grant only QoS 0.
       if (isMemberTopic(filter)) options.qos = 0
       const before = this.subscriptions.all.get(filter)
       const wantsRetained = retainHandling === 0 || (retainHandling === 1 && before === undefined)
@@ -195,7 +201,7 @@ export class Session implements SendingNeeds {
         return reasons.quotaExceeded
       const rows = wantsRetained ? this.#retainedFor(filter, options) : []
       if (!hasRoom(filter, rows.length)) {
-        // Each further lookup could take as long.
+        // Refuse the remaining filters too, since each retained lookup could be just as expensive.
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
       }
@@ -210,8 +216,8 @@ export class Session implements SendingNeeds {
       return options.qos
     })
     this.#reportRefused(asked, granted)
-    // This stores the retained messages that are due. The mark may also be old, since it follows the log only while
-    // there are subscriptions that need it.
+    // Log progress to store the pending retained messages. That also refreshes the progress mark, which advances only
+    // while a subscription needs it.
     this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
   }
@@ -252,7 +258,7 @@ export class Session implements SendingNeeds {
     const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : undefined
     if (over !== undefined && over.length > 0) {
       this.#releaseFormer(over)
-      // That deletes their rows.
+      // A progress entry deletes the stored rows of these former subscriptions.
       this.logProgress()
     }
     // Until the log lists the messages in flight, the client's own later ones count against its backlog.
@@ -267,7 +273,7 @@ export class Session implements SendingNeeds {
     )
   }
 
-  /** Its last progress entry lets the server's watermark stand for its mark. */
+  /** Whether the session's last progress entry lets the server's watermark stand in for its own progress mark. */
   get follows(): boolean {
     return this.#follows
   }
@@ -281,7 +287,7 @@ export class Session implements SendingNeeds {
     return this.#mustRenew || (this.hasAdvanced && this.isPersistent)
   }
 
-  /** Nothing is outstanding, and it needs no progress entry until it gets input or a message. */
+  /** Whether nothing is outstanding, so that the session needs no progress entry until it gets input or a message. */
   get isSettled(): boolean {
     if (this.#progressEntry.n === Infinity) return false
     if (this.sending.tracked + this.sending.queued > 0 || !this.queueing.isIdle || this.isProgressDue)
@@ -290,9 +296,11 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * What the log lacks of its progress once the watermark is at this index.
-   * `urgent`: without an entry of its own, a failover would skip messages, or repeat some that were acknowledged before
-   * the last sweep. `recent`: only acknowledgements since then, which the next watermark may cover.
+   * Which of the session's progress would be missing from the log with the watermark at this index.
+   *
+   * - `urgent`: without an entry of its own, a failover would skip messages, or repeat some that were acknowledged
+   *   before the last sweep.
+   * - `recent`: only acknowledgements since that sweep, which the next watermark may cover.
    */
   lackAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
     const { awaited } = this
@@ -312,7 +320,9 @@ export class Session implements SendingNeeds {
     this.#mustRenew ||= this.#hasFollowed
   }
 
-  /** Whether the logged mark trails the stream by messages, which the history keeps meanwhile. */
+  /**
+   * Whether there are messages between the logged progress and the stream's position, which the history has to keep.
+   */
   get isMarkStale(): boolean {
     return !this.#follows && this.subscriptions.special > 0 && this.#hasPassedMessages
   }
@@ -359,13 +369,13 @@ export class Session implements SendingNeeds {
     }
   }
 
-  /** Since its last progress entry. */
+  /** Whether the stream has passed any messages since the last progress entry. */
   get #hasPassedMessages(): boolean {
     const position = this.queueing.position ?? 0
     return position > this.#logged && this.needs.log.activitiesBetween(this.#logged, position) > 0
   }
 
-  /** Its user has no room for more messages in flight, which are logged when the connection ends. */
+  /** Whether the user's quotas allow no more messages in flight, which are logged when the connection ends. */
   get isTight(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
     return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
@@ -420,8 +430,9 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * Behind an unacknowledged message, the history would keep what is acknowledged and what former and No Local
-   * subscriptions leave out, and count it against the quota. Undefined: the mark tells enough.
+   * The `sentUpTo` of a progress entry, or undefined if the mark suffices. Without it, the history would keep, and
+   * charge to the quota, everything after an unacknowledged message: even messages that are acknowledged, or that
+   * former and No Local subscriptions exclude.
    */
   #sentBeyondMark(position: LogIndex): LogIndex | undefined {
     const { sending, subscriptions } = this
@@ -480,7 +491,8 @@ export class Session implements SendingNeeds {
     const { key, stamp } = this.holder
     const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
     const dropsFormer = !isFinal && this.#dropDelivered(progress)
-    // For a shared subscription, the mark tells which of its group's losses the client has been told of.
+    // A session with shared subscriptions cannot follow the watermark: its own mark records which of the group's losses
+    // the client was notified of.
     this.#follow(!isFinal && this.shares.isEmpty && this.needs.watermark.admits({ ...progress, assigned }))
     return {
       does: 'progress',

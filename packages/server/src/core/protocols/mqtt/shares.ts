@@ -21,7 +21,7 @@ const maxCapacity = 64
 const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 
 export class Shares {
-  /** Includes those that the client has unsubscribed from, until it has acknowledged their messages. */
+  /** The joined subscriptions. One that the client has unsubscribed from stays until its messages are acknowledged. */
   readonly #all = new LazyMap<string, { options: SubscriptionOptions; readonly membership: Membership }>()
   /** Stored subscriptions that could not join their groups. */
   readonly #suspended = new LazyMap<string, SubscriptionOptions>()
@@ -48,7 +48,7 @@ export class Shares {
     return [...this.#all].some(([, { membership }]) => membership.jobs.size >= membership.request.capacity)
   }
 
-  /** For a stored subscription. Like any other, one that is denied delivers again once it is allowed. */
+  /** Resumes a stored subscription. If it is denied, it is retried whenever the ACLs change. */
   resume(shared: string, options: SubscriptionOptions): void {
     if (this.subscribe(shared, options)[0] < reasons.unspecified) return
     this.#suspended.set(shared, options)
@@ -115,7 +115,7 @@ export class Shares {
     return membership.jobs.size > 0 ? this.needs.members.retire(membership) : this.#leave(shared, membership)
   }
 
-  /** At a DISCONNECT, its unacknowledged messages cost no attempt. */
+  /** On DISCONNECT, returns the unacknowledged messages to their groups without counting a failed attempt. */
   returnJobs(): void {
     for (const [shared, { membership }] of [...this.#all]) this.#leave(shared, membership)
   }
@@ -154,7 +154,7 @@ export class Shares {
     outbox.adapter!.wake(this.client.id)
   }
 
-  /** MQTT cannot end one subscription. */
+  /** Closes the connection, because an MQTT server cannot end a single subscription. */
   #disconnect(why: Refusal): void {
     const { outbox, sessions } = this.needs
     if (sessions.get(this.client.id) === undefined) return

@@ -14,12 +14,12 @@ import { reasons, type ClientPacket } from './packets.js'
 const staleForMs = 2_000
 /** The end of a socket is read within this time after its data. */
 const minHoldMs = 100
-/** For a server that finds no committing root. */
+/** The longest hold, which applies if this server finds no committing root. */
 const maxHoldMs = 5_000
-/** For all connections together. Beyond it, input is handled at once. */
+/** Limits the held input of all connections together. Beyond it, input is handled at once. */
 const maxHeldBytes = 16_777_216
 
-/** These only answer the server or keep the connection alive, so they may overtake held packets. */
+/** These packets only answer the server or keep the connection alive, so they may overtake held ones. */
 const passing: readonly ClientPacket['type'][] = ['pingreq', 'puback', 'pubrec', 'pubcomp']
 
 const abandoned = {
@@ -34,7 +34,7 @@ interface Held {
 }
 
 export class StaleInput {
-  /** Oldest first. */
+  /** The held input by connection, oldest first. */
   readonly #held = new Map<Connection, Held>()
   #bytes = 0
   /** The end of the last stall after which input was held, and the connections that were released since. */
@@ -88,7 +88,7 @@ export class StaleInput {
       const hasGivenUp = !hasRequests && (hasEnded || packets.some(isDisconnect))
       return hasGivenUp ? connection.close() : this.handle(connection, packets)
     }
-    // No client resends a QoS 0 message.
+    // Keep QoS 0 messages, because no client resends them.
     const isAbandoned = (packet: ClientPacket): boolean =>
       hasEnded && packet.type === 'publish' && packet.qos > 0
     this.#report(connection, packets.filter(isAbandoned))

@@ -1,5 +1,5 @@
 /**
- * Sends the statistics under `$SYS/broker` to their subscribers, at QoS 0 and past the log. The shell supplies the
+ * Sends the statistics under `$SYS/broker` to their subscribers at QoS 0, bypassing the log. The shell supplies the
  * values, and is asked only while a client subscribes.
  */
 import type { ClientId } from '@jwp/protocol'
@@ -17,11 +17,11 @@ interface Reader {
   readonly session: Session
   readonly maximumPacketSize: number
   readonly filters: Set<string>
-  /** The same filters. */
+  /** An index of `filters`, for matching. */
   readonly tree: TopicTree<string>
-  /** Those that are owed the current values, as retained messages. */
+  /** The new filters, which have yet to get the current values as retained messages. */
   readonly fresh: Set<string>
-  /** It is sent what differs from this. */
+  /** The last sample sent to this client. Only the values that differ from it are sent. */
   known: Sample | undefined
 }
 
@@ -90,7 +90,7 @@ export class Statistics {
     return this.#readers.size === 0 ? Infinity : this.#dueMs
   }
 
-  /** Undefined: statistics are turned off. */
+  /** Gets or creates the client's reader. Returns undefined if statistics are turned off. */
   #readerOf(client: ClientId, session: Session, maximumPacketSize: number): Reader | undefined {
     const { statisticsEveryMs } = this.needs.options.limits
     if (statisticsEveryMs === 0) return undefined

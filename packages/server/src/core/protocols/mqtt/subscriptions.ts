@@ -1,6 +1,7 @@
 /**
- * One session's subscriptions, and what they make of a message. A message is matched when it is read, but by the
- * subscriptions of the time when it was published. So one that is replaced or ended stays until its backlog is delivered.
+ * One session's subscriptions, and the matching of messages against them. A message is matched when it is read, but
+ * against the subscriptions that existed when it was published. So a replaced or ended subscription stays as a *former*
+ * one until its backlog is delivered.
  */
 import { isExactFilter, type LogIndex } from '@jwp/protocol'
 import {
@@ -25,7 +26,9 @@ const noIds: readonly number[] = []
 
 type Row = SubscriptionRow & { readonly until?: LogIndex }
 
-/** It has a QoS or an option, and so needs more than the bytes that all subscribers share. */
+/**
+ * Whether the subscription has a QoS above 0 or an option, and so cannot use the packets that all subscribers share.
+ */
 export const isSpecial = ({ qos, noLocal, retainAsPublished, identifier }: SubscriptionOptions): boolean =>
   qos > 0 || noLocal === true || retainAsPublished === true || identifier !== undefined
 
@@ -37,16 +40,16 @@ export const haveSameOptions = (a: SubscriptionOptions, b: SubscriptionOptions):
 
 export class Subscriptions {
   readonly all = new LazyMap<string, SubscriptionRow>()
-  /** Those with wildcards. */
+  /** The subscriptions with wildcards. */
   #tree: TopicTree<SubscriptionRow> | undefined
-  /** By filter. */
+  /** Replaced or ended subscriptions that still apply to the backlog, by filter. */
   readonly former = new LazyMap<string, readonly FormerRow[]>()
   #formerTree: TopicTree<readonly FormerRow[]> | undefined
   /** No former subscription ends before this index. */
   #firstUntil = Infinity
   #last: { readonly topic: string; readonly rows: readonly Row[] } | undefined
   #lastRow: SubscriptionRow | undefined
-  /** How many are special. A filter with former subscriptions counts as one. */
+  /** How many subscriptions pass `isSpecial`. A filter with former subscriptions counts as one. */
   special = 0
   noLocal = 0
   /** All subscriptions apply after this index. */
@@ -56,7 +59,7 @@ export class Subscriptions {
     return this.#formerTree !== undefined
   }
 
-  /** Undefined deletes. */
+  /** Sets the filter's subscription, or deletes it if `given` is undefined. */
   set(filter: string, given: SubscriptionRow | undefined): void {
     // The filters of one request mostly share a row.
     const row = given && (isSameRow(this.#lastRow, given) ? this.#lastRow : (this.#lastRow = given))

@@ -28,9 +28,12 @@ const willIsOut: Rejection = {
 export class Tenure {
   /** The root has ended this connection in the log. */
   isLost = false
-  /** An operator has deleted its session. */
+  /** An operator has deleted the connection's session. */
   isDeleted = false
-  /** While a truncation has undone this entry, the table does not show the connection. */
+  /**
+   * The log entry that records this connection. While a truncation has undone it, the session table lacks the
+   * connection.
+   */
   #entry: PendingEntry = noWait
   #closesByMs: number | undefined
 
@@ -61,7 +64,7 @@ export class Tenure {
     }
     if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
       return undefined
-    // Its will is out. Only a new connection makes the client announce itself again.
+    // The will has been published, and only a reconnect makes the client announce itself again.
     return this.#isSettled(session!) ? willIsOut : 'open'
   }
 

@@ -10,7 +10,7 @@ import type { PersistentSessionServices, ProgressRow, StreamServices } from '../
 
 export class Watermark {
   followers = 0
-  /** It never falls, since an entry that a truncation has undone may be logged again. */
+  /** Never decreases, since an entry that a truncation has undone may be logged again. */
   #mark: LogIndex = 0
 
   constructor(
@@ -20,18 +20,21 @@ export class Watermark {
     >,
   ) {}
 
-  /** The highest that was logged, or will be in this turn. */
+  /** The highest watermark that was logged, or will be in this turn. */
   get mark(): LogIndex {
     return this.#mark
   }
 
-  /** Whether a session with this progress may follow. Call when its entry is written. */
+  /** Whether a session with this progress may follow the watermark. Call when its progress entry is written. */
   admits({ mark, acknowledged, assigned, sentUpTo }: ProgressRow): boolean {
     const isPlain = acknowledged.length + assigned.length === 0 && sentUpTo === undefined
     return isPlain && mark >= this.#mark && this.needs.levelGate.open(levelSix) === undefined
   }
 
-  /** Call after the followers that are behind it have asked to log their progress, and in the same turn. */
+  /**
+   * Logs a new watermark. The following sessions that are behind it must have logged their progress earlier in the same
+   * turn.
+   */
   raise(mark: LogIndex): void {
     const { commit, sessionOperations } = this.needs
     this.#mark = mark

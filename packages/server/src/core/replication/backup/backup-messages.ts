@@ -1,6 +1,6 @@
 /**
- * All that this server knows of the log, for a backup: told as a parent tells it to a child that has nothing. So a server
- * without a disk can be copied as well, whoever reads it checks it as it checks its peers, and the copy has one moment,
+ * Encodes this server's log for a backup, as the messages that a parent sends to an empty child. So a server without a
+ * disk can be backed up too, a restore validates the backup like a peer's input, and the backup is a point-in-time copy
  * however long it takes to write.
  */
 import {
@@ -26,8 +26,8 @@ interface BackupRedaction {
 }
 
 /**
- * Of now, even if the messages are taken later: runs and rows never change. A caller that does not take them all must
- * call `return`.
+ * Captures the state at the time of the call, even if the messages are read later: runs and rows are immutable. A
+ * caller that stops early must call `return`.
  */
 export function backupMessages(
   needs: BaseSnapshotNeeds & Pick<TreeParts, 'commit' | 'log' | 'options'>,
@@ -41,7 +41,7 @@ export function backupMessages(
     { ...base, retained, ...(records && { records }) },
     options.limits.snapshotRows,
   )
-  // What is not applied yet may still be cut.
+  // Leave out unapplied entries, which may still be truncated.
   const copy = log.copyUpTo(commit.applied)
   const messages = messagesOf(parts, redacted(copy.runs, redaction), options.limits.batchEntries)
   // A generator's `finally` would not run if it is abandoned before its first message.

@@ -1,6 +1,6 @@
 /**
- * What a server begins with that is to go on from a backup. Its network is a new one: the log gets a term of its own, by
- * which servers and sessions that know more than the backup are told from its own.
+ * Builds a server's initial state from a backup. The result is a new cluster: the log gets a term of its own, which
+ * distinguishes it from servers and sessions whose state is newer than the backup.
  */
 import {
   LogRun,
@@ -17,9 +17,9 @@ import type { StoredState } from '../storage/store-change.js'
 
 export interface RestoreNeeds {
   readonly platform: Pick<Platform, 'decodeUtf8'>
-  /** When the backup was made, for people. */
+  /** When the backup was made, in human-readable form. */
   readonly made: string
-  /** Another text each time. */
+  /** A string that is unique to this restore. */
   readonly unique: string
 }
 

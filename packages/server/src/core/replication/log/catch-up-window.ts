@@ -5,17 +5,20 @@
 import { bytesOf, countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { entryOverheadBytes } from './run-size.js'
 
-/** At this much, a server takes its disk for slow, and pauses its publishers. */
+/** Equals the unwritten bytes at which a server considers its disk slow and pauses its publishers. */
 const windowBytes = 8_388_608
 const windowFrames = 64
-/** A disk that hangs must not hold up the log of all servers. Without the window, its server soon gives up. */
+/**
+ * A full window is abandoned after this long, so that a hung disk cannot hold up the log of all servers. Without the
+ * window, the child soon gives up.
+ */
 const patienceMs = 30_000
 
 export class CatchUpWindow {
   /** The unacknowledged frames, oldest first. */
   #frames: { readonly last: LogIndex; readonly bytes: number; readonly sentMs: number }[] = []
 
-  /** While it is full: when the oldest frame is overdue. */
+  /** When the oldest unacknowledged frame times out, or undefined if the window is not full. */
   get fullUntilMs(): number | undefined {
     const frames = this.#frames
     const isFull =

@@ -26,7 +26,7 @@ export class ClockChoice {
   /** Clocks tried since the last grant, or since the last full round. */
   readonly #tried = new Set<string>()
   readonly #distances = new Map<string, Distance>()
-  /** The latest lookup: each request makes several. */
+  /** Caches the latest lookup, since each request makes several. */
   #measured: { readonly clock: ClockAddress; readonly distance: Distance } | undefined
 
   constructor(clocks: ClockAddresses) {
@@ -34,7 +34,7 @@ export class ClockChoice {
     this.#current = addressOf(clocks)
   }
 
-  /** Sent to the children. */
+  /** The known clock addresses, which are also sent to the children. */
   get known(): ClockAddresses {
     return this.#known
   }

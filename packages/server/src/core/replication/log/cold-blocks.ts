@@ -11,11 +11,14 @@ interface CachedBlock {
   readonly bytes: number
 }
 
-/** Otherwise a sparse reader would leave thousands of single runs, which are slow to insert and to collect. */
+/**
+ * Caps the cache: a sparse reader would otherwise leave thousands of single runs, which are slow to insert and to
+ * collect.
+ */
 const maxBlocks = 128
 
 export class ColdBlocks {
-  /** Ascending and disjoint. */
+  /** The cached blocks, ascending and disjoint. */
   #blocks: CachedBlock[] = []
   /** Least recently used first. */
   readonly #byUse = new Set<CachedBlock>()

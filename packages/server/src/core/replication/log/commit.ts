@@ -11,7 +11,10 @@ import type { LogFollower } from './log-follower.js'
 import type { Log } from './log.js'
 import type { Shared } from '../../base/shared.js'
 
-/** A lone root waits for its first child once that lacks no more than this share of the retention, and these bytes. */
+/**
+ * A lone root starts waiting for its first child's acknowledgements once the child lags by at most this share of the
+ * retention, and at most `nearBytes`.
+ */
 const nearShare = 1 / 256
 const nearBytes = 1_048_576
 
@@ -21,7 +24,10 @@ export interface CommitNeeds extends Pick<Shared, 'turnChanges' | 'options'> {
   readonly children: Pick<Children, 'areAllDisksStalled' | 'count'>
   readonly inSync: InSyncChildren
   readonly alone: Pick<AloneCheck, 'mayCommitAlone' | 'certainAtMs'>
-  /** Strict mode: how much the members have of what is `stored` here and on the in-sync children. */
+  /**
+   * Strict mode: limits `stored`, the index stored here and on the in-sync children, to what the members have
+   * acknowledged.
+   */
   readonly byMembers?: ((stored: LogIndex) => LogIndex) | undefined
   /** The highest index on our own disk. */
   readonly storedIndex: () => LogIndex
@@ -49,7 +55,7 @@ export class Commit implements LogFollower {
     return (this.needs.log.lineage.at(-2)?.[1] ?? 0) + 1
   }
 
-  /** Root: its log without the entries of its own term that no client has seen. Roots are ranked by it. */
+  /** The length by which roots are ranked: the log without the uncommitted entries of the root's own term. */
   get rankedLength(): LogIndex {
     return Math.max(this.#index, this.termStart)
   }

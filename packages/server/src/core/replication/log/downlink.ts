@@ -29,14 +29,19 @@ import type { TreeParts } from '../parts.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */
 const batchesPerTurn = 4
-/** A child's pace through the log on disk beside light live traffic, in whose latency a faster one would show. */
+/**
+ * The rate at which a child is sent the on-disk log during light live traffic, whose latency a higher rate would raise.
+ */
 const coldStep = { bytes: 131_072, everyMs: 2 }
-/** What a turn adds at most under light load: far less than a step, so that the child catches up. */
+/**
+ * The most that a turn may append for the load to count as light. Far less than `coldStep`, so that the child catches
+ * up.
+ */
 const lightLoad = { entries: 8, bytes: 16_384 }
 
 interface Cursor {
   readonly link: LinkId
-  /** The unsent parts of its snapshot, which must precede any log entries. */
+  /** The unsent parts of the child's snapshot, which must precede any log entries. */
   snapshot: SnapshotParts | undefined
   /** The highest index sent. */
   sent: LogIndex
@@ -44,9 +49,9 @@ interface Cursor {
   hasStaleTail: boolean
   /** The commit index that the child was last sent. */
   sentCommit: LogIndex
-  /** While it is paced: it gets nothing before this time. */
+  /** While the child is paced, it is sent nothing before this time. */
   nextStepMs: number | undefined
-  /** Until it has been sent the whole log for the first time. */
+  /** Flow control, until the child has been sent the whole log for the first time. */
   window: CatchUpWindow | undefined
 }
 
@@ -61,7 +66,7 @@ export class Downlink implements TreeListener, LogFollower {
   readonly #cursors = new Map<LinkId, Cursor>()
   #hasMore = false
   #nextStepMs: number | undefined
-  /** At the previous flush. */
+  /** The value of `end` at the previous flush. */
   #endBefore: LogIndex = 0
   /** Cached during one flush, since all up-to-date children get the same batch. */
   #lastBatch: { readonly from: LogIndex; readonly runs: readonly LogRun[] } | undefined

@@ -13,9 +13,9 @@ import type { Shared } from '../../base/shared.js'
 
 interface SyncState {
   readonly child: Child
-  /** Its log equals ours up to here. */
+  /** The child's log equals ours up to this index. */
   acknowledged: LogIndex
-  /** Its rank in the order of catching up; undefined: not in sync. */
+  /** The child's rank in the order of catching up, or undefined if it is not in sync. */
   order: number | undefined
   /** Since when an acknowledgement has been outstanding; undefined: none is. */
   laggingSinceMs: number | undefined
@@ -104,17 +104,17 @@ export class InSyncChildren implements TreeListener, LogFollower {
     return Math.max(0, ...Array.from(this.#states.values(), ({ acknowledged }) => acknowledged))
   }
 
-  /** Strict mode: the in-sync children's data folders. */
+  /** Strict mode: the member ids of the in-sync children, which identify their data folders. */
   members(): MemberId[] {
     return this.#inSync().map(({ child }) => child.member!)
   }
 
-  /** 0 if it is no child. */
+  /** The index that this member has acknowledged, or 0 if it is not a child. */
   acknowledgedBy(member: MemberId): LogIndex {
     return this.#stateOf(member)?.acknowledged ?? 0
   }
 
-  /** It is in sync, and not past the lag limit. */
+  /** Whether this member is in sync and within the lag limit. */
   isPrompt(member: MemberId): boolean {
     const { time, options } = this.needs
     const { order, laggingSinceMs = Infinity } = this.#stateOf(member) ?? {}
@@ -139,7 +139,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
     return this.hasSuccessorAt(0)
   }
 
-  /** Whether such a child has also acknowledged this index. */
+  /** Whether an in-sync child that is not draining has acknowledged this index. */
   hasSuccessorAt(index: LogIndex): boolean {
     return this.#inSync().some(
       ({ child, acknowledged }) => acknowledged >= index && !this.needs.isDraining(child.link),
@@ -148,7 +148,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
 
   /**
    * A live but slow child must not block the others: it is not an heir until it has caught up.
-   * @param mayDropAll also if no prompt child is left
+   * @param mayDropAll drop the slow children even if no in-sync child would remain
    */
   dropLaggards(mayDropAll = false): void {
     const { time, options, onHeirsChanged } = this.needs

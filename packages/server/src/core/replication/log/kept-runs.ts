@@ -3,14 +3,14 @@ import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import { isShort, joinedInLog, uniformFrom, uniformStart } from '@jwp/protocol/internal'
 
 const recentRuns = 16
-/** `compact` waits until it can look at so many runs. */
+/** `compact` works in batches of this many runs. */
 const compactedRuns = 128
 
 export class KeptRuns {
   /** The first `#dead` slots are dropped, and not yet reclaimed. */
   #runs: (LogRun | undefined)[] = []
   #firsts: LogIndex[] = []
-  /** `compact` has passed the slots before this. */
+  /** `compact` has processed the slots before this one. */
   #compacted = 0
   #dead = 0
   #last: LogIndex
@@ -71,7 +71,7 @@ export class KeptRuns {
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
 
-  /** The same as far as they are uniform. */
+  /** Like `mixedRunFrom`, but returns only the uniform prefix. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     const slot = this.#slotOf(index)
     const run = this.#runs[slot]!

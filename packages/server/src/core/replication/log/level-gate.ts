@@ -34,14 +34,14 @@ export class LevelGate {
     return needed > this.needs.clusterLevel.now && !this.#risesOnNeedTo(needed)
   }
 
-  /** Why no entry with this feature may be published; undefined: it may, after `open`. */
+  /** Why no entry with this feature may be published, or undefined if one may be after a call to `open`. */
   whyNot(feature: Feature): string | undefined {
     const { role, clusterLevel } = this.needs
     const needed = levelOf(feature)
     if (needed <= clusterLevel.now) return undefined
     if (this.needsOperator(feature))
       return `the cluster is at feature level ${clusterLevel.now}, and this needs level ${needed}: upgrade all servers, then run "jwp level ${needed}"`
-    // The cluster that it is about to join may have older servers.
+    // The cluster that this orphan is about to join may have older servers.
     return role.isOrphan ? 'this server is not connected to its cluster: try again in a moment' : undefined
   }
 

@@ -48,7 +48,8 @@ export class LevelGuard implements TreeListener {
     if (child === undefined || child.speaks >= newestLevel) return true
     const needed = levelNeededBy(runs, platform)
     if (needed <= child.speaks) return true
-    // A root may not apply them until children stop joining, and would keep readmitting this one until then.
+    // Record the level at once. A root may not apply these entries until children stop joining, and would keep
+    // readmitting this child until then.
     clusterLevel.saw(needed)
     const info = whyTooOld(needed, levelsOf(child.address.name, { log: needed, speaks: child.speaks }))
     links.send(link, { type: 'AUTHENTICATION_FAIL', info, versions: versionsWithLevels })

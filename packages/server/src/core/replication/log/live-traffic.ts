@@ -1,4 +1,6 @@
-/** Whether messages are being delivered. Replays and copies then run at a pace that spares their latency. */
+/**
+ * Tracks whether live messages are being delivered. If so, replays and history copies are paced to keep latency low.
+ */
 import type { TurnTime } from '../../base/turn-time.js'
 import type { LogProjection } from './log-projection.js'
 

@@ -123,7 +123,10 @@ export class LogIntake implements TreeListener, LogFollower {
       for (const [publisher, n] of log.marksOf(run.pendingAt(k))) queue.removeUpTo(publisher, n)
   }
 
-  /** Takes one publisher's entries from this position on out of the queue. @returns where they end */
+  /**
+   * Removes from the outbound queue one publisher's consecutive entries, starting at offset `from` of the run.
+   * @returns the offset at which they end
+   */
   #dequeue(run: LogRun, from: number): number {
     const { queue, truncation, quarantine, host } = this.needs
     const end = publisherEnd(run, from)

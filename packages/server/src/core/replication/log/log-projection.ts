@@ -5,15 +5,15 @@
 import type { LogEntry, LogIndex, LogRun } from '@jwp/protocol'
 import type { StoredBase } from '../storage/store-change.js'
 
-/** The log begins anew: from a snapshot of the parent, or from our own disk. */
+/** Describes a restart of the log from the parent's snapshot or from our own disk. */
 export interface Restart {
-  /** The baseline under the new log, with its tables. */
+  /** The base of the new log, with its tables. */
   readonly base: StoredBase
-  /** So much of the log that ends now is the new one's, too. */
+  /** The old and the new log are identical up to this index. */
   readonly common: LogIndex
-  /** The same, with the entries that will follow the baseline. Default: `common`. */
+  /** Like `common`, but including the entries that will follow the new base. Default: `common`. */
   readonly commonWithRoot?: LogIndex
-  /** How far each publisher had come in what the log that ends now no longer kept. */
+  /** Each publisher's last number among the entries that the old log had dropped. */
   readonly droppedBefore: StoredBase['marks']
 }
 
@@ -24,17 +24,17 @@ export interface LogProjection {
    * @param first the index of the first of them
    */
   applyActivities?(run: LogRun, first: LogIndex): void
-  /** The next committed entry; no activity. */
+  /** Applies the next committed entry, which is not an activity. */
   apply?(entry: LogEntry, index: LogIndex): void
-  /** A run of entries has been applied: what concerns other pieces may be said now. */
+  /** Called after a batch of entries has been applied, when the projection may notify other components. */
   endApply?(): void
-  /** The log was cut after `end`; of what was applied these entries are gone, oldest first. */
+  /** The log was truncated after `end`. The runs are the removed entries that had been applied, oldest first. */
   truncateTo?(end: LogIndex, cut: readonly LogRun[]): void
-  /** No entry up to here will be cut any more: what would have undone them can be forgotten. */
+  /** No entry up to `index` can be truncated any more, so their undo records can be discarded. */
   settle?(index: LogIndex): void
-  /** The log still has its old state; the projection takes over the new base as a whole. */
+  /** Replaces the projection's state with the new base. The log itself has not restarted yet. */
   restart?(restart: Restart): void
-  /** The log and all other projections stand on the new base. */
+  /** Called once the log and all projections have restarted from the new base. */
   endRestart?(index: LogIndex): void
 }
 
@@ -43,14 +43,14 @@ export class LogProjections implements LogProjection {
   #ofActivities: readonly LogProjection[] | undefined
   #ofEnds: readonly LogProjection[] | undefined
 
-  /** @param ordered is asked once, at the first change: the projections may be made later than this list */
+  /** @param ordered evaluated once, on first use, so that the projections can be constructed after this object */
   constructor(private readonly ordered: () => readonly LogProjection[]) {}
 
   get #all(): readonly LogProjection[] {
     return (this.#list ??= this.ordered())
   }
 
-  /** The next committed entries of whatever kind. */
+  /** Applies the next committed run, of any kind. */
   applyRun(run: LogRun, first: LogIndex): void {
     if (run.kind === 'activity') this.applyActivities(run, first)
     else for (let k = 0; k < run.count; k++) this.apply(run.entryAt(k), first + k)

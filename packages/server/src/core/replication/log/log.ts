@@ -43,7 +43,7 @@ export interface LogBase {
 }
 
 export class Log {
-  /** From `#base + 1` on. */
+  /** The retained entries, from index `#base + 1` on. */
   readonly #runs: TieredRuns
   readonly #copies = new Set<LogCopy>()
   #lastTimestamp: Timestamp = 0
@@ -165,7 +165,7 @@ export class Log {
     this.#runs.stored(index)
   }
 
-  /** The entries up to here are seldom read any more. */
+  /** Saves memory by joining the short runs up to this index, which are seldom read any more. */
   compact(upTo: LogIndex): void {
     this.#runs.compact(upTo)
   }
@@ -195,7 +195,7 @@ export class Log {
 
   /** @throws LogGap if the run would leave a gap in a publisher's numbers, which means the sender's log is invalid */
   append(run: LogRun): void {
-    // A few entries would keep a whole frame in memory, such as one that carried copied history.
+    // Copy a small run that would keep a large frame in memory, such as a frame that carried copied history.
     const isSliver = run.bytes.buffer.byteLength > 4 * run.bytes.length + 16_384
     this.#append(isSliver ? run.copy() : run)
   }
@@ -309,7 +309,7 @@ export class Log {
     return entry?.kind === 'skip' ? this.#lastNumbers.skippedBy(entry, index) : []
   }
 
-  /** Where the numbers were logged that the retained `skip` entry at `index` covers. */
+  /** The log branch that held the entries covered by the retained `skip` entry at `index`. */
   skipOriginAt(index: LogIndex): DroppedBranch | undefined {
     const entry = this.at(index)
     return entry?.kind === 'skip' ? this.#lastNumbers.originOf(entry) : undefined

@@ -21,7 +21,10 @@ export class NumberRestoration implements LogFollower {
     this.needs.ownEntries.skip(fresh, restoring)
   }
 
-  /** Root: whether this publisher's queued entries must wait for its number, which is then being restored. */
+  /**
+   * At the root: whether this publisher's queued entries must wait until its number is restored. If so, starts
+   * restoring it.
+   */
   delaysEntriesOf(publisher: PublisherId): boolean {
     const n = this.#expiredNumberOf(publisher)
     if (n === 0 || this.needs.queue.lowest(publisher) === undefined) return false
@@ -29,7 +32,10 @@ export class NumberRestoration implements LogFollower {
     return true
   }
 
-  /** Root: the same for a skip, which would otherwise report logged messages as lost, or restore too low a number. */
+  /**
+   * Like `delaysEntriesOf`, for a `skip` entry, which would otherwise report logged messages as lost, or restore too
+   * low a number.
+   */
   delaysSkip(skip: PendingEntry): boolean {
     const { log } = this.needs
     const isRestoring = log.isRestoring(skip)
@@ -41,7 +47,7 @@ export class NumberRestoration implements LogFollower {
     return expired.length > 0
   }
 
-  /** @param run the last one of the log, of the kind `skip` or `expire` */
+  /** @param run the log's last run, of the kind `skip` or `expire` */
   appended(run: LogRun): void {
     const { log, commit } = this.needs
     for (const [publisher, [, index]] of this.#unapplied)
@@ -62,7 +68,7 @@ export class NumberRestoration implements LogFollower {
     this.#unapplied.clear()
   }
 
-  /** 0: the log has this publisher, or it is new. */
+  /** The last number of an expired publisher, or 0 if the publisher is still in the log or is new. */
   #expiredNumberOf(publisher: PublisherId): number {
     const { log, commit, host } = this.needs
     if (log.lastNumber(publisher) > 0) return 0

@@ -64,7 +64,10 @@ export class OutboundQueue {
     return open !== undefined
   }
 
-  /** Counts entries that the caller then adds to the result. Undefined: one of their numbers is taken. */
+  /**
+   * Accounts for new entries, and returns the open runs to which the caller must add them. Returns undefined if one of
+   * their numbers is already queued.
+   */
   #openFor(
     publisher: PublisherId,
     kind: EntryKind,
@@ -76,7 +79,8 @@ export class OutboundQueue {
     const continues = open?.kind === kind && open.lastN + 1 === firstN
     if (open !== undefined && !continues) this.#keepAll(open)
     const isTaken = this.#runs.hasAnyBetween(publisher, firstN, firstN + count - 1)
-    // The order of the keys is that of the runs. A map is slow to shrink and grow again, and one key has no order.
+    // Delete and reinsert the key, so that the map's order matches the order of the runs. Skip that for a single key,
+    // since a map is slow to shrink and grow again.
     if (!continues && (isTaken || this.#open.size > 1)) this.#open.delete(publisher)
     if (isTaken) return undefined
     if (!continues) this.#open.set(publisher, (open = new OpenRuns(publisher, kind, firstN)))

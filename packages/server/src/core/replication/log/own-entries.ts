@@ -30,9 +30,9 @@ export type WhenApplied = (index: LogIndex) => void
 export interface OwnEntriesNeeds extends Pick<TreeParts, 'log' | 'platform' | 'random' | 'self'> {
   /** Enqueues a run. Returns false, with no effect, if any of its numbers is taken. */
   readonly publish: (run: EntryRun) => boolean
-  /** The same for one message. */
+  /** Like `publish`, for a single message. */
   readonly publishMessage: (publisher: PublisherId, n: number, message: Message) => boolean
-  /** This server's entries about its users are missing from the log. */
+  /** Called when this server's entries about its users turn out to be missing from the log. */
   readonly onForgotten: () => void
 }
 
@@ -63,13 +63,13 @@ export class OwnEntries implements LogProjection {
   publishActivity(message: Message): number {
     const { self, publishMessage } = this.needs
     let n = ++this.#count
-    // As in `#publish`.
+    // Skip numbers that are already taken, as in `#publish`.
     while (!publishMessage(self.publisher, n, message)) n = ++this.#count
     this.#lastTopic = message.topic
     return (this.#lastMessageN = n)
   }
 
-  /** False: a message with this topic, if it is published next, begins a uniform run at every server. */
+  /** Returns false if publishing to this topic next would start a new uniform run at every server. */
   mayContinueRun(topic: string | undefined): boolean {
     return this.#lastMessageN !== this.#count || this.#lastTopic === topic
   }

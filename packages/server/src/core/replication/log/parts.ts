@@ -1,4 +1,4 @@
-/** What the components that publish or store entries build on. */
+/** The dependencies of the components that publish or store entries. */
 import type { OwnEntries } from './own-entries.js'
 import type { TreeParts } from '../parts.js'
 import type { Persistence } from '../storage/persistence.js'

@@ -16,13 +16,13 @@ import type {
 import { noPublisher } from '@jwp/protocol'
 import { numberAt, publisherAt, publisherEnd } from '@jwp/protocol/internal'
 
-/** The part of a replaced log that had left its retention: the terms of its entries after an index. */
+/** Identifies entries that a replaced log had already dropped: the terms of its entries after an index. */
 export interface DroppedBranch {
   readonly after: LogIndex
   readonly lineage: Lineage
 }
 
-/** In the list of a `skip` entry: its numbers were in this log until they expired. Older releases report a gap for them. */
+/** Marks a `skip` entry whose numbers were in this log until they expired. Older releases report a gap for them. */
 export const restoring = 'expired'
 
 export class PublisherNumbers {
@@ -61,7 +61,10 @@ export class PublisherNumbers {
     this.#jump(run, first)
   }
 
-  /** As `append`, if each entry has its publisher's next number. @returns otherwise why not, and nothing has changed */
+  /**
+   * Like `append`, but only if each entry has its publisher's next number. Otherwise changes nothing and returns the
+   * reason.
+   */
   appendIfNext(run: LogRun, first: LogIndex): string | undefined {
     for (let k = 0; k < run.count && run.publisher !== noPublisher;) {
       const publisher = publisherAt(run, k)
@@ -135,7 +138,9 @@ export class PublisherNumbers {
     return this.#listOf(entry).filter(isMark)
   }
 
-  /** Where the numbers of a `skip` entry were logged. Older releases neither write nor read it. */
+  /**
+   * The log branch that held the entries which a `skip` entry covers. Older releases neither write nor read this field.
+   */
   originOf(entry: PendingEntry): DroppedBranch | undefined {
     return this.#listOf(entry).find(isBranch)
   }
@@ -178,14 +183,14 @@ export class PublisherNumbers {
   }
 }
 
-/** Each such entry is stored as a run of its own. */
+/** Whether entries of this kind change other publishers' numbers. Each such entry is stored as a run of its own. */
 export function makesNumbersJump({ kind }: EntryRun): boolean {
   return kind === 'skip' || kind === 'expire'
 }
 
 function isBranch(value: unknown): value is DroppedBranch {
   const { after, lineage } = (value ?? {}) as Partial<Record<keyof DroppedBranch, unknown>>
-  // A term has the shape of a mark.
+  // A lineage item is a [string, number] pair, like a publisher mark.
   return Number.isSafeInteger(after) && Array.isArray(lineage) && lineage.every(isMark)
 }
 

@@ -44,7 +44,7 @@ export class Quarantine implements TreeListener {
     return this.#cluster !== undefined
   }
 
-  /** Such a server knows no accounts and ACLs until it has caught up. */
+  /** Whether this server started with an empty log. If so, it knows no accounts or ACLs until it has caught up. */
   get hasStartedEmpty(): boolean {
     return this.#hasStartedEmpty
   }
@@ -75,8 +75,8 @@ export class Quarantine implements TreeListener {
   }
 
   /**
-   * A part of the cluster's log would later merge unscreened, and lacks rules to screen by: everything doubtful is
-   * rejected. Any other log is screened at its own merge.
+   * Ends the quarantine early. If we hold a prefix of the cluster's log, it would later merge unscreened, and its rules
+   * are incomplete, so all doubtful entries are rejected. Any other log is screened when it merges.
    */
   becameRoot(): void {
     if (this.isOn) this.#end(this.needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
@@ -92,7 +92,10 @@ export class Quarantine implements TreeListener {
     return this.#hasCaughtUp() ? this.needs.time.nowMs : undefined
   }
 
-  /** An established cluster that an older release has ranked by length is not screened by the younger log's rules. */
+  /**
+   * Whether joining this cluster needs a quarantine. It does not if our log is the older one and has rules of its own,
+   * which happens when an older release has ranked the two logs by length.
+   */
   #isForeignTo(cluster: Epoch, { hasRules, path, age }: ParentFound['answer']): boolean {
     const { log, origins, self, host } = this.needs
     const own = log.epochAt(1)
@@ -126,7 +129,7 @@ export class Quarantine implements TreeListener {
   }
 }
 
-/** Undefined: the run is admitted as it is. */
+/** Returns the runs that replace this run, or undefined if it is admitted unchanged. */
 function screenRun(run: EntryRun, screen: EntryScreen): EntryRun[] | undefined {
   const parts: EntryRun[] = []
   let from = 0

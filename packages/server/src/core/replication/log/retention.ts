@@ -11,18 +11,18 @@ import type { LogParts } from './parts.js'
 const dropEveryMs = 1_000
 /** Used while the log exceeds its size limit, to free memory quickly. */
 const dropOftenMs = 100
-/** Dropped per turn, since these entries must be archived. */
+/** Limits the bytes dropped per turn, since dropped entries must be archived. */
 const stepBytes = 524_288
 /** On a disk each step costs an fsync, so steps grow with the excess: a quarter of it, up to what the cache holds. */
 const maxDiskStepBytes = 3_145_728
 
 /** Why an entry is still retained. */
 export type LogHold =
-  /** It is within the age and size limits, for clients and servers that reconnect. */
+  /** The entry is within the age and size limits, and is kept for clients and servers that reconnect. */
   | { readonly by: 'retention' }
-  /** Some server has not received or applied it. */
+  /** Some server has not received or applied the entry. */
   | { readonly by: 'server' }
-  /** It is in the backlog of this offline user or device. */
+  /** The entry is in the backlog of this offline user or device. */
   | { readonly by: 'reader'; readonly recipient: string }
 
 export interface RetentionNeeds extends LogParts {
@@ -32,7 +32,7 @@ export interface RetentionNeeds extends LogParts {
 export class Retention implements LogFollower {
   readonly #ages = new EntryAges()
   #nextDropMs = 0
-  /** The last step has left entries that are due. */
+  /** The last step reached its limit, so more entries are due to be dropped. */
   #hasMore = false
 
   constructor(private readonly needs: RetentionNeeds) {}

@@ -77,7 +77,7 @@ export interface SequencerNeeds extends LogParts {
 }
 
 export class Sequencer implements TreeListener {
-  /** In the order in which they became ready. */
+  /** The entries that can be sequenced, in the order in which they became ready. */
   #ready: ReadyNumbers[] = []
   /** Total number of entries in `#ready`. */
   #readyCount = 0
@@ -118,7 +118,7 @@ export class Sequencer implements TreeListener {
     this.#clear()
   }
 
-  /** A root that steps down. */
+  /** Also called when a root steps down. */
   parentLost(): void {
     this.#clear()
   }

@@ -34,9 +34,12 @@ const minScanIntervalMs = 50
 const maxScanIntervalMs = 1_000
 
 interface LastSeen {
-  /** In log time. */
+  /** When the publisher was last active, in log time. */
   timestamp: Timestamp
-  /** In local time. Both must have expired, so that a jump in one clock cannot expire all sessions. */
+  /**
+   * The same moment in local time. Both times must have expired, so that a jump in one clock cannot expire all
+   * sessions.
+   */
   atMs: number
 }
 
@@ -119,7 +122,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
     this.#crowdedSinceMs = isCrowded ? Math.min(this.#crowdedSinceMs, time.nowMs) : Infinity
     const lifetimeMs = isCrowded ? this.#shortLifetimeMs : options.limits.sessionLifetimeMs
     const publishers = [self.publisher, ...host.publishers.all()]
-    // The more there are, the rarer the scans, so that idle publishers add no work.
+    // Scan less often as the number of publishers grows, so that idle publishers add no work.
     const scans = Math.min(publishers.length / maxPerEntry, this.#shortLifetimeMs / 20 / this.#scanEveryMs())
     this.#nextKeepMs = time.nowMs + Math.max(1, Math.floor(scans)) * this.#scanEveryMs()
     const silent: PublisherId[] = []
@@ -160,7 +163,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
     if (old.length === 0) return
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
-    // Below that level the publishers expire too, but their numbers are remembered only in memory.
+    // Raise the feature level if allowed. Below level 6 publishers expire too, but their numbers are remembered only in
+    // memory.
     this.needs.levelGate.open(levelSix)
     ownEntries.publishJson('expire', old, () => {
       this.#busyUntilMs = 0
@@ -191,8 +195,9 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   /**
-   * Either it expired while a partition kept us from renewing it, or we resent entries that had been logged and expired
-   * meanwhile. Unless its number is restored, its entries would wait behind a gap forever.
+   * Whether an expired publisher is still in use: either a partition kept us from renewing it, or we resent entries
+   * that had been logged and expired meanwhile. Unless its number is restored, its entries would wait behind a gap
+   * forever.
    */
   #isInUse(publisher: PublisherId): boolean {
     const { self, queue, host } = this.needs

@@ -1,6 +1,6 @@
 /**
- * Our log and the parent's have too little in common to go on from: what we lack is no longer kept. We install its
- * snapshot: its baseline and the tables under it replace all that we have, at once and as a whole.
+ * Installs the parent's snapshot when the entries needed to reconcile our logs are no longer retained. The snapshot's
+ * base and tables replace our whole state atomically.
  */
 import {
   type LogIndex,
@@ -30,9 +30,9 @@ const maxOriginTerms = 100
 
 export class SnapshotInstall implements TreeListener {
   #intake: SnapshotIntake
-  /** What we keep begins beyond what we have in common with the root's log: only a snapshot can follow. */
+  /** Our retained log begins after its common prefix with the root's log, so the parent must send a snapshot. */
   #isDue = false
-  /** The parent's log has begun: what comes before it comes no more. */
+  /** The parent has begun to send its log, so it may no longer send a snapshot. */
   #isLate = false
   #common: LogIndex = 0
 
@@ -40,18 +40,18 @@ export class SnapshotInstall implements TreeListener {
     this.#intake = this.#newIntake()
   }
 
-  /** Tables within their quotas must fit, or a client could keep servers from joining. */
+  /** The size limit must admit all tables within their quotas, or a client could keep servers from joining. */
   #newIntake(): SnapshotIntake {
     const { quotaMemoryBytes = 0, retainedBytes } = this.needs.options.limits
     return new SnapshotIntake(Math.max(maxSnapshotBytes, quotaMemoryBytes + 2 * retainedBytes))
   }
 
-  /** A snapshot is to come, or is coming: our log is not the tree's, and will be no more. */
+  /** Whether a snapshot is expected or partly received, so that our log is about to be replaced. */
   get isWaiting(): boolean {
     return this.#isDue || !this.#intake.isEmpty
   }
 
-  /** Of what we have applied the tree has the same up to here, for certain. */
+  /** The index up to which our applied entries are known to match the tree's log. */
   get agreedUpTo(): LogIndex {
     return this.isWaiting ? this.#common : Infinity
   }
@@ -63,7 +63,7 @@ export class SnapshotInstall implements TreeListener {
     this.#common = common
   }
 
-  /** What has come of a snapshot is good for nothing without the rest. */
+  /** Discards a partly received snapshot. */
   parentLost(): void {
     this.#isDue = false
     this.#intake = this.#newIntake()
@@ -75,13 +75,13 @@ export class SnapshotInstall implements TreeListener {
     this.#isLate = true
   }
 
-  /** @throws RangeError when it is unexpected */
+  /** @throws RangeError if the part is unexpected */
   partReceived(message: ServerMessageOf<'SNAPSHOT_PART'>): void {
     this.#mayCome()
     this.#intake.add(message)
   }
 
-  /** @throws RangeError when it is unexpected, or is not whole */
+  /** @throws RangeError if the snapshot is unexpected or incomplete */
   snapshotReceived(message: ServerMessageOf<'SNAPSHOT'>): void {
     this.#mayCome()
     if (lineageEnd(message.lineage) !== message.index)
@@ -103,12 +103,12 @@ export class SnapshotInstall implements TreeListener {
     const truncated = truncation.truncateTo(common)
     const droppedBefore = log.baseline().marks
     const living = this.#numbersOfTheLiving()
-    // What this server has dropped of the common part is lost to no server, even if its publisher is forgotten by
-    // now.
+    // Entries that we dropped from the common prefix are not lost, even if their publisher has expired since.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
     const branch = lineage.length <= maxOriginTerms ? { after: common, lineage } : undefined
-    // If our whole log is a prefix of the new one, that lacks a number of ours only because it has expired.
+    // If our dropped entries are all in the new log, a publisher's number can be missing there only because it has
+    // expired.
     const origin = common < log.base ? branch : restoring
     const republish = host.tables.beforeSnapshot()
     const commonWithRoot = Math.max(common, this.#common)
@@ -117,7 +117,7 @@ export class SnapshotInstall implements TreeListener {
     followers.restartAt(snapshot.index)
     persistence.restarted({ ...snapshot, ...log.baseline() })
     if (deadpool.path.length === 1) intake.acknowledgeAll()
-    // They follow a log that is no more: they come back at once and get a snapshot of their own.
+    // The children follow the replaced log. They reattach at once and get a snapshot of their own.
     for (const child of [...children.all()])
       children.drop(child, 'this server replaces its log by a snapshot')
     this.#unqueueWhatIsIn(snapshot.index)
@@ -128,8 +128,8 @@ export class SnapshotInstall implements TreeListener {
   }
 
   /**
-   * The last numbers of publishers whose next entries are here, or will be. If they were forgotten in the new log
-   * while this server was away and could not publish `keep`, they continue from there.
+   * The last numbers of the publishers that are local or have queued entries. If the new log expired them while this
+   * server was away and could not publish `keep`, they continue from these numbers.
    */
   #numbersOfTheLiving(): Map<PublisherId, number> {
     const { self, log, host, queue } = this.needs
@@ -137,7 +137,7 @@ export class SnapshotInstall implements TreeListener {
     return new Map([...living].map((publisher) => [publisher, log.lastNumber(publisher)]))
   }
 
-  /** What a snapshot brought into the log comes as no entry that would take it out of the queue. */
+  /** Removes the queued entries that the snapshot covers, since they will never arrive as log entries. */
   #unqueueWhatIsIn(index: LogIndex): void {
     const { log, queue, host } = this.needs
     for (const publisher of [...queue.publishers()]) {
@@ -148,9 +148,8 @@ export class SnapshotInstall implements TreeListener {
   }
 
   /**
-   * Numbers that this server has dropped, and that this log never had: a partition longer than the retention. The gap
-   * cannot be filled any more. It is accounted for, so that receivers are told, and what follows need not wait behind
-   * it for ever.
+   * Publishes a `skip` entry for the numbers that this server has dropped and the new log never had, after a partition
+   * longer than the retention. The gap cannot be filled. The skip notifies subscribers, and unblocks the later entries.
    */
   #skipWhatOnlyWeHad(
     dropped: ReadonlyMap<PublisherId, number>,
@@ -162,7 +161,7 @@ export class SnapshotInstall implements TreeListener {
     const loggedOf = (publisher: PublisherId): number =>
       log.lastNumber(publisher) || this.needs.host.expiredPublishers.duplicatesUpTo(publisher)
     const lost = [...dropped].filter(([publisher, last]) => last > loggedOf(publisher))
-    // A live publisher has come at least as far as what was dropped of it here.
+    // An active publisher's last number is at least that of its dropped entries, so it takes precedence.
     ownEntries.skip([...new Map([...dropped, ...living])].filter(isAhead), origin)
     if (lost.length === 0) return
     const count = lost.reduce((sum, [publisher, last]) => sum + last - loggedOf(publisher), 0)

@@ -1,4 +1,4 @@
-/** The parts of a snapshot that have come, until all are there. Nothing looks at them before. */
+/** Collects the parts of a snapshot, which are not used until all have arrived. */
 import { bytesOfRows, joinRows, maxRememberedOthers, maxSnapshotBytes } from '@jwp/protocol'
 import type { LogIndex, ServerMessageOf, SnapshotRows } from '@jwp/protocol'
 import type { Snapshot } from './snapshot-parts.js'
@@ -9,14 +9,14 @@ export class SnapshotIntake {
   #bytes = 0
   #others = 0
 
-  /** @param maxBytes a parent cannot make this server hold more */
+  /** @param maxBytes limits the memory that a parent's snapshot can take */
   constructor(private readonly maxBytes = maxSnapshotBytes) {}
 
   get isEmpty(): boolean {
     return this.#parts.length === 0
   }
 
-  /** @throws RangeError when this is not the part that is due, or too much */
+  /** @throws RangeError if the part is out of sequence, or exceeds a size limit */
   add({ index, part, ...rows }: ServerMessageOf<'SNAPSHOT_PART'>): void {
     if (part !== this.#parts.length)
       throw new RangeError(`part ${part} of a SNAPSHOT comes where ${this.#parts.length} is due`)
@@ -24,8 +24,8 @@ export class SnapshotIntake {
   }
 
   /**
-   * The last rows: this is all of it.
-   * @throws RangeError when parts are missing, or belong to another one, or are too much
+   * Adds the last rows and returns the whole snapshot.
+   * @throws RangeError if parts are missing, belong to another snapshot, or exceed a size limit
    */
   complete({ index, lineage, lastTimestamp, level, parts, ...rows }: ServerMessageOf<'SNAPSHOT'>): Snapshot {
     if (parts !== this.#parts.length)

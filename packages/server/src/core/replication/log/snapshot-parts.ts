@@ -1,10 +1,10 @@
 /**
- * A snapshot on its way to one child, in parts: the tables under the log as they were when it was begun. Rows are never
- * changed, only replaced by others, so a list of them stays what it was whatever happens to the tables meanwhile.
+ * Splits a snapshot into parts for one child. Rows are immutable, so the snapshot stays consistent while the tables
+ * change.
  */
 import { splitRows, type ServerMessageOf, type SnapshotRows } from '@jwp/protocol'
 
-/** All of it, as if it fitted one message. */
+/** A complete snapshot, as if it fitted in one message. */
 export type Snapshot = Omit<ServerMessageOf<'SNAPSHOT'>, 'type' | 'parts'>
 
 export class SnapshotParts {
@@ -23,7 +23,7 @@ export class SnapshotParts {
     return this.#isDone
   }
 
-  /** What is to be sent now: as many rows as a part may have. With the last of them it is the SNAPSHOT itself. */
+  /** The next message to send: a SNAPSHOT_PART, or the final SNAPSHOT with the last rows. */
   next(): ServerMessageOf<'SNAPSHOT' | 'SNAPSHOT_PART'> {
     const { done, value: rows } = this.#rows.next()
     const { index, lineage, lastTimestamp, level } = this.whole

@@ -45,7 +45,7 @@ export class TieredRuns {
       this.#takeFromTail(this.#coldEnd + this.#tail.mixedRunFrom(this.#coldEnd + 1, this.#storedEnd).count)
   }
 
-  /** With a store, the tail is too short-lived to be worth it. */
+  /** Does nothing if there is a store: the in-memory tail is then too short-lived to be worth compacting. */
   compact(upTo: LogIndex): void {
     if (this.#cold === undefined) this.#tail.compact(upTo)
   }

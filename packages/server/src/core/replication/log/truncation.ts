@@ -7,14 +7,14 @@ import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TreeParts } from '../parts.js'
 
 export interface TruncationNeeds extends TreeParts {
-  /** Strict mode: the last term that an operator began. */
+  /** Strict mode: the last term that began with an operator's promotion. */
   readonly promotedTerm: () => number | undefined
 }
 
 export class Truncation implements TreeListener {
   constructor(private readonly needs: TruncationNeeds) {}
 
-  /** Against the root's log, not the parent's: the parent may merely lag. */
+  /** Truncates to the common prefix with the root's log rather than the parent's, since the parent may merely lag. */
   parentFound({ common }: ParentFound): void {
     this.truncateTo(common)
   }
@@ -34,7 +34,10 @@ export class Truncation implements TreeListener {
     return this.#requeue(this.#withOutcomes(removed, isAnyCommitted))
   }
 
-  /** Only a promotion truncates entries whose clients may know the outcome of their conditions. */
+  /**
+   * Lets the host adjust conditional publishes before they are requeued. Only an operator's promotion can truncate
+   * entries whose clients may already know the outcome.
+   */
   #withOutcomes(removed: readonly LogRun[], isAnyCommitted: boolean): readonly LogRun[] {
     const { host, promotedTerm } = this.needs
     const term = promotedTerm()
@@ -54,7 +57,8 @@ export class Truncation implements TreeListener {
    * them that `by` replaces with different messages; those are lost.
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
-    // Their client has withdrawn them, and knows that their outcome is unknown (decision 0034).
+    // A barrier means that the client has withdrawn the messages, and knows that their outcome is unknown (decision
+    // 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
     // Nothing is lost either when a barrier is replaced by the message that it stood for.

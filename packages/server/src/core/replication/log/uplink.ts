@@ -75,7 +75,7 @@ export class Uplink implements TreeListener {
     }
   }
 
-  /** UP, from a child. */
+  /** Handles UP from a child. */
   received(link: LinkId, message: ServerMessageOf<'UP'>): void {
     const { queue, log, children, receipts, host } = this.needs
     if (children.get(link) === undefined) return

@@ -10,9 +10,9 @@ import { numberAt, publisherAt, publisherEnd, timestampAt } from '@jwp/protocol/
 import type { Log } from './log.js'
 import type { ReplicationShared } from '../shared.js'
 
-/** A skew between wall clock and log time above this is reported… */
+/** A skew between the wall clock and log time above this is reported. */
 const skewThresholdMs = 60_000
-/** …and reported again only after it has fallen below this. */
+/** A skew is reported again only after it has fallen below this. */
 const agreesMs = 30_000
 /** Smaller wall clock jumps are not logged. */
 const jumpThresholdMs = 10_000
@@ -29,11 +29,11 @@ export interface WallClockNeeds extends Pick<ReplicationShared, 'outbox' | 'self
 }
 
 export class WallClock {
-  /** Offsets from `time.nowMs`: the wall clock… */
+  /** The wall clock's offset from `time.nowMs`. */
   #machineMs = 0
-  /** …hybrid time… */
+  /** The offset of hybrid time from `time.nowMs`. */
   #hybridMs = 0
-  /** …and log time, as last observed. */
+  /** The offset of log time from `time.nowMs`, as last observed. */
   #logMs: number | undefined
   /** One of our entries in flight; its timestamp will reveal the log time. */
   #probe: { readonly n: number; readonly sentMs: number } | undefined
@@ -60,7 +60,8 @@ export class WallClock {
     this.#machineMs = unixMs - this.needs.time.nowMs
     const byMs = this.#machineMs - before
     if (byMs > 0) {
-      // If it was behind, it may have been corrected; otherwise the machine was suspended while log time advanced.
+      // If the wall clock was behind, it may have been corrected; otherwise the machine was suspended while log time
+      // advanced.
       if (this.#hybridMs > before) this.#hybridMs = Math.max(this.#hybridMs, this.#machineMs)
       else this.#hybridMs += byMs
     }

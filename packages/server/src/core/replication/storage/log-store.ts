@@ -15,7 +15,7 @@ export interface LogStore {
   readonly first: LogIndex
   /** `first - 1` if the store is empty. */
   readonly last: LogIndex
-  /** The last change that it reflects; 0: none of this process. */
+  /** The number of the last change that the store reflects, or 0 if it reflects none from this process. */
   readonly changeNumber: number
   /**
    * The block of bounded size that contains `index`, within `first` and `last`. Entries that a change after
@@ -32,7 +32,7 @@ export interface LogStore {
 
 /** Memory for a log that has a store, in bytes as the log counts them. */
 export interface LogCacheLimits {
-  /** The newest entries. Those that the store lacks stay in memory regardless. */
+  /** Memory for the newest entries. Entries that the store lacks stay in memory regardless. */
   readonly tailBytes: number
   /** Recently read blocks. Must exceed one retention step, which reads its entries more than once. */
   readonly coldBytes: number

@@ -1,11 +1,11 @@
 /**
- * State that outlives the process (`--data`). What has changed leaves as one `store` effect; a piece that is about to
- * claim that something is kept waits here until the disk has it.
+ * Persists the server's state (`--data`). Changes are batched into one `store` effect. A component that is about to
+ * confirm that something is stored waits here until the disk has it.
  *
- * Each write costs more than what is in it. So a change is only given to the disk at once when a client or server waits for it.
- * Else it waits for others; and what comes and goes meanwhile, as most of the queue does, is never written.
+ * The fixed cost of a write dominates, so a change is written at once only if a client or server waits for it.
+ * Otherwise it is batched with later ones, and short-lived state, such as most of the queue, is never written.
  *
- * Without a disk everything counts as stored at once, so no other piece has to ask which it is.
+ * Without a disk everything counts as stored at once, so other components need not distinguish the two cases.
  */
 import { countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
@@ -16,9 +16,12 @@ import { QueueJournal } from './queue-journal.js'
 import type { BaseAdvance, StoreChange, StoredBase, StoredState, StrictState } from './store-change.js'
 import type { TreeParts } from '../parts.js'
 
-/** Above this the disk is slower than the publishers: they are slowed, and a root orders nothing more. */
+/** Above this many unwritten bytes, publishers are backpressured and a root stops sequencing. */
 const slowAtBytes = 8_388_608
-/** Above this a disk cannot keep up with a stream that others have ordered: better to leave than to fill the memory. */
+/**
+ * Above this many unwritten bytes, the disk cannot keep up with the root's log. The server stops rather than run out of
+ * memory.
+ */
 const failAtBytes = 536_870_912
 
 /**
@@ -26,9 +29,12 @@ const failAtBytes = 536_870_912
  * not acknowledged when all servers are killed.
  */
 const laziestMs = 50
-/** The same where a receipt is pending, in milliseconds: less than a receipt waits for a LOG. */
+/**
+ * The write delay while a child's receipt is pending, in milliseconds. Less than the time that a receipt waits for a
+ * LOG.
+ */
 const receiptMs = 10
-/** How long the mark of what is committed waits for a change to ride along with, in milliseconds. */
+/** How long a new commit index waits to be written together with another change, in milliseconds. */
 const markAloneMs = 500
 
 interface ChangeInFlight {
@@ -42,13 +48,13 @@ type Writable<Of> = { -readonly [Key in keyof Of]: Of[Key] }
 
 export interface PersistenceNeeds extends TreeParts {
   readonly logStore?: LogStore | undefined
-  /** Nothing more will be stored. What we keep in memory is as good as that of a server without a disk. */
+  /** Called when storage has failed for good. The in-memory state remains valid, as on a server without a disk. */
   readonly onFailed: (info: string) => void
 }
 
 export class Persistence implements LogFollower {
   readonly isOn: boolean
-  /** A new value is stored with the next change. */
+  /** Strict mode's persistent state. A newly assigned value is stored with the next change. */
   strict: StrictState | undefined
   #storedStrict: StrictState | undefined
   readonly #journal = new QueueJournal()
@@ -60,7 +66,7 @@ export class Persistence implements LogFollower {
   /** Stored changes that the log store does not reflect yet. */
   readonly #awaitingCheckpoint: ChangeInFlight[] = []
   #waiting: { number: number; readonly go: () => void }[] = []
-  /** When the disk is given what has changed; undefined: nothing has. */
+  /** When the pending changes are due to be written, or undefined if there are none. */
   #dueMs: number | undefined
   #lastChangeMs = 0
   #progressMs = 0
@@ -69,11 +75,11 @@ export class Persistence implements LogFollower {
   /** The disk's log ends here, once everything in flight is written. */
   #end: LogIndex = 0
   #isTruncated = false
-  /** Written for certain up to here. */
+  /** The disk has confirmed the log up to this index. */
   #storedIndex: LogIndex
   #commit: LogIndex = 0
   #highestEpochNumber = 0
-  /** Undefined: not stored yet; it goes with the first change. */
+  /** The stored value of `supportedLevels.oldest`. Undefined until it is written with the first change. */
   #oldestLevel: number | undefined
   #restart: StoredBase | undefined
   #drop: Writable<BaseAdvance> | undefined
@@ -84,17 +90,17 @@ export class Persistence implements LogFollower {
     this.#storedIndex = this.isOn ? 0 : Infinity
   }
 
-  /** The log is safe here up to this index, as far as one server can keep it safe. */
+  /** The index up to which the log is on this server's disk; Infinity without a disk. */
   get storedIndex(): LogIndex {
     return this.#storedIndex
   }
 
-  /** Why the disk takes nothing any more; undefined: it does. */
+  /** Why storage has failed, or undefined if it works. */
   get failure(): string | undefined {
     return this.#failure
   }
 
-  /** The disk is behind: take in no more than we must. */
+  /** Whether the disk lags so far that input should be throttled. */
   get isBehind(): boolean {
     return this.#inFlightBytes > slowAtBytes
   }
@@ -110,8 +116,8 @@ export class Persistence implements LogFollower {
   }
 
   /**
-   * Begins with what the run before has left; called once, before the first input. It is not kept here: it has to be
-   * able to leave memory with the log.
+   * Loads the state that the previous run stored. Called once, before the first input. Keeps no reference to `state`,
+   * so that entries are freed when the log drops them.
    */
   restore(state: StoredState | undefined): void {
     const { log, queue, terms, commit, followers, projections, host, supportedLevels } = this.needs
@@ -136,7 +142,8 @@ export class Persistence implements LogFollower {
     }
     queue.journal = this.#journal
     for (const run of state?.queue ?? []) {
-      // On the disk it is both only if a change was torn in two, which the shell rules out; the log decides.
+      // An entry is stored in both the log and the queue only after a torn write, which the shell rules out. The log
+      // wins.
       const inLog = run.countUpTo(log.lastNumber(run.publisher))
       if (inLog > 0) this.#journal.removed(run.slice(0, inLog))
       if (inLog < run.count) queue.restored(run.slice(inLog))
@@ -157,8 +164,11 @@ export class Persistence implements LogFollower {
     this.needs.log.stored(count === 0 ? 0 : changes.splice(0, count).at(-1)!.last)
   }
 
-  /** Does it as soon as everything so far is stored: now if it is. In the order of the calls. */
-  /** Never after a failure, even if no write is outstanding, as when the history or a read has failed. */
+  /**
+   * Writes the pending changes, and runs the callback once they are stored: at once if there are none. Callbacks run in
+   * call order. They never run after a failure, even if no write is outstanding, as when the history or a read has
+   * failed.
+   */
   onceStored(go: () => void): void {
     if (this.#failure !== undefined) return
     if (this.isOn) this.#store()
@@ -166,14 +176,14 @@ export class Persistence implements LogFollower {
     else this.#waiting.push({ number: this.#number, go })
   }
 
-  /** The same for what has time: no write is made for it alone. */
+  /** Like `onceStored`, but delays the write by up to `receiptMs`, to batch it with others. */
   whenStored(go: () => void): void {
     if (!this.isOn || !this.#hasChanged()) return this.onceStored(go)
     this.#dueMs = earliest(this.#dueMs, this.needs.time.nowMs + receiptMs)
     this.#waiting.push({ number: this.#number + 1, go })
   }
 
-  /** The log was truncated: what was stored beyond is void. */
+  /** The log was truncated, so the stored entries after `end` are invalid. */
   truncateTo(end: LogIndex): void {
     this.needs.host.cursors.truncateTo(end)
     if (!this.isOn) return
@@ -186,7 +196,7 @@ export class Persistence implements LogFollower {
   }
 
   restartAt(): void {
-    // What is new on the disk is recorded in `restarted`; what was restored from it need not be written again.
+    // Nothing to do: `restarted` records a snapshot, and a base restored from disk need not be written again.
   }
 
   /** The log began anew from a snapshot. */
@@ -202,7 +212,7 @@ export class Persistence implements LogFollower {
     this.#awaitingCheckpoint.length = 0
   }
 
-  /** These entries, the oldest that we had, are dropped from the log. */
+  /** Records that the log has dropped these runs, its oldest. */
   dropped(runs: readonly LogRun[]): void {
     if (!this.isOn || runs.length === 0) return
     const { log, host, clusterLevel } = this.needs
@@ -222,7 +232,7 @@ export class Persistence implements LogFollower {
     }
   }
 
-  /** Gives the shell what has changed since the last call, if it is time. */
+  /** Emits the pending changes as a `store` effect, if a write is due. */
   collect(): void {
     if (!this.isOn || this.#failure !== undefined) return
     const { time, role, log } = this.needs
@@ -254,7 +264,7 @@ export class Persistence implements LogFollower {
       )
   }
 
-  /** What was awaited has come and gone. */
+  /** The awaited changes have cancelled each other out, so their callbacks wait only for earlier writes. */
   #nothingToStore(): void {
     for (const each of this.#waiting) each.number = Math.min(each.number, this.#number)
     this.#release()
@@ -283,7 +293,7 @@ export class Persistence implements LogFollower {
       this.#waiting.shift()!.go()
   }
 
-  /** The disk takes nothing any more. */
+  /** Records a permanent storage failure. */
   failed(info: string): void {
     if (this.#failure !== undefined) return
     this.#failure = info
@@ -307,7 +317,7 @@ export class Persistence implements LogFollower {
     )
   }
 
-  /** The mark rides along; by itself it is worth a write only when no other is to be expected. */
+  /** The commit index is normally stored with other changes. It gets its own write only when no other is expected. */
   #isMarkDue(): boolean {
     const { time, role, log, commit } = this.needs
     if (commit.index === this.#commit || this.#inFlight.length > 0 || commit.index !== log.last) return false

@@ -1,6 +1,5 @@
 /**
- * What a turn has put into the outbound queue and taken out of it. What came and went within one turn, or went and
- * came back, leaves no trace.
+ * The net changes to the outbound queue since the last write. An addition and a removal of the same entry cancel out.
  */
 import { RunTable, type EntryRun, type NumberRange } from '@jwp/protocol'
 
@@ -40,7 +39,7 @@ export class QueueJournal {
   }
 }
 
-/** What is in `from` goes out there; the rest comes into `into`. */
+/** Removes the run's entries from `from`, and adds those that were not there to `into`. */
 function put(run: EntryRun, from: RunTable, into: RunTable): void {
   const { publisher, firstN, count } = run
   let n = firstN

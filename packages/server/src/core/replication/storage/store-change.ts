@@ -1,8 +1,8 @@
 /**
- * What a server keeps beyond its process (`--data`): the log, the queue, and what they are based on.
+ * The state that a server persists (`--data`): the log, its base, and the outbound queue.
  *
- * The core says what each turn changed; the shell writes it, all or nothing and in the order of the numbers, and
- * answers with `stored`. What claims that something is kept (HELD, ACK, a lone root's commit) waits for that answer.
+ * The core emits each turn's change. The shell writes the changes atomically and in order, and answers with `stored`.
+ * Confirmations of storage (HELD, ACK, a lone root's commit) wait for that answer.
  */
 import type {
   EntryRun,
@@ -22,30 +22,30 @@ export type { TableChanges }
 /** The tables of the host's projections at one log index. */
 export type Tables = Omit<SnapshotRows, keyof LogBase>
 
-/** What is left of the entries up to `index` after they were dropped from the log. */
+/** The state that summarises the dropped entries up to `index`. */
 export interface StoredBase extends LogBase, Tables {
   /** The feature level at `index`; absent: 1. */
   readonly level?: number | undefined
 }
 
-/** What a folder remembers of its strict cluster. */
+/** A data folder's persistent state in strict mode. */
 export interface StrictState {
   readonly member: MemberId
-  /** It authorises writes of the record. */
+  /** The key that authorises writes of the cluster's record. */
   readonly key: string
-  /** The newest version of the record that it has seen. 0: none, and the key is its own proposal. */
+  /** The newest record version that this server has seen. 0: none, and `key` is only this server's proposal. */
   readonly version: number
-  /** The highest that it has followed. */
+  /** The highest term that this server has followed. */
   readonly term: number
 }
 
-/** The base moves up: what that changes of the tables that lie under the log. */
+/** The changes to the stored base and its tables when the log drops entries. */
 export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'>, TableChanges {
   /** Publishers whose number changed; 0: forgotten. */
   readonly marks: readonly PublisherMark[]
   /** The feature level at `index`; absent: as before. */
   readonly level?: number | undefined
-  /** Where the dropped entries were no activities: come on top of those of the base before. */
+  /** The indexes of the dropped non-activity entries, to append to those of the previous base. */
   readonly others: readonly LogIndex[]
 }
 
@@ -56,7 +56,7 @@ export interface BaseAdvance extends Omit<LogBase, 'marks' | 'others'>, TableCha
 export interface StoreChange {
   /** 1, 2, 3… since this process began. */
   readonly number: number
-  /** The log starts over from this: what was stored of log, marks and tables is void (the queue is not). */
+  /** Replaces the stored log, publisher numbers and tables with this base. The queue is kept. */
   readonly restart?: StoredBase
   /** Log entries after this index are gone. */
   readonly cutTo?: LogIndex
@@ -74,7 +74,7 @@ export interface StoreChange {
   readonly cursors?: readonly (readonly [PublisherId, LogIndex])[]
 }
 
-/** What a server that starts again finds: all changes up to some number, added up. */
+/** The state that a restarting server loads: the result of all changes up to some number. */
 export interface StoredState {
   readonly base: StoredBase
   /** The entries after `base.index`. */
@@ -84,7 +84,7 @@ export interface StoredState {
   /** The lowest feature level spoken by any server that the cluster has had. Absent: an older release wrote this state. */
   readonly oldestLevel?: number
   readonly strict?: StrictState
-  /** In rising order of n per publisher. */
+  /** The outbound queue, in ascending order of each publisher's numbers. */
   readonly queue: readonly EntryRun[]
   readonly cursors: readonly (readonly [PublisherId, LogIndex])[]
 }

@@ -23,7 +23,7 @@ interface Request {
   readonly askedMs: number
   readonly deadlineMs: number
   readonly isWrite: boolean
-  /** An answer must not be older than this. */
+  /** Our state when the request was sent. An answer with an older record reveals a rollback. */
   readonly known: StrictState
 }
 
@@ -37,7 +37,10 @@ export interface ArbiterNeeds extends LogParts {
 export class Arbiter {
   /** The newest known record of this cluster. */
   record: ClusterRecord | undefined
-  /** What the clock had at the last request, of whichever cluster. Undefined: that request failed, or none was made. */
+  /**
+   * The record that the clock returned last, possibly another cluster's. Undefined: the last request failed, or none
+   * was made.
+   */
   shown: { readonly record: ClusterRecord | undefined } | undefined
   /** Why the record cannot be changed. */
   trouble: string | undefined
@@ -62,7 +65,7 @@ export class Arbiter {
     return this.state.member
   }
 
-  /** Undefined: this folder has not belonged to a strict cluster yet. */
+  /** The cluster's id, or undefined if this data folder has never belonged to a strict cluster. */
   get cluster(): string | undefined {
     return this.state.version === 0 ? undefined : this.#hashedKey
   }
@@ -109,11 +112,11 @@ export class Arbiter {
       this.isRolledBack = record?.cluster === this.#hashedKey && isOlder(record, request.known)
       if (this.isRolledBack) return this.#fence(record!)
     }
-    // A child follows its parent's record. Even a late answer tells the truth to the others.
+    // A child follows its parent's record. A root or orphan learns from the clock, even from a late answer.
     if (role.parentLink === undefined && record?.cluster === this.#hashedKey) this.#learn(record)
   }
 
-  /** From the parent. */
+  /** Adopts the key and record that the parent has sent. */
   adopt({ key, record }: Standing): void {
     if (this.state.version === 0) this.needs.persistence.strict = { ...this.state, key }
     this.trouble = this.shown = undefined
@@ -149,13 +152,13 @@ export class Arbiter {
     if (record.version < this.state.version || (record.version <= version && record.term <= term)) return
     this.record = record
     this.needs.persistence.strict = { ...this.state, version: record.version }
-    // Our own term counts once it has begun.
+    // A term granted to this server is followed only once the server has begun it.
     if (record.root.id !== this.needs.self.id || isFence(record)) this.follow(record.term)
   }
 
   /**
-   * A rolled-back record may list servers that lack committed entries, and they cannot tell. The fence lists none, and
-   * its term ends that of every root that hears of it.
+   * Overwrites a rolled-back record with a fence. The old record may list servers that unknowingly lack committed
+   * entries. The fence lists no members, and its higher term makes every root that sees it step down.
    */
   #fence(old: ClusterRecord): void {
     const version = Math.max(old.version, this.state.version) + fenceGap

@@ -10,13 +10,16 @@ const maxReported = 8
 
 export class Availability {
   service: Service = 'off'
-  /** When logins are refused; undefined: it is committing. */
+  /** When this server starts refusing logins, or undefined while it is committing. */
   #pausesAtMs: number | undefined
-  /** When clients are disconnected, as of the last review: the grace follows latencies, which change between turns. */
+  /**
+   * When clients are disconnected. Fixed at each review, because the grace period scales with latencies that change
+   * between turns.
+   */
   #endsAtMs = Infinity
-  /** When the neighbour that was just lost was last heard. */
+  /** When we last received data from the neighbour that was just lost. */
   #lostHeardMs: number | undefined
-  /** It has reached another server since it stalled, so a new root may be near. */
+  /** This server has reached another since commits stalled, so there may soon be a new root. */
   #hasCompany = false
   readonly #reported = new Set<string>()
 
@@ -30,13 +33,13 @@ export class Availability {
     this.#hasCompany = true
   }
 
-  /** From the parent. */
+  /** Adopts the service state that the parent has sent. */
   follow(service: Service, why: string | undefined): void {
     this.#pausesAtMs = this.#lostHeardMs = undefined
     this.#set(service, why)
   }
 
-  /** For a root or an orphan. @param why undefined: it is committing */
+  /** Updates the service state of a root or an orphan. @param why why it cannot commit, or undefined if it can */
   review(why: string | undefined): void {
     const { time, options, timers, children } = this.needs
     const { silenceLimitMs, heartbeatEveryMs } = options.timing
@@ -70,7 +73,7 @@ export class Availability {
       if (this.#reported.size > 0) outbox.report({ event: 'committing' })
       this.#reported.clear()
     } else if (why !== undefined && !this.#reported.has(why) && this.#reported.size < maxReported) {
-      // The server at the top reports the details.
+      // The root or orphan at the top of this subtree reports any further reasons.
       if (this.needs.role.parentLink !== undefined && !wasOn) return
       this.#reported.add(why)
       outbox.report({ event: 'not-committing', info: why })

@@ -11,7 +11,7 @@ import type { Candidate } from '../tree/parent-poll.js'
 import type { Arbiter } from './arbiter.js'
 import type { MemberSet } from './member-set.js'
 
-/** In poll timeouts: enough to ask another clock, or for a deeper server to move up. */
+/** How long a blocked root waits, in poll timeouts: enough to ask another clock, or for a deeper server to move up. */
 const patience = 2
 
 export interface BlockedRootNeeds extends LogParts {
@@ -20,11 +20,11 @@ export interface BlockedRootNeeds extends LogParts {
 }
 
 export class BlockedRoot {
-  /** When this root will have missed a member for long enough. */
+  /** When the wait for a missing member ends. */
   #missingUntilMs: number | undefined
   /** When deeper servers will have had enough time to move up. */
   #invitingUntilMs: number | undefined
-  /** The state in which it stepped down, until it has a role again. */
+  /** The term and log end at which this root stepped down. Cleared when it attaches or becomes root again. */
   #suspended: { readonly term: number; readonly lastIndex: LogIndex } | undefined
 
   constructor(private readonly needs: BlockedRootNeeds) {}
@@ -50,7 +50,10 @@ export class BlockedRoot {
     return this.#hasNoClock ? this.#missingUntilMs : this.#invitingUntilMs
   }
 
-  /** Whether this poll shows that its members are all back, and that none of them can take over. */
+  /**
+   * Whether this former root may resume its term: the poll shows that all members are back, and that none can take
+   * over.
+   */
   mayResume(candidates: readonly Candidate[]): boolean {
     const { arbiter, members, log, role } = this.needs
     const { record, state } = arbiter
@@ -63,7 +66,10 @@ export class BlockedRoot {
     )
   }
 
-  /** A missing or foreign record does not count, since it would stop a successor too. */
+  /**
+   * Whether requests to the clock fail. A missing or foreign record does not count, since it would stop a successor
+   * too.
+   */
   get #hasNoClock(): boolean {
     const { trouble, shown } = this.needs.arbiter
     return trouble !== undefined && shown === undefined

@@ -1,6 +1,7 @@
 /**
- * The root's in-sync set. Whoever the record may list has every committed entry, and so can take over. The root
- * therefore waits for a member from its request to add it until the clock has recorded its removal.
+ * The root's in-sync set. Every server that the record may list has every committed entry, and so can take over. The
+ * root therefore waits for a member's acknowledgements from the request to add it until the clock has recorded its
+ * removal.
  */
 import { serverNameOf, type LogIndex } from '@jwp/protocol'
 import type { ClusterRecord, MemberId } from '@jwp/protocol/internal'
@@ -18,7 +19,7 @@ export interface MemberSetNeeds extends LogParts {
 }
 
 export class MemberSet {
-  /** Requested, and perhaps applied. */
+  /** A record that we have asked the clock to write, and that it may already have written. */
   #pending: ClusterRecord | undefined
 
   constructor(private readonly needs: MemberSetNeeds) {}
@@ -32,7 +33,7 @@ export class MemberSet {
     if (this.#pending?.term !== this.#record.term) this.#pending = undefined
   }
 
-  /** @param stored what this server and its in-sync children have */
+  /** @param stored the highest index stored on this server and all its in-sync children */
   committable(stored: LogIndex): LogIndex {
     const { inSync, commit, minInSync } = this.needs
     if (this.#record.members.length < minInSync) return 0
@@ -42,7 +43,7 @@ export class MemberSet {
     return index >= commit.termStart ? index : 0
   }
 
-  /** Undefined: it is committing. */
+  /** Why this root cannot commit, or undefined if it can. */
   get whyStalled(): string | undefined {
     const { commit, minInSync } = this.needs
     const { length } = this.#record.members
@@ -89,7 +90,7 @@ export class MemberSet {
     return this.needs.arbiter.refreshAtMs(this.#pending === undefined ? this.#refreshEveryMs : 0)
   }
 
-  /** A stalled root may have been replaced. */
+  /** A stalled root reads the record more often, because it may have been replaced. */
   get #refreshEveryMs(): number {
     return this.whyStalled === undefined ? checkEveryMs : this.needs.options.timing.heartbeatEveryMs
   }

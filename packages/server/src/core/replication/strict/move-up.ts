@@ -17,7 +17,7 @@ export interface MoveUpNeeds extends TreeParts {
 }
 
 export class MoveUp implements LinkOwner {
-  /** Undefined: this server is to stay where it is. */
+  /** When to poll the root next, or undefined if the root wants no more children. */
   #nextPollMs: number | undefined
   #poll: { readonly link: LinkId; readonly root: Address; deadlineMs: number } | undefined
   /** The root cannot commit without another child. */
@@ -28,7 +28,7 @@ export class MoveUp implements LinkOwner {
 
   constructor(private readonly needs: MoveUpNeeds) {}
 
-  /** @param standing the parent's; undefined: the parent is lost */
+  /** @param standing the strict-mode state from the parent, or undefined if the parent is lost */
   follow(standing: Standing | undefined): void {
     const isUrgent = standing?.wantsChildren === true
     const isWanted = isUrgent || standing?.hasFreeSlot === true

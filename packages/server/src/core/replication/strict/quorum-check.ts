@@ -81,7 +81,7 @@ export class QuorumCheck implements LinkOwner {
     return [...this.#rounds].find(({ open }) => open.has(link))
   }
 
-  /** The root and its in-sync children come first. */
+  /** The servers to ask, starting with the root and its in-sync children. */
   #others(): Address[] {
     const { deadpool, children, self, minInSync } = this.needs
     const near = [...deadpool.path.slice(-1), ...deadpool.heirs, ...children.all()]

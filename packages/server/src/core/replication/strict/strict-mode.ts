@@ -35,11 +35,11 @@ export class StrictMode implements TreeListener {
   readonly blockedRoot: BlockedRoot
   readonly moveUp: MoveUp
   readonly quorumCheck: QuorumCheck
-  /** The parent's last. */
+  /** The last strict-mode state that the parent sent. */
   #above: Standing | undefined
   #announced: Standing | undefined
   #warned: string | undefined
-  /** They wait for the open request to the clock. */
+  /** Callbacks that wait for the pending request to the clock. */
   readonly #checks: ((trouble: string | undefined) => void)[] = []
 
   constructor(private readonly needs: StrictModeNeeds) {
@@ -59,7 +59,7 @@ export class StrictMode implements TreeListener {
     return { member, cluster, term: state.term }
   }
 
-  /** Undefined: it has never been in the cluster, and so has no children. */
+  /** The state to send to the children. Undefined if this server has never been in the cluster, and so has none. */
   get standing(): Standing | undefined {
     const { role } = this.needs
     const { record, state } = this.arbiter
@@ -140,7 +140,7 @@ export class StrictMode implements TreeListener {
     if (hasEnded) this.#endChecks()
     // From a rolled-back record, another server may have become root.
     if (role.isRoot && (this.arbiter.state.term > term || this.arbiter.isRolledBack)) return stepDown()
-    // It has resumed its term, and an earlier request for the next one was applied after all.
+    // This root has resumed its old term, but the clock has applied its earlier request for the next term after all.
     if (role.isRoot && this.takeover.grantedTerm !== undefined) stepDown()
     const granted = role.allows('found') ? this.takeover.grantedTerm : undefined
     if (granted !== undefined) {
@@ -216,7 +216,8 @@ export class StrictMode implements TreeListener {
     if (warning !== undefined && this.#warned === undefined)
       outbox.report({ event: 'warning', info: `a failure would now stop the cluster: ${warning}` })
     this.#warned = warning
-    // A member among them can take over only as an orphan, and they may reach a root that this server cannot.
+    // Release the children: a member can take over only as an orphan, and they may reach a root that this server
+    // cannot.
     if (role.isOrphan && (service === 'off' || (service === 'paused' && !this.takeover.mayClaim)))
       for (const child of [...children.all()]) children.drop(child, 'this server has no root')
   }

@@ -19,7 +19,7 @@ export interface TakeoverNeeds extends LogParts {
 }
 
 export class Takeover {
-  /** Why the last poll did not let it ask. */
+  /** Why the last poll did not allow this server to claim a term. */
   whyWaiting = 'looking for the root'
   #orphanedMs = 0
   /** Another server has just claimed a term, and needs time to begin it. */
@@ -27,13 +27,13 @@ export class Takeover {
   #seenTerm = 0
   /** An orphan with a later term or a longer log, at the last poll. */
   #better: string | undefined
-  /** At the last poll, it reached fewer servers than a root needs. */
+  /** At the last poll, this server reached fewer servers than a root needs. */
   #reachesTooFew = false
   #promotion: { readonly request: number; hasAsked: boolean } | undefined
 
   constructor(private readonly needs: TakeoverNeeds) {}
 
-  /** It is a member, as far as it knows, and the clock has not failed it. */
+  /** Whether this server may claim a term: the newest known record lists it, and the last clock request succeeded. */
   get mayClaim(): boolean {
     const { arbiter, role, time, timers } = this.needs
     const { record, state, trouble } = arbiter
@@ -85,7 +85,7 @@ export class Takeover {
     return { is: 'wait', why }
   }
 
-  /** After two polls that allow it. */
+  /** Asks the clock for the next term. Called after two polls have allowed a takeover. */
   claim(): void {
     const { arbiter, minInSync } = this.needs
     const { record, member } = arbiter
@@ -102,7 +102,7 @@ export class Takeover {
     return record?.root.id === self.id && record.term > state.term ? record.term : undefined
   }
 
-  /** An operator makes this orphan the root, whatever it lacks. */
+  /** An operator makes this orphan the root, even if it lacks committed entries. */
   promote(request: number): void {
     const { outbox, arbiter } = this.needs
     const info =
@@ -166,7 +166,8 @@ export class Takeover {
     if (candidates.some(({ answer }) => answer.is === 'busy')) return 'a server is busy'
     const orphans = candidates.flatMap(({ answer }) => (answer.is === 'orphan' ? answer.position : []))
     const reached = this.#countReached(orphans)
-    // With fewer members than that, no root commits, and they may not know the servers that wait for one.
+    // A record with fewer than `minInSync` members lowers the requirement: no root commits then, and the members may
+    // not know the servers that wait for a root.
     this.#reachesTooFew = reached < Math.min(minInSync, record.members.length)
     const better = orphans.find((position) => position.mayClaim === true && isBetterPosition(position, own))
     if (better !== undefined) return `${serverNameOf(better.id)} has a better position`
@@ -184,7 +185,7 @@ export class Takeover {
     return [...counts.values()].reduce((sum, count) => sum + count, this.needs.children.treeSize())
   }
 
-  /** For a folder that has not belonged to a strict cluster. */
+  /** Why this server, whose data folder has never belonged to a strict cluster, may not found one. */
   #whyNotFound(
     candidates: readonly Candidate[],
     own: Position,
@@ -207,7 +208,7 @@ export class Takeover {
     return undefined
   }
 
-  /** For such a folder, when the clock has a record already. */
+  /** Why a server that has never been in a strict cluster must wait when the clock already has a record. */
   #whyNotReplace({ root: { host, port } }: ClusterRecord): string {
     const { self, log } = this.needs
     const remove = 'stop the clock and remove its record'
@@ -218,7 +219,9 @@ export class Takeover {
     return `waiting to join ${host}:${port}, the root in the clock's record (if that is another cluster, check --clock)`
   }
 
-  /** The record has no secrets, so this helps only where the servers share one. */
+  /**
+   * Adds the record's root to the contacts. The record has no secrets, so this helps only where the servers share one.
+   */
   #meetRecordedRoot(): void {
     const { arbiter, deadpool, self, options, log } = this.needs
     const isFree = log.last === 0 && options.remote === undefined && options.peers === undefined

@@ -75,7 +75,7 @@ export class AloneCheck implements TreeListener, LinkOwner {
     return this.#isCertain || this.needs.time.nowMs >= this.certainAtMs()
   }
 
-  /** Undefined unless it is a root without children, and other servers may be running. */
+  /** Since when this root has had no children while other servers may be running; otherwise undefined. */
   get uncertainSinceMs(): number | undefined {
     const { role, children } = this.needs
     return role.isRoot && children.count === 0 && !this.#isCertain ? this.#aloneSinceMs : undefined

@@ -41,7 +41,7 @@ export class Attachment {
       this.needs.onMergeLost(link)
       return
     }
-    // Against the root's lineage, not the parent's: the parent may merely lag.
+    // Compare with the root's lineage, not the parent's: the parent may merely lag.
     const common = log.commonWith(answer.rootLineage)
     if (strict?.wouldLose(answer, common) === true) {
       const info = `stopped: the root lacks committed entries after index ${common}. A data directory or the clock's record was rolled back. Keep this server's data: stop the other servers, start it, and run "jwp promote ${self.address.name} --accept-loss"`
@@ -85,7 +85,7 @@ export class Attachment {
 
   /**
    * @param left the parent's address, if it sent LEAVE
-   * @param first is asked before any poll
+   * @param first a server to try before any poll
    */
   lost(why: string, left: Address | undefined, first?: Address): void {
     const { time, role, search, joinRequests, treeListeners, outbox } = this.needs
@@ -113,7 +113,7 @@ export class Attachment {
     this.lost(why, undefined)
   }
 
-  /** Leaves the parent for this server, and searches as usual if that fails. */
+  /** Leaves the parent to join `address`, and searches as usual if that fails. */
   moveTo(address: Address, why: string): void {
     const link = this.needs.role.parentLink
     if (link === undefined) return

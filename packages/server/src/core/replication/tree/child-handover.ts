@@ -51,8 +51,9 @@ export class ChildHandover {
   }
 
   /**
-   * After a long stall, this child has given the root up, and may be taking over. Keeping the other children would give
-   * two orders. The uncommitted entries return to the queue, so that the heirs have the better position.
+   * Steps down because this child has timed us out during a long stall, and may be taking over. Keeping the other
+   * children would create two diverging logs. The uncommitted entries return to the queue, so that the heirs win the
+   * election.
    */
   yieldTo(child: Child, why: string): void {
     const { children, truncation, commit } = this.needs
@@ -62,11 +63,11 @@ export class ChildHandover {
     })
   }
 
-  /** @param meanwhile runs when it is no longer root, and does not search yet */
+  /** @param meanwhile runs after this server has stopped being root, and before it searches for a parent */
   stepDown(meanwhile?: () => void): void {
     this.#readySinceMs = undefined
     this.needs.outbox.report({ event: 'stepping-down' })
-    // First, so that it stops sequencing and sends nothing more as root.
+    // Change the role first, so that this server stops sequencing and sends nothing more as root.
     this.needs.role.search()
     meanwhile?.()
     this.#releaseChildren(undefined)

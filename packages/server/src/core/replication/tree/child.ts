@@ -6,8 +6,8 @@ export interface Child {
   readonly link: LinkId
   readonly id: ServerId
   readonly address: Address
-  /** The highest feature level that it supports. */
+  /** The highest feature level that the child supports. */
   readonly speaks: number
-  /** In strict mode. */
+  /** The child's member id, in strict mode only. */
   readonly member?: MemberId | undefined
 }

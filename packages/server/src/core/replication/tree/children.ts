@@ -8,7 +8,7 @@ import type { ReplicationShared } from '../shared.js'
 export interface Subtree {
   /** Number of servers, including the child. */
   readonly size: number
-  /** A sample of them, the child first. */
+  /** A sample of the subtree's servers, the child first. */
   readonly members: readonly Address[]
   /** Configured parents of servers in the subtree that appear to be outside the tree. */
   readonly unknownPeers: readonly Address[]

@@ -9,12 +9,12 @@ import type { TreeParts } from '../parts.js'
 export type ConfiguredParentNeeds = Pick<TreeParts, 'options' | 'outbox' | 'time' | 'timers'>
 
 export class ConfiguredParent {
-  /** When it last accepted a connection; undefined: never, or it is refusing them. */
+  /** When the parent last accepted a connection. Undefined if it never has, or is refusing connections. */
   #acceptedMs: number | undefined
-  /** Since when it has accepted connections without a JWP response. */
+  /** Since when the parent has accepted connections without a JWP response. */
   #silentSinceMs: number | undefined
   #isLost = false
-  /** It is an orphan too, or cannot accept this server: the one with the better position becomes root. */
+  /** The parent is an orphan too, or cannot accept this server, so the normal election applies. */
   #cannotAcceptUs = false
 
   constructor(
@@ -43,11 +43,11 @@ export class ConfiguredParent {
     this.took()
     this.#silentSinceMs = undefined
     this.#isLost = false
-    // A name in use is freed within the heartbeat timeout, or this server stops then.
+    // A name conflict is temporary: the name is freed within the heartbeat timeout, or else this server stops.
     this.#cannotAcceptUs = answer.is === 'orphan' || (answer.is === 'useless' && answer.why !== 'taken')
   }
 
-  /** Whether to keep waiting for it, however long we have been an orphan. */
+  /** Whether to keep waiting for the configured parent, however long we have been an orphan. */
   isStillExpected(): boolean {
     const { time, options, timers } = this.needs
     if (this.#acceptedMs === undefined || this.#cannotAcceptUs || this.#isLost) return false
@@ -55,7 +55,7 @@ export class ConfiguredParent {
     return time.nowMs - this.#acceptedMs <= options.timing.freshAloneMs + timers.graceMs()
   }
 
-  /** Called periodically. Reports once if it has been silent for too long. */
+  /** Called periodically. Reports once if the parent has been silent for too long. */
   check(): void {
     const { time, options, outbox } = this.needs
     const forMs = time.nowMs - (this.#silentSinceMs ?? time.nowMs)

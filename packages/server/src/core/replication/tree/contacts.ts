@@ -82,7 +82,7 @@ export class Contacts {
   }
 }
 
-/** Same server, or same endpoint. */
+/** Whether `address` supersedes `old`, because both name the same server or the same endpoint. */
 function isReplacedBy(old: Address, address: Address): boolean {
   if (sameEndpoint(old, address)) return true
   if (old.name !== address.name) return false

@@ -1,6 +1,6 @@
 /**
  * The servers to contact when the parent fails: all ancestors (nearest first), the root's heirs, and other contacts.
- * The original design kept a single fallback, with which two adjacent failures strand a subtree.
+ * With a single fallback, two adjacent failures would strand a subtree.
  */
 import { type Address, type Ancestor, sameEndpoint } from '@jwp/protocol'
 import type { Children } from './children.js'
@@ -31,7 +31,7 @@ export class Deadpool implements TreeListener {
     this.#remembered = isSameNetwork ? [] : contacts
   }
 
-  /** Parent first, root last. Empty for a root. An orphan keeps the last one. */
+  /** The ancestors, from the parent to the root. Empty for a root. An orphan keeps its last path. */
   get path(): readonly Ancestor[] {
     return this.#path
   }

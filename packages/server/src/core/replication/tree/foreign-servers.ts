@@ -14,7 +14,7 @@ export const restoredRefusal =
 const firstPauseMs = 2_000
 /** Maximum backoff: bounds how long a compatible replacement goes unnoticed. */
 const longestPauseMs = 60_000
-/** On overflow all are cleared, which costs one request and one log line each. */
+/** Cap on remembered servers. On overflow all are cleared, which costs one request and one log line each. */
 const maxRemembered = 256
 
 export class ForeignServers {

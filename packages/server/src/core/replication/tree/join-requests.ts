@@ -58,7 +58,7 @@ export interface JoinRequestsNeeds extends TreeParts {
   readonly merging: Pick<Merging, 'isMerging' | 'weAreJuniorTo' | 'askToMerge' | 'expectDefection'>
   /** The highest log index that may be sent to children. */
   readonly logEnd: () => LogIndex
-  /** Leaves the parent for this server. */
+  /** Leaves the parent to join `address`. */
   readonly moveTo: (address: Address, why: string) => void
   /** A snapshot is about to replace our log, or a quarantine is on. */
   readonly isSnapshotDue: () => boolean
@@ -75,13 +75,14 @@ export class JoinRequests {
     const mismatch = modeMismatch(self.address.name, strict?.join, message.name, message.strict)
     if (mismatch !== undefined) return this.#deny(link, message, mismatch)
     strict?.sawTerm(message.strict!.term)
-    // A member takes over only if it reaches enough servers, and this one may never have been in the tree.
+    // Remember the requester, which may never have been in the tree: a member takes over only if it reaches enough
+    // servers.
     if (strict?.join.cluster !== undefined && role.isOrphan) deadpool.heardOf([addressOf(message)])
     const decision = this.#decideLocally(message)
     if (decision !== undefined) return this.#respond(link, message, decision)
     this.#checkAbove(message, (result) => {
       this.#respond(link, message, decisionOf(result))
-      // A senior root that cannot reach ours: we join it, and ours follows through us.
+      // The requester is a senior root that cannot reach our root. We join it, and our root then joins through us.
       if (message.root && result.why === 'senior')
         this.needs.moveTo(addressOf(message), 'a tree with a longer log cannot reach its root')
     })
@@ -131,7 +132,7 @@ export class JoinRequests {
   #decideLocally(message: Authenticate): Decision | undefined {
     const { self, role, position, children, log } = this.needs
     if (message.id === self.id) return refuse('cycle')
-    // Must precede any merge request.
+    // Check for a restored cluster first, since the steps below may start a merge.
     if (restoredApart(log.lineage, message.lineage) !== undefined) return refuse('restored')
     const apart = this.#rejectIncompatible(message)
     if (apart !== undefined) return apart
@@ -194,7 +195,10 @@ export class JoinRequests {
     } else this.#accept(link, message, decision)
   }
 
-  /** We lag behind its base, and our snapshot would take committed entries from a server that may be a member. */
+  /**
+   * Strict mode: whether we lag behind the requester's base, so that our snapshot would remove committed entries from a
+   * possible member.
+   */
   #wouldRewind({ strict, base, lineage }: Authenticate, rootLineage: Lineage): boolean {
     return strict !== undefined && this.needs.logEnd() < Math.min(base, commonPrefix(rootLineage, lineage))
   }
@@ -348,7 +352,9 @@ function addressOf(message: Authenticate): Address {
   return { name: message.name, host: message.hostname, port: message.port, secret: message.mysecret }
 }
 
-/** Whether the requester must not follow this root. In strict mode, that is one whose term it has left behind. */
+/**
+ * Whether the requester must not follow this root. In strict mode, that is the case if it has followed a later term.
+ */
 function outranks(requester: Authenticate, rootLineage: Lineage): boolean {
   if (requester.strict === undefined) return holdsMoreThan(rootLineage, requester)
   return requester.strict.term > epochNumber(rootLineage.at(-1)![0])

@@ -52,7 +52,7 @@ export class Leaving {
   nextDeadlineMs(): number | undefined {
     const { shutdown } = this.needs.host
     if (this.#deadlineMs === undefined) return undefined
-    // It does not stop before its clients are gone, which after a stall is later than its own deadline.
+    // The server does not stop before its clients are gone, which after a stall is later than its own deadline.
     return shutdown.nextDeadlineMs() ?? this.#deadlineMs + shutdown.closingMs
   }
 

@@ -74,7 +74,7 @@ export class LinkTable {
    * measure, yet its timeouts depend on latency.
    */
   #lostParentLatencyMs = 0
-  /** When the parent or child that was lost last had last been heard. */
+  /** When we last received data from the most recently lost parent or child. */
   lostHeardMs = 0
 
   constructor(private readonly needs: LinkTableNeeds) {}

@@ -113,7 +113,10 @@ export class Liveness implements TreeListener {
     peer.roundTripMs = Math.min(peer.roundTripMs, plausibleFactor * (this.needs.time.nowMs - peer.sentMs))
   }
 
-  /** Heartbeats queue behind data in transit. Tree links only: an unauthenticated one must not survive on a trickle. */
+  /**
+   * Counts a partial message as a sign of life, since heartbeats queue behind it. Only on tree links: an
+   * unauthenticated link must not survive on a trickle.
+   */
   progressed(peer: PeerLink): void {
     if (isTreeLink(peer)) this.heard(peer)
   }
@@ -229,7 +232,7 @@ export class Liveness implements TreeListener {
   }
 }
 
-/** The smoothed value, once heartbeats have measured it. */
+/** The link's round-trip time: smoothed once heartbeats have measured it, and from the handshake until then. */
 function roundTripMs({ latencyMs, roundTripMs: first = 0 }: PeerLink): number {
   return 2 * (latencyMs ?? Math.min(latencyCapMs, first / 2))
 }

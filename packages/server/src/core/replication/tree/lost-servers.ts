@@ -14,7 +14,7 @@ import type { Shared } from '../../base/shared.js'
 
 type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
 
-/** A later state wins a tie of versions. */
+/** At equal versions, the state that comes later in this list wins. */
 const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left']
 /** Peers reject more than 1,024. */
 const maxMemberStates = 128
@@ -63,7 +63,7 @@ export class LostServers implements TreeListener {
     if (name !== undefined) this.#note(name, hasFailed === true ? 'lost' : 'left')
   }
 
-  /** Its subtree may have failed with it. */
+  /** Marks the child and its subtree as lost, since they may have failed together. */
   childLost(child: Child): void {
     this.#lost(child.address.name)
     for (const { name } of this.needs.children.subtreeOf(child).members) this.#lost(name)
@@ -113,7 +113,7 @@ export class LostServers implements TreeListener {
     this.needs.onChanged()
   }
 
-  /** Newest first, in the same order at every server. */
+  /** The unexpired states, newest first, in the same order at every server. */
   #current(): MemberState[] {
     return [...this.#states.values()]
       .filter((state) => this.#isCurrent(state))

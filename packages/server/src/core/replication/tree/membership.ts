@@ -53,9 +53,9 @@ export class Membership implements TreeListener {
     if (isMuch || demand.upTo > stable.index) this.changed()
   }
 
-  /** From parent or child. */
+  /** Handles a heartbeat from the parent or a child. */
   heartbeat(peer: PeerLink, message: ServerMessageOf<'HEARTBEAT'>): void {
-    // First, so that the heartbeats triggered by this one carry the new index.
+    // Update the index first, so that the heartbeats triggered by this one carry it.
     this.#learnedApplied(peer, message)
     this.needs.liveness.beat(peer, message)
   }
@@ -94,7 +94,7 @@ export class Membership implements TreeListener {
     this.changed()
   }
 
-  /** REPORT, from a child. */
+  /** Handles REPORT from a child. */
   received(link: LinkId, message: ServerMessageOf<'REPORT'>): void {
     const { children, deadpool, stable, supportedLevels, onDrainingChanged } = this.needs
     const child = children.get(link)
@@ -120,13 +120,13 @@ export class Membership implements TreeListener {
     this.changed()
   }
 
-  /** EVERYWHERE, from the parent. */
+  /** Handles EVERYWHERE, the stable index, from the parent. */
   learnedStable({ index }: ServerMessageOf<'EVERYWHERE'>): void {
     this.needs.stable.moveTo(index)
     this.changed()
   }
 
-  /** SOME, from the parent. */
+  /** Handles SOME, a sample of the tree's members, from the parent. */
   learnedMembers({ members, levels, states }: ServerMessageOf<'SOME'>): void {
     const { deadpool, supportedLevels } = this.needs
     this.needs.lostServers.learned(states)

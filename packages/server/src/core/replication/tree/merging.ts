@@ -75,7 +75,7 @@ export class Merging implements TreeListener, LinkOwner {
   readonly #refusing = new Set<string>()
   /** Until then, a child that leaves is probably joining a senior tree. */
   #defectsUntilMs = -Infinity
-  /** That child, and when it should have attached there. */
+  /** The child that left to join a senior tree, and when it should have attached there. */
   #defector: { readonly address: Address; readonly askAtMs: number } | undefined
 
   constructor(private readonly needs: MergingNeeds) {}
@@ -99,7 +99,7 @@ export class Merging implements TreeListener, LinkOwner {
     this.#end(link)
   }
 
-  /** A root that steps down. */
+  /** Also called when a root steps down. */
   parentLost(): void {
     this.#end(undefined)
   }
@@ -113,7 +113,10 @@ export class Merging implements TreeListener, LinkOwner {
     this.#nextProbeMs = Infinity
   }
 
-  /** Junior: by origin, then shorter log, then smaller tree, then younger, then higher id. */
+  /**
+   * The logs' origins decide first. After that, the junior root has the shorter log, then the smaller tree, then the
+   * later start, then the higher id.
+   */
   weAreJuniorTo(other: TreeSize): boolean {
     const { commit, children, role, self } = this.needs
     const senior = this.needs.origins.senior(other)
@@ -141,7 +144,10 @@ export class Merging implements TreeListener, LinkOwner {
     this.#defectsUntilMs = time.nowMs + timers.attachTimeoutMs()
   }
 
-  /** A root that has lost its only heir stops committing, so it follows at once instead of waiting for its probes. */
+  /**
+   * Follows a child that leaves for a senior tree without waiting for the next probe, because a root that has lost its
+   * only heir stops committing.
+   */
   childLost({ address }: Child): void {
     const { role, time, timers } = this.needs
     if (role.isRoot && time.nowMs < this.#defectsUntilMs)
@@ -179,7 +185,7 @@ export class Merging implements TreeListener, LinkOwner {
       else this.#cannotMergeWith(dialled, message.info)
     }
     if (!isRequest) {
-      // It is reachable, so no other server can do better.
+      // The probed server is reachable, so merging through the server that named it would not help.
       const probe = this.#probes.get(link)
       if (probe !== undefined) probe.namedBy = undefined
       return 'no answer to a probe'

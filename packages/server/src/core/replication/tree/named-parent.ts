@@ -12,13 +12,13 @@ import type { TreeParts } from '../parts.js'
 export type NamedParentNeeds = ConfiguredParentNeeds & Pick<TreeParts, 'deadpool' | 'options' | 'outbox'>
 
 export class NamedParent {
-  /** Undefined: none is configured. */
+  /** Undefined if no parent is configured. */
   readonly #configured: ConfiguredParent | undefined
   /** After the first join, the configured parent is an ordinary contact. */
   #hasJoined = false
-  /** When it last responded; initially, when polling began. */
+  /** When the configured parent last responded; initially, when polling began. */
   #respondedMs: number | undefined
-  /** The last reported reason why it was unreachable. */
+  /** The last reported reason why the configured parent was unreachable. */
   #reportedReason: string | undefined
 
   constructor(private readonly needs: NamedParentNeeds) {
@@ -42,7 +42,7 @@ export class NamedParent {
     return !this.#hasJoined && remote !== undefined && address !== undefined && sameEndpoint(address, remote)
   }
 
-  /** Checks at the start of a poll whether it has been silent for too long. */
+  /** Checks at the start of a poll whether the configured parent has been silent for too long. */
   beginPoll(): void {
     this.#askRememberedIfDue()
     if (!this.#hasJoined) this.#configured?.check()
@@ -68,18 +68,19 @@ export class NamedParent {
     if (hasResponded && this.#configured?.is(address) === true) this.#configured.answered(answer)
   }
 
-  /** While it may be in a tree, this server must not become root. */
+  /** Whether the configured parent may be in a tree, in which case this server must not become root. */
   isStillExpected(): boolean {
     return !this.#hasJoined && this.#configured?.isStillExpected() === true
   }
 
-  /** Its candidate in this poll. */
+  /** The configured parent's entry in this poll. */
   in(poll: Poll): Candidate | undefined {
     return poll.all().find(({ address }) => this.is(address))
   }
 
   /**
-   * Whether to wait for it although others would accept us. The wait is bounded, since it may be waiting for us.
+   * Whether to wait for the configured parent although other servers would accept us. The wait is bounded, since that
+   * parent may be waiting for us.
    * @param sinceMs when the search began
    * @param windowEndsMs until when its answer can be expected
    */
@@ -93,7 +94,10 @@ export class NamedParent {
     return false
   }
 
-  /** A server that accepts the connection may just have high latency. */
+  /**
+   * When to stop waiting for the configured parent. It gets longer if it accepts connections, since it may just have
+   * high latency.
+   */
   waitsUntilMs(sinceMs: number, windowEndsMs: number): number {
     if (this.#configured?.isStillExpected() !== true) return windowEndsMs
     return Math.max(windowEndsMs, sinceMs + this.needs.options.timing.rememberedAfterMs)

@@ -34,7 +34,7 @@ export interface OriginsNeeds extends Pick<Shared, 'options' | 'self' | 'time'> 
 }
 
 export class Origins implements TreeListener {
-  /** When the logs that this process has held were founded, at the latest; by first term. */
+  /** The latest possible founding time of each log that this process has held, keyed by the log's first term. */
   readonly #founded = new Map<Epoch, { readonly atMs: number; readonly isExact: boolean }>()
 
   constructor(private readonly needs: OriginsNeeds) {}
@@ -49,13 +49,13 @@ export class Origins implements TreeListener {
     if (term !== undefined) this.#note(term, answer.age)
   }
 
-  /** Of the log that begins with this term. Undefined: this process has not held it. */
+  /** The age of the log that begins with this term, or undefined if this process has never held that log. */
   ageOf(term: Epoch | undefined): Age {
     const founded = term === undefined ? undefined : this.#founded.get(term)
     return founded && { ms: this.needs.time.nowMs - founded.atMs, isExact: founded.isExact }
   }
 
-  /** Undefined: the log is empty. */
+  /** The origin of this server's log, or undefined if the log is empty. */
   own(): Origin | undefined {
     const { log, children, deadpool, host } = this.needs
     const term = log.epochAt(1)

@@ -30,7 +30,7 @@ export class ParentLink implements LinkOwner {
       return this.#dispatch(peer, message) ? undefined : `a parent does not send ${message.type}`
     } catch (error) {
       if (!(error instanceof LogGap) && !(error instanceof RangeError)) throw error
-      // Its log does not continue ours. Reattaching finds the common prefix again.
+      // The parent's log does not continue ours. Reattaching finds the common prefix again.
       this.needs.outbox.report({
         event: 'warning',
         info: `the parent sent entries that contradict this server's log: ${error.message}`,

@@ -16,11 +16,11 @@ export type PollAnswer =
   | { readonly is: 'gone' }
   /** A network error: the server may or may not be alive. */
   | { readonly is: 'unreachable' }
-  /** It is attached to a root and would accept us. */
+  /** The server is attached to a root and would accept us. */
   | { readonly is: 'rooted' }
   | { readonly is: 'orphan'; readonly position: Position }
   | { readonly is: 'busy' }
-  /** It answered but cannot be our parent: for example, it is our descendant or rejected our secret. */
+  /** The server answered but cannot be our parent: for example, it is our descendant or rejected our secret. */
   | { readonly is: 'useless'; readonly why: string }
 
 export interface Candidate {
@@ -28,7 +28,7 @@ export interface Candidate {
   readonly address: Address
   readonly link: LinkId
   readonly dialledMs: number
-  /** Its host has accepted the connection, so the process exists. */
+  /** The candidate's host has accepted the connection, so its process exists. */
   isConnected: boolean
   /** When the request was sent. */
   askedMs: number | undefined

@@ -236,7 +236,7 @@ export class ParentSearch implements LinkOwner {
     const { named, windows } = this.needs
     const preferred = named.in(poll)
     const isRooted = poll.rooted().length > 0
-    // No other parent is chosen before then.
+    // No other parent is chosen until the wait for the configured parent ends.
     if (isRooted && (preferred?.answer.is === 'dialling' || preferred?.answer.is === 'silent'))
       return named.waitsUntilMs(search.sinceMs, windows.candidateEndsMs(poll, preferred))
     const endsMs = earliest(
@@ -261,7 +261,10 @@ export class ParentSearch implements LinkOwner {
     else this.#note(search, link, answerOf(message))
   }
 
-  /** It would accept us, but servers in its tree cannot read our log, or it may predate feature levels. */
+  /**
+   * Why we cannot join a server that would accept us: servers in its tree cannot read our log, or it may predate
+   * feature levels.
+   */
   #whyNotBelow(link: LinkId, { why, levels }: ServerMessageOf<'REFUSE'>): string | undefined {
     const name = this.#addressAt(link)?.name
     return why === 'rooted' && name !== undefined
@@ -363,7 +366,8 @@ export class ParentSearch implements LinkOwner {
       const windowEndsMs = windows.candidateEndsMs(poll, preferred)
       if (named.mayTakeUs(preferred, search.sinceMs, windowEndsMs)) return undefined
     }
-    // An heir takes the first: waiting widens the window in which a second crash can produce two orders.
+    // An heir joins the first server that has a root: waiting widens the window in which a second crash can make logs
+    // diverge.
     if (rooted.length === 0 || !search.prefersAncestors) return rooted[0]
     const { ancestor, untilMs } = this.#nearestAncestor(search, poll)
     return untilMs === undefined ? (ancestor ?? rooted[0]) : undefined
@@ -379,7 +383,7 @@ export class ParentSearch implements LinkOwner {
       const ancestor = poll.all().find((candidate) => candidate.key === key)
       if (ancestor?.answer.is === 'rooted') return { ancestor }
       if (ancestor?.answer.is !== 'dialling' && ancestor?.answer.is !== 'silent') continue
-      // One that accepts connections is probably just busy, unless it is the parent that has fallen silent.
+      // An ancestor that accepts connections is probably just busy, unless it is the parent that has fallen silent.
       const untilMs = k > 0 && ancestor.isConnected ? pollEndsMs : briefEndsMs
       if (time.nowMs < untilMs) return { untilMs }
     }
@@ -447,7 +451,8 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.picture = verdict.picture
-      // A drained root stays alive, and may be the only heir of the server that we deferred to, which is gone.
+      // Poll the departed parent again. A drained root stays alive, and may be the only heir of the server that we
+      // deferred to and have lost.
       if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return
@@ -468,7 +473,7 @@ export class ParentSearch implements LinkOwner {
     const { time, retry, links } = this.needs
     const peer = links.get(attempt.link)
     if (peer === undefined) return
-    // Like the poll's question, the request travels on to the root, which may be much further away than this peer.
+    // Like a poll, the join request travels on to the root, which may be much further away than this peer.
     const polledMs = time.nowMs - (this.#candidateAt(attempt.link)?.askedMs ?? time.nowMs)
     attempt.deadlineMs = time.nowMs + Math.max(retry.longestAnswerMs(peer), Math.ceil(1.5 * polledMs))
     this.#ask(attempt.link, attempt.address, { dry: false })

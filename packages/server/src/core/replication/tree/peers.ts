@@ -20,7 +20,7 @@ export class Peers {
 
   constructor(private readonly needs: Pick<TreeParts, 'log' | 'options' | 'outbox' | 'self' | 'time'>) {}
 
-  /** Undefined: the ordinary election applies. */
+  /** Returns undefined if the ordinary election applies. */
   judge(candidates: readonly Candidate[], own: Position): Verdict | undefined {
     const { options, log } = this.needs
     if (options.peers === undefined || log.last > 0) return undefined

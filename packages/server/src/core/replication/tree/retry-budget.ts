@@ -22,7 +22,7 @@ const longestAnswerMs = 10_000
 const maxKnown = 512
 
 interface Known {
-  /** Timeouts since its last answer. */
+  /** Timeouts since the server's last answer. */
   ranOut: number
   /** How long the last connection took to open or be refused. */
   settledInMs: number
@@ -66,7 +66,10 @@ export class RetryBudget {
     return Math.max(expectedMs, Math.min(longestAnswerMs, doubled))
   }
 
-  /** Opened or refused. A distant refusal takes just as long, and consecutive polls must be able to agree. */
+  /**
+   * Records how long a connection took to open or be refused. A distant refusal takes just as long, and consecutive
+   * polls must be able to agree.
+   */
   settled({ dialled, dialledMs }: PeerLink): void {
     if (dialled !== undefined) this.#of(dialled).settledInMs = this.needs.time.nowMs - dialledMs
   }

@@ -13,9 +13,9 @@ export type RoleName = Role['name']
 export type RoleEvent =
   /** Starts a parent search: at startup, after losing the parent, or on stepping down as root. */
   | 'search'
-  /** A parent has accepted it. */
+  /** A parent has accepted this server. */
   | 'attach'
-  /** It becomes root in a new term. */
+  /** This server becomes root in a new term. */
   | 'found'
 
 /** A server starts as an orphan. A root has no parent to lose, so it becomes one only by stepping down. */
@@ -35,7 +35,7 @@ export class RoleKeeper {
   #now: Role = { name: 'orphan' }
   #isLeaving = false
   #isDrainRequested = false
-  /** Its disk has exceeded `--disk-timeout`, and has not recovered. */
+  /** This server's disk has exceeded `--disk-timeout`, and has not recovered. */
   isDiskStalled = false
 
   get now(): Role {

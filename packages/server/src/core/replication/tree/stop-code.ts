@@ -1,4 +1,4 @@
-/** Why a server cannot join its configured parent, for programs. */
+/** A machine-readable reason why a server cannot join its configured parent. */
 export type StopCode =
   /** No protocol version in common. */
   | 'version'
@@ -8,7 +8,7 @@ export type StopCode =
   | 'outdated'
   /** One of the two clusters was restored from a backup. */
   | 'restored'
-  /** One is in strict mode and the other is not, or they are of two strict clusters. */
+  /** Only one of the two servers is in strict mode, or they belong to different strict clusters. */
   | 'mode'
   | 'name-taken'
   | 'tls'

@@ -37,20 +37,20 @@ export class SupportedLevels implements TreeListener {
     this.#oldest = Math.min(this.#oldest, level)
   }
 
-  /** This server only. */
+  /** The feature levels of this server alone. */
   own(): TreeLevels {
     const { self, clusterLevel } = this.needs
     return this.#withOldest(levelsOf(self.address.name, { log: clusterLevel.now, speaks: this.newest }))
   }
 
-  /** This server's subtree. */
+  /** The feature levels of this server's subtree. */
   below(): TreeLevels {
     const { children, clusterLevel } = this.needs
     const branches = [...children.all()].map((child) => children.subtreeOf(child).levels)
     return this.#withOldest(levelsTogether(clusterLevel.now, [this.own(), ...branches]))
   }
 
-  /** The whole tree, as far as known here. */
+  /** The feature levels of the whole tree, as far as known here. */
   whole(): TreeLevels {
     const { role, clusterLevel } = this.needs
     const below = this.below()
@@ -71,7 +71,7 @@ export class SupportedLevels implements TreeListener {
     this.learned(path[0]?.address.name ?? '', levels)
   }
 
-  /** From the parent. */
+  /** Records the tree's feature levels, as reported by the parent. */
   learned(parent: string, levels: TreeLevels | undefined): void {
     this.#above = levelsOf(parent, levels)
     this.heardOf(this.#above)

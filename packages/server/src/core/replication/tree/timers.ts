@@ -57,12 +57,12 @@ export class Timers {
     return Math.ceil(this.needs.options.timing.probeEveryMs * this.needs.random.between(0.5, 1.5))
   }
 
-  /** For a clock that has answered before, so that its latency is known. */
+  /** The minimum timeout for a clock that has answered before, so that its latency is known. */
   knownClockTimeoutMs(): number {
     return this.needs.options.timing.clockTimeoutMs
   }
 
-  /** For a clock that has not; it may be as distant as the other servers. */
+  /** The timeout for a clock that has never answered, and may be as distant as the other servers. */
   clockTimeoutMs(): number {
     return Math.max(this.needs.options.timing.clockTimeoutMs, Math.ceil(20 * this.#latencyMs))
   }

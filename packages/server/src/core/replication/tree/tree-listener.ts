@@ -14,7 +14,7 @@ export interface ParentFound {
 
 export interface ChildJoined {
   readonly child: Child
-  /** End of the common prefix of its log and ours. */
+  /** End of the common prefix of the child's log and ours. */
   readonly common: LogIndex
   /** Entries that either side has dropped cannot be compared, so a snapshot bridges them. */
   readonly needsSnapshot: boolean

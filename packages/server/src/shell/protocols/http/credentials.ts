@@ -1,4 +1,4 @@
-/** Who makes an HTTP request: a user with a password (`curl -u NAME:PASSWORD`), a token, or `anonymous`. */
+/** The credentials of an HTTP request: a user and password (`curl -u NAME:PASSWORD`), a token, or `anonymous`. */
 import { isUtf8 } from 'node:buffer'
 import type { IncomingMessage } from 'node:http'
 import { anonymous } from '@jwp/protocol'
@@ -12,7 +12,7 @@ export interface Credentials {
   readonly token?: string
 }
 
-/** A string says why the credentials are not understood. That is never an anonymous login. */
+/** Returns an error message for malformed credentials, which never fall back to an anonymous login. */
 export function credentialsOf(
   request: IncomingMessage,
   takesTokens: boolean,
@@ -25,7 +25,8 @@ export function credentialsOf(
   if (headers.length + inUrl.length > 1) return 'send only one Authorization header or access_token'
   const token = inUrl[0] ?? bearerOf(request)
   if (token === '') return 'the token is empty'
-  // Released programs send it with every request. It names no user, and must not reach a provider.
+  // Released programs send the `--http-token` with every request. It names no user, and must not reach the
+  // authentication backend.
   if (token !== undefined && httpToken !== undefined && isSameText(token, httpToken))
     return { username: anonymous }
   if (token !== undefined && httpToken !== undefined && !takesTokens)

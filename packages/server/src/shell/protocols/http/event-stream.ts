@@ -21,7 +21,7 @@ import { respond } from './respond.js'
 /** Unread bytes above which the subscriber is served from the log at its own pace, as over TCP. */
 const highWaterBytes = 1_048_576
 const heartbeatEveryMs = 10_000
-/** How long a server that lags behind a subscriber's position waits for it. No server may have it any more. */
+/** How long a lagging server waits to reach a subscriber's position, which may no longer exist on any server. */
 const catchUpTimeoutMs = 2_000
 const catchUpPollMs = 20
 
@@ -36,7 +36,7 @@ export async function streamEvents(
   credentials: EventRequest['credentials'],
   needs: EventStreamNeeds,
 ): Promise<void> {
-  // Nothing more is read of this connection, also if the answer is a refusal.
+  // No further request is read from this connection, even after a refusal.
   response.setHeader('connection', 'close')
   const filters = valuesIn(request.url ?? '', 'subscribe')
   if (filters === undefined) return respond(response, badAddress)
@@ -79,7 +79,7 @@ function serve(
   const end = (): void => {
     if (!response.headersSent) rejectStream(response, { code: 503, text: 'the server is shutting down\n' })
     else response.end()
-    // Not only when the socket closes: a subscriber that does not read would stay a client for as long as it likes.
+    // Do not wait for the socket to close: a subscriber that does not read could stay a client indefinitely.
     client.leave()
   }
   const session = new EventSession(wanted, {

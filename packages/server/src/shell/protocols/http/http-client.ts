@@ -95,7 +95,7 @@ export class HttpClient implements ClientTransport {
     if (this.#isOver) return
     this.#isOver = true
     this.#handlers.onEnd()
-    // Asynchronous, as for a socket.
+    // Report the close asynchronously, as a socket does.
     setImmediate(() => this.onOver?.(false))
   }
 

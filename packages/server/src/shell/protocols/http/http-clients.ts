@@ -55,7 +55,7 @@ export interface HttpClientsNeeds {
   ) => string | undefined
   /** Messages per second per connection; undefined: unlimited. */
   readonly maxRate: () => number | undefined
-  /** What the bodies that are being received may take together. */
+  /** The memory limit for all request bodies that are being received, in bytes. */
   readonly bodyBytes: number
 }
 
@@ -65,7 +65,7 @@ interface Sender {
 }
 
 export class HttpClients {
-  /** By the connection that their requests come over. */
+  /** The publisher and rate limiter of each HTTP connection. */
   readonly #senders = new WeakMap<Socket, Sender>()
   readonly #bodies: RequestBodies
 
@@ -73,7 +73,7 @@ export class HttpClients {
     this.#bodies = new RequestBodies(needs.bodyBytes)
   }
 
-  /** False: not one of these routes. */
+  /** Handles the request, or returns false if its path is not a client route. */
   answer(request: IncomingMessage, response: ServerResponse): boolean {
     const path = request.url?.split('?', 1)[0] ?? ''
     if (!Object.hasOwn(methodsOf, path)) return false
@@ -138,7 +138,7 @@ export class HttpClients {
     if (body === 'no room') return respond(response, noRoom)
     const { publisher, pace } = this.#senderOf(request.socket)
     const answer = await publisher.publish(request, credentials, body)
-    // The next request of this connection is read when this one is answered.
+    // Enforce the rate limit by delaying the response: the connection's next request is read only after it.
     const restMs = pace?.took(performance.now()) ?? 0
     if (restMs === 0) respond(response, answer)
     else setTimeout(() => respond(response, answer), restMs)

@@ -34,23 +34,23 @@ export interface KeyedMessage extends PublishOptions {
 const outcomes = ['published', 'conflict'] as const
 type Outcome = (typeof outcomes)[number]
 
-/** The same for the same key of the same user, at every server. */
+/** Derives a session token from the user and the idempotency key, so that every server gets the same one. */
 export const sessionOfKey = ({ username, secret }: Credentials, key: string): SessionToken =>
-  // Not a user's token, which may be renewed between two tries. Sessions of two users differ anyway.
+  // Leave out the user's token, which may be renewed between retries. Different users get different sessions anyway.
   tokenFrom(JSON.stringify(['jwp key', { username, secret }, key]))
 
 /**
- * The number of a key's message. A key that is used again after its expiry takes the next one, because subscribers
- * discard a number that they have had.
+ * The sequence number of a key's message. A key that is reused after its expiry takes the next number, because
+ * subscribers discard one that they have already seen.
  * @param expected the session's next number
  */
 export const numberOfKey = (needs: IdempotencyNeeds, publisher: PublisherId, expected: number): number =>
   Math.max(needs.core().expiredNumberOf(publisher) + 1, expected - 1)
 
 /**
- * What became of the requested message, unless the log has another one under this key.
- * @param publisher of the key's session
- * @param index of its message, if known
+ * The outcome of the requested publish, or `other message` if the key was used for a different one.
+ * @param publisher the publisher id of the key's session
+ * @param index the log index of the key's message, if known
  */
 export function outcomeOfKey(
   needs: IdempotencyNeeds,
@@ -80,7 +80,7 @@ function fingerprintOf(publisher: PublisherId, message: KeyedMessage, outcome: O
   const { line, topic, isRetained, replaces, expirySeconds } = message
   const read = readUtf8ClientLine(Buffer.from(line))
   const members = Buffer.from((read.ok ? read.line.activity : undefined) ?? []).toString()
-  // It tells the raw payload `ON` from `{"text":"ON"}`.
+  // The metadata distinguishes the raw payload `ON` from `{"text":"ON"}`.
   const { meta } = (read.ok ? read.line.value : {}) as { meta?: MessageMeta }
   const plain = meta === undefined ? [members.trim()] : [members, meta]
   const content =

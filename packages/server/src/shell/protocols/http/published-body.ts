@@ -16,7 +16,7 @@ export interface PublishedBody {
 
 const byteOrderMark = Buffer.from('\ufeff')
 
-/** Not `text/plain`: any foreign page may send that without a CORS preflight. */
+/** `text/plain` is not accepted as raw, because any cross-origin page can send it without a CORS preflight. */
 export const isRawBody = (headers: IncomingHttpHeaders): boolean =>
   /^application\/octet-stream\s*(?:;|$)/i.test(headers['content-type'] ?? '')
 

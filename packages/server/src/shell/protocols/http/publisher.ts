@@ -46,7 +46,7 @@ export class Publisher {
   #client: HttpClient | undefined
   /** Identifies the session's credentials and token. */
   #key = ''
-  /** Of the next message. */
+  /** The sequence number of the next message. */
   #nextId = 1
   #isStrict = false
   #before: Promise<unknown> = Promise.resolve()
@@ -57,9 +57,7 @@ export class Publisher {
     private readonly log: IdempotencyNeeds,
   ) {}
 
-  /**
-   * Two requests may be here at once, if the second one came with the end of the first.
-   */
+  /** Publishes one request at a time. Two can overlap if the second was pipelined behind the first. */
   publish(request: IncomingMessage, credentials: Credentials, body: Buffer): Promise<HttpAnswer> {
     const answer = this.#before.then(() => this.#publish(request, credentials, body))
     this.#before = answer.catch(() => undefined)
@@ -82,9 +80,9 @@ export class Publisher {
     const id = hasKey(request) ? this.#nextId : this.#nextId++
     const { topic, isRetained, ...more } = options
     const told = await this.#ask(publishCommand(id, content.payload, topic, isRetained, content.isRaw, more))
-    // Only this server knows this session, and it has nothing under that number.
+    // Reuse a rejected message's number. That is safe, since only this server knows the session.
     if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
-    // The server moves its clients when it leaves, also those that wait for an answer.
+    // A server that shuts down redirects its clients, even those that are waiting for an acknowledgement.
     if (told === undefined || told.command === 'REDIRECT')
       return httpError(503, 'outcome-unknown', unknownFate)
     return refusalOf(told) ?? this.#answerTo(told, content, options, hasKey(request))
@@ -156,7 +154,7 @@ export class Publisher {
     return refusalOf(told)
   }
 
-  /** Undefined: no answer will come. */
+  /** Sends a command to the broker. Resolves with its reply, or with undefined on a timeout or disconnect. */
   #ask(command: BrokerCommand): Promise<Answered | undefined> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
@@ -179,7 +177,7 @@ export class Publisher {
   }
 }
 
-/** Of the message that was asked about; undefined: it was logged too long ago. */
+/** The log position of the acknowledged message, or undefined if it was logged too long ago. */
 function positionOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
   const last = places.at(-1)
   if (last === undefined || last.id + last.count - 1 !== id) return undefined

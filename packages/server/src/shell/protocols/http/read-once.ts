@@ -11,14 +11,14 @@ import { respond, type Answer } from './respond.js'
 export interface Read {
   readonly command: BrokerCommand
   readonly onMessage: NonNullable<HttpClientHandlers['onMessage']>
-  /** Undefined: this command does not end the read. */
+  /** The HTTP response for the command that ends the read; undefined for any other command. */
   readonly answerTo: (command: ServerCommand) => Answer | undefined
 }
 
 /** Longer than a failover, which a login may have to wait for. */
 const timeoutMs = 30_000
 
-/** @param read or the answer to an invalid request */
+/** @param read the read to perform, or the error response to an invalid request */
 export function readOnce(
   request: IncomingMessage,
   response: ServerResponse,
@@ -30,7 +30,7 @@ export function readOnce(
   if (!('command' in read)) return respond(response, read)
   const finish = (answer: Answer): void => {
     respond(response, answer)
-    // Not in the middle of the server's effects.
+    // Defer the disconnect, since the server's effects are still being executed.
     setImmediate(() => client.leave())
   }
   const client: HttpClient = new HttpClient(request, {

@@ -6,7 +6,7 @@ import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import { fairRoom } from '../../../core/broker/quotas/quota.js'
 import { Usage } from '../../../core/broker/quotas/usage.js'
 
-/** A body, or headers, of this size need no room. */
+/** This many bytes of each body, and of its headers, are exempt from the limit. */
 const firstBytes = 4_096
 
 export class RequestBodies {

@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http'
 import type { RefusalCode } from '@jwp/protocol'
 import type { HttpAnswer } from '@jwp/transport'
 
-/** Its body may be binary. */
+/** An HTTP response whose body may be binary. */
 export type Answer = Omit<HttpAnswer, 'text'> & { readonly text: string | Uint8Array }
 
 export const errorCodeHeader = 'jwp-error-code'

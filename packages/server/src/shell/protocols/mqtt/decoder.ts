@@ -38,7 +38,7 @@ const reasonCodes = {
 }
 /** A CONNECT is read before its client has logged in. This leaves room for a token and a will of 64 KiB each. */
 const maxConnectBytes = 262_144
-/** In the protocol level: Mosquitto's `try_private`, by which a bridge says what it is before version 5. */
+/** The bit in the protocol level by which a bridge identifies itself before version 5 (Mosquitto's `try_private`). */
 const bridgeBit = 0x80
 
 const publishType = 3
@@ -49,7 +49,7 @@ export class Decoder {
   /** 3 is MQTT 3.1, which is served like 3.1.1. */
   version: 3 | 4 | 5 = 4
   maximumPacketSize = Infinity
-  /** Undefined: the client accepts none. */
+  /** Topic aliases towards the client, or undefined if it accepts none. */
   outgoingAliases: TopicAliases | undefined
   /** The heap that the client's own aliases take. */
   aliasBytes = 0
@@ -58,7 +58,7 @@ export class Decoder {
   #isBroken = false
   /** `takeUrgent` has met a violation, which `decodeDeferred` will report after the packets before it. */
   #hasDeferredViolation = false
-  /** The start of a packet. */
+  /** The bytes of an incomplete packet. */
   #partial: Buffer | undefined
   #partialLength = 0
   /** After `#decodeAll`: where the first incomplete packet begins. */
@@ -176,7 +176,7 @@ export class Decoder {
 
   #decode(bytes: Buffer, at: number, from: number, end: number): mqtt.ClientPacket {
     const [type, flags] = [bytes[at]! >> 4, bytes[at]! & 0x0f]
-    // Every second packet of a fleet is a PUBACK without a reason code.
+    // Fast path: with many QoS 1 clients, every second packet is a PUBACK without a reason code.
     const id = bytes[at] === 0x40 && end - from === 2 ? (bytes[from]! << 8) | bytes[from + 1]! : 0
     if (id !== 0) return { type: 'puback', id, reason: 0 }
     const reader = new PacketReader(bytes, from, end)
@@ -238,7 +238,7 @@ export class Decoder {
       throw new Violation(mqtt.reasons.badTopicAlias, `a topic alias is from 1 to ${topicAliasMaximum}`)
     const before = this.#aliases?.get(alias)
     if (name === '') return before ?? ''
-    // A longer topic is refused in any case, so its start stands for it.
+    // Keep only the start of an overlong topic, which is refused anyway.
     const kept = name.length > 1_024 ? Buffer.from(name.slice(0, 1_024)).toString() : name
     this.#aliases ??= new Map()
     this.#aliases.set(alias, kept)

@@ -7,7 +7,7 @@ import { topicAliasMaximum, type AliasedPublish } from './topic-aliases.js'
 
 export type Peer = Pick<Decoder, 'maximumPacketSize' | 'version'> & Partial<Pick<Decoder, 'outgoingAliases'>>
 
-// Its cache has a buffer for every packet id, which takes 7 MB.
+// Disable `mqtt-packet`'s cache, which has a buffer for every packet id and takes 7 MB.
 writeToStream.cacheNumbers = false
 
 const { reasons } = mqtt

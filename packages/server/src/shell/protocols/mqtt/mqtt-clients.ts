@@ -51,7 +51,8 @@ export class MqttClients {
     }
     connection.onEnded = () => input.ended(() => this.handle({ type: 'client-ended', client }))
     const { onClosed } = connection
-    // A client that has finished answers any delivery with a reset. A blocked one would never be read again.
+    // Handle waiting input before the close, since a client that has finished resets the connection on any delivery. A
+    // blocked connection closes at once, because it would never be read again.
     connection.onClosed = (isReset) =>
       connection.blocked ? onClosed!(isReset) : input.ended(() => onClosed!(isReset))
     connection.onGarbled = () =>

@@ -54,7 +54,7 @@ const kinds = new Map<number, Kind>(
 )
 const neverZero: readonly number[] = [p.receiveMaximum, p.maximumPacketSize, p.subscriptionId]
 
-/** Those that subscribers get unchanged. */
+/** The properties that are forwarded to subscribers unchanged. */
 export const forwarded: readonly number[] = [
   p.payloadFormat,
   p.contentType,
@@ -64,7 +64,7 @@ export const forwarded: readonly number[] = [
 ]
 
 export interface Properties {
-  /** 0 for a property that is not a number. */
+  /** The values by property identifier; 0 for a property that is not a number. */
   readonly numbers: ReadonlyMap<number, number>
   readonly forwarded: Buffer | undefined
 }

@@ -7,7 +7,7 @@ import type { mqtt } from '@jwp/server/core'
 import { Fifo } from '../../../core/protocols/mqtt/fifo.js'
 import type { Decoder } from './decoder.js'
 
-/** A shorter pause leaves the input in the socket. The shortest keep-alive is a second. */
+/** Reading ahead starts after a pause of this length, well within the shortest keep-alive of one second. */
 const checkEveryMs = 200
 /** The heap that a waiting buffer takes, rounded up so that short buffers cannot fill the heap. */
 const bufferCost = 1_024
@@ -56,7 +56,7 @@ export class ReadAhead {
     if (this.#isFlowing) {
       const packets = decoder.take(bytes)
       if (packets.length > 0) sink.completed()
-      // Also without a complete packet: a long one may take longer than the keep-alive interval.
+      // Notify the core even without a complete packet: a large one may take longer than the keep-alive interval.
       return sink.handle(packets)
     }
     const { urgent, deferred } = decoder.takeUrgent(bytes)

@@ -12,10 +12,10 @@ const minuteMs = 60_000
 const loadMinutes = [1, 5, 15]
 
 export class SysTopics {
-  /** Totals, by the names of their loads. A `message` is any packet. */
+  /** Totals, named as under `$SYS/broker/load`. A `message` is any packet. */
   readonly traffic: Traffic = { ...noTraffic }
   readonly payloadBytes = { received: 0, sent: 0 }
-  /** Per minute, by topic. */
+  /** The average rates per minute, by topic. */
   readonly #loads = new Map<string, number>()
   #sampled: Traffic = noTraffic
   #sampledMs: number
@@ -66,7 +66,10 @@ export class SysTopics {
     return new Map(Object.entries(values).map(([name, value]) => [`$SYS/broker/${name}`, String(value)]))
   }
 
-  /** Exponential averages. There are no samples without subscribers, so the traffic of that time counts as even. */
+  /**
+   * Updates the exponential moving averages. Without subscribers nothing is sampled, so that period's traffic counts as
+   * evenly spread.
+   */
   #advanceLoads(nowMs: number): void {
     const minutes = Math.max(1, nowMs - this.#sampledMs) / minuteMs
     for (const name of Object.keys(noTraffic) as (keyof Traffic)[]) {

@@ -3,9 +3,9 @@ import { mqtt } from '@jwp/server/core'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
 import { heapLimitBytes } from '../../heap-limit.js'
 
-/** In each direction. */
+/** The maximum number of topic aliases in each direction. */
 export const topicAliasMaximum = 256
-/** The property, and the two lengths that it may extend by a byte each. */
+/** The most that an alias adds to a packet: the property, and one byte in each of two length fields. */
 const maxAliasBytes = 5
 
 export type AliasedPublish = mqtt.OutgoingPublish & { readonly alias?: number }
@@ -18,7 +18,7 @@ export class TopicAliases {
   readonly #aliases = new Map<string, number>()
   readonly #taken = { bytes: 0 }
 
-  /** Both limits are the client's. */
+  /** Takes the client's Topic Alias Maximum and Maximum Packet Size. */
   constructor(
     private readonly maximum: number,
     private readonly maximumPacketSize: number,
