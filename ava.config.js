@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs'
 import { groupTests } from './test/grouping.mjs'
 import { recordOutcomes } from './test/outcomes.mjs'
 
-// What takes longest begins first: else one process of two is idle while the last of them goes on alone. The others as they come.
+// The slowest test files start first, so that neither worker sits idle at the end of the run.
 const longest = [
   'simulation/smoke',
   'simulation/mutations',
@@ -20,7 +20,7 @@ const rankOf = (file) => {
 
 const root = new URL('.', import.meta.url)
 const at = (path) => new URL(path, root)
-// From test/run.mjs. The tests must not inherit it.
+// Settings from test/run.mjs. The variable is deleted so that the tests do not inherit it.
 const { isGrouping, onlyFile, outcomesPath } = JSON.parse(process.env.JWP_TEST_RUN ?? '{}')
 delete process.env.JWP_TEST_RUN
 const [staleTests, quickTests] = [[], {}]
@@ -44,10 +44,11 @@ export default {
   ],
   sortTestFiles: (a, b) => rankOf(a) - rankOf(b) || (a < b ? -1 : 1),
   require: ['./test/isolation.mjs', './test/lazy-source-maps.mjs', './test/property-seed.mjs'],
-  // Tests start real processes and sockets: few files at once, each in a process of its own.
+  // Tests start real processes and sockets, so run few files at once, each in its own process.
   workerThreads: false,
   concurrency: 2,
-  // A last resort against what hangs: whatever waits gives up before, says for what, and has more patience on a busy machine.
+  // A last resort against hangs. The tests' own waits time out earlier, with better messages, and adapt to a busy
+  // machine.
   timeout: '900s',
   ...(outcomesPath && {
     nonSemVerExperiments: { observeRunsFromConfig: true },

@@ -21,23 +21,23 @@ count_failure() {
   { printf '\nFAILED %s\n' "$*" && tail -n 40 "$scratch/output"; } >>"$scratch/report"
 }
 
-# A command that must succeed.
+# Runs a command, and records a failure without stopping.
 check() {
   capture "$@" || count_failure "$@"
 }
 
-# A command without which the later steps cannot run.
+# Runs a command that later steps depend on, and stops if it fails.
 require() {
   if capture "$@"; then return; fi
   count_failure "$@"
   finish
 }
 
-# A command that ends with the summary of test/run.mjs.
+# Runs a test suite, and adds the counts from the summary of test/run.mjs to the totals.
 suite() {
   local status=0 counts='^([0-9]+) passed, ([0-9]+) failed(, ([0-9]+) skipped)?$'
   capture "$@" || status=$?
-  # npm may print notices after it.
+  # npm may print notices after the summary.
   awk '/^Summary:$/ { lines = ""; next } { lines = lines $0 "\n" } /^[0-9]+ passed, / { summary = lines }
     END { printf "%s", summary }' "$scratch/output" >"$scratch/summary"
   if [[ ! $(tail -n 1 "$scratch/summary") =~ $counts ]] || ((status != 0 && BASH_REMATCH[2] == 0)); then

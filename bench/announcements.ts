@@ -1,12 +1,15 @@
 /**
- * What servers tell each other of their clients, in the simulator, in messages of the whole network per second:
- * `npm run bench -- announcements [--servers 10,100,1000] [--json]`. The times are invented, so one run says it all.
+ * Measures the cluster-wide rate of messages with which servers announce their client load:
+ * `npm run bench -- announcements [--servers 10,100,1000] [--json]`. Time is simulated, so one run is enough.
  */
 import { measureAnnouncements, type AnnouncementFigures } from '@jwp/simulator/world'
 import { nodePlatform } from '@jwp/simulator'
 
 const sizes = [10, 100, 1_000]
-/** Clients that come, and as many that go, per second in the whole network; and per server. */
+/**
+ * Client churn in connects (and disconnects) per second: none, a fixed rate, and a rate proportional to the cluster's
+ * size.
+ */
 const rates: readonly ((servers: number) => number)[] = [() => 0, () => 10, (servers) => servers / 10]
 
 export function runAnnouncements(argv: readonly string[]): void {

@@ -1,4 +1,4 @@
-/** Three clocks over etcd; the one that leads is killed with SIGKILL, again and again: how long does nobody serve? */
+/** Repeatedly kills the leader of three etcd-backed clocks, and measures how long no timestamps are issued. */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
 import { clockMessageFromWire } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
@@ -6,7 +6,7 @@ import { ask, dial } from './clock-link.js'
 import { BenchNetwork, pause, until, type PeerClockProcess } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
-/** Every clock is asked this often, so that the gap is the clocks' and not the asker's. */
+/** Polling interval, short enough not to inflate the measured gap. */
 const askEveryMs = 2
 
 export async function measureFailover(rounds: number): Promise<Spread[]> {
@@ -19,7 +19,7 @@ export async function measureFailover(rounds: number): Promise<Spread[]> {
     for (let round = 0; round < rounds; round++) {
       const asker = await Asker.at(clocks.map(({ port }) => port))
       await until(() => asker.servedBy !== undefined, 'one of the clocks serves')
-      // Leases are renewed four times a second: killed at any moment between two renewals.
+      // Leases are renewed four times a second. Kill the leader at a random point between two renewals.
       await pause(1_000 + Math.random() * 250)
       const port = asker.servedBy!
       const at = clocks.findIndex((clock) => clock.port === port)
@@ -36,14 +36,14 @@ export async function measureFailover(rounds: number): Promise<Spread[]> {
   return [spreadOf('no timestamps from anybody after kill -9 of the leading clock', 'ms', gapsMs)]
 }
 
-/** Asks all clocks all the time. */
+/** Continuously requests timestamps from all clocks. */
 class Asker {
   readonly #links: readonly Link[]
   readonly #timer: NodeJS.Timeout
   readonly #lastOf = new Map<number, number>()
-  /** The port of the clock that serves. */
+  /** The port of the clock that issued the latest timestamp. */
   servedBy: number | undefined
-  /** When it gave its first. */
+  /** When the current leader issued its first timestamp. */
   servedSinceMs = 0
   #highest = 0
 
@@ -69,7 +69,7 @@ class Asker {
     }, askEveryMs)
   }
 
-  /** When this clock gave its last. */
+  /** When the clock at this port last issued a timestamp. */
   lastOf(port: number): number {
     return this.#lastOf.get(port)!
   }

@@ -11,7 +11,9 @@ export function dial(port: number): Promise<Link> {
   })
 }
 
-/** As a server does: the first question of a link (nonce 1) in named fields, later ones in bytes. */
+/**
+ * Requests timestamps as a server does: a link's first request (nonce 1) has named fields, and later ones are packed.
+ */
 export function ask(link: Link, nonce: number, count: number): void {
   const question = { type: 'TIME', nonce, count, atLeast: 0 } as const
   link.send(nonce === 1 ? clockMessageToWire(question) : packClockMessage(question))

@@ -1,6 +1,6 @@
 /**
- * What a network costs as it grows, in the simulator: `npm run bench -- growth [--servers 10,100,1000,10000] [--json]`.
- * The times are invented, so one run says it all; with 10,000 servers it takes some minutes.
+ * Measures how costs scale with the cluster's size: `npm run bench -- growth [--servers 10,100,1000,10000] [--json]`.
+ * Time is simulated, so one run is enough. 10,000 servers take some minutes.
  */
 import { measureChurn, measureGrowth, type ChurnFigures, type GrowthFigures } from '@jwp/simulator/world'
 import { nodePlatform } from '@jwp/simulator'
@@ -82,7 +82,7 @@ function draw({ growth, churn }: Growth): string {
   return `${[...table, '', ...shapes].join('\n')}\n`
 }
 
-/** The largest sizes leave out the heaviest load. */
+/** The longest list of loads, because the largest clusters skip the heaviest one. */
 function mostLoads(growth: readonly GrowthFigures[]): GrowthFigures['loads'] {
   return growth.reduce<GrowthFigures['loads']>(
     (most, { loads }) => (loads.length > most.length ? loads : most),

@@ -1,6 +1,4 @@
-/**
- * What ten people cost who look at the live page: the servers' processor time, and the latency of everybody's messages.
- */
+/** Measures how ten open live pages affect the servers' CPU time and the message latency. */
 import { connect } from '@jwp/client'
 import { BenchNetwork, pause } from './processes.js'
 import { quantile, spreadOf, type Spread } from './spread.js'
@@ -9,7 +7,7 @@ const messagesPerSecond = 2_000
 const everyMs = 5
 const watcherCount = 10
 const windowMs = 5_000
-/** What has just begun is not measured. */
+/** Delay before each measurement, to skip start-up effects. */
 const settleMs = 1_000
 
 interface Window {
@@ -17,7 +15,7 @@ interface Window {
   readonly p99Ms: number
 }
 
-/** Each round is a pair, with and without; every second one begins with those who look. */
+/** Each round measures once with viewers and once without, in alternating order. */
 export async function measureLivePage(rounds: number): Promise<Spread[]> {
   const network = new BenchNetwork()
   try {
@@ -83,12 +81,12 @@ export async function measureLivePage(rounds: number): Promise<Spread[]> {
   }
 }
 
-/** @returns ends it */
+/** Opens `count` event streams, and returns a function that closes them. */
 function watch(port: number, count: number): () => void {
   const ending = new AbortController()
   const read = async (): Promise<void> => {
     const { body } = await fetch(`http://127.0.0.1:${port}/tree/events`, { signal: ending.signal })
-    // Read and thrown away: what a browser does with it costs the servers nothing.
+    // Discard the data, because rendering it would cost the servers nothing.
     for await (const part of body!) void part
   }
   for (let k = 0; k < count; k++) read().catch(() => undefined)

@@ -1,8 +1,7 @@
 /**
- * `npm run bench [--rows w1,w2 …]`: JWP beside its peers (bench/peers/README.md). JWP alone, each figure with its
- * spread: `npm run bench -- own`, or the names of some, `[--rounds N] [--json]`; `--help` lists them. And in the
- * simulator: `npm run bench -- growth`, what a network costs as it grows; `npm run bench -- announcements`, what servers
- * tell each other of their clients. Figures, never verdicts: nothing here passes or fails.
+ * The entry point of `npm run bench`; `--help` lists all benchmarks. By default it compares JWP with other brokers
+ * (bench/peers/README.md). `own` measures JWP alone, and `growth` and `announcements` run in the simulator. Benchmarks
+ * report figures, and have no performance thresholds.
  */
 import { cpus } from 'node:os'
 import { runAnnouncements } from './announcements.js'
@@ -45,7 +44,7 @@ if (argv[0] === '--help' || argv[0] === '-h' || argv[0] === 'help') {
   process.stdout.write(usage)
   process.exit(0)
 }
-// Not a figure with a spread, but a table, of invented time.
+// These benchmarks print their own tables instead of figures with a spread.
 if (argv[0] === 'growth') {
   runGrowth(argv.slice(1))
   process.exit(0)

@@ -38,7 +38,7 @@ const views: Readonly<Record<string, readonly (readonly [path: string, everyMs: 
 
 const topicOf = (k: number): string => `dev/${k % clientCount}/${Math.floor(k / clientCount)}`
 
-/** Each round measures every view and no view, beginning with another one. */
+/** Each round measures every view and a baseline without one, in rotating order. */
 export async function measureOperatorQueries(rounds: number): Promise<Spread[]> {
   const network = new BenchNetwork()
   const devices: Device[] = []
@@ -89,7 +89,7 @@ async function connectDevices(ports: readonly number[], devices: Device[]): Prom
   await Promise.all(Array.from({ length: 300 }, connectRest))
 }
 
-/** Publishes to every topic once, and then to random ones. One subscriber at another server times all of those. */
+/** Publishes to every topic once, then to random topics. A subscriber at another server measures the latency. */
 async function startLoad(
   ports: readonly number[],
 ): Promise<{ p99During(ms: number): Promise<number>; stop(): Promise<unknown> }> {

@@ -1,4 +1,7 @@
-/** Whether the playground is quick: thirty servers, 500 messages a second of their time, in a real browser. */
+/**
+ * Measures the playground's frame rate and speed in a real browser, with 30 servers and 500 messages per simulated
+ * second.
+ */
 import { execFileSync } from 'node:child_process'
 import { chromium } from 'playwright-core'
 import { BenchNetwork } from './processes.js'
@@ -19,7 +22,7 @@ export async function measurePlayground(rounds: number): Promise<Spread[]> {
     for (let round = 0; round < rounds; round++) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
       await page.goto(`http://localhost:${port}/${place}`)
-      // As fast as it can.
+      // Select the highest speed.
       await page.getByRole('slider', { name: 'Speed' }).press('End')
       const shownMs = async (): Promise<number> =>
         Number(await page.getByRole('slider', { name: 'Time' }).inputValue())

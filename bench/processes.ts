@@ -1,4 +1,4 @@
-/** Real `jwp` processes for the figures: started, asked, measured and ended by their own id. */
+/** Starts, queries and stops real `jwp` processes for the benchmarks. */
 import { freePort } from '@jwp/transport'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -6,7 +6,7 @@ import { cpuSecondsOf, PeerProcesses, type PeerProcess } from './peers/peer-proc
 
 export const jwpFile = fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
 
-/** Where a server listens, and under which address others know it. */
+/** A server's bind address and advertised address. */
 export interface Place {
   readonly host: string
   readonly port: number
@@ -36,7 +36,7 @@ export class BenchNetwork {
   clockPort = 0
   readonly #patienceMs: number
 
-  /** @param patienceMs how long a server may take until it is attached: on a busy machine, longer */
+  /** @param patienceMs how long a server may take to start and attach */
   constructor(patienceMs = 15_000) {
     this.#patienceMs = patienceMs
   }
@@ -53,7 +53,7 @@ export class BenchNetwork {
     await until(() => isHealthy(this.clockPort), 'the clock answers')
   }
 
-  /** One of several clocks; `port`: where it was before. Resolves when it leads or knows who does. */
+  /** Starts a replicated clock, on its previous `port` if given. Resolves when it leads or knows the leader. */
   async startPeerClock(etcdUrl: string, port?: number): Promise<PeerClockProcess> {
     const at = port ?? (await freePort())
     const child = this.#spawn(['clock', '-lp', String(at), '--peers', etcdUrl])
@@ -62,8 +62,10 @@ export class BenchNetwork {
   }
 
   /**
-   * `parent`: index of the server to join; undefined for the first. `more`: further flags. `place`: undefined for any
-   * free port of all addresses. `nodeFlags`: for Node itself.
+   * @param parent index of the server to join, or undefined for the root
+   * @param more extra server flags
+   * @param place the addresses to use; by default a free port on all interfaces
+   * @param nodeFlags flags for Node itself
    */
   async startServer(
     parent: number | undefined,
@@ -79,7 +81,7 @@ export class BenchNetwork {
       String(port),
       '-ms',
       'bench',
-      // Figures compare runs: clients stay where they are put.
+      // Disable rebalancing, so that runs are comparable.
       '--no-balance',
       '--clock',
       `localhost:${this.clockPort}`,
@@ -135,7 +137,7 @@ export async function statusOf(port: number, host = '127.0.0.1'): Promise<Status
   }
 }
 
-/** @throws Error when it does not come true in time. */
+/** @throws Error if the condition does not hold within `limitMs` */
 export async function until(
   condition: () => boolean | Promise<boolean>,
   what: string,

@@ -27,7 +27,7 @@ const single: Readonly<Record<string, Flood>> = {
   topics: (user) => user.messages(500_000),
 }
 
-/** Every store at once: first what is stored, then what needs open connections. */
+/** Fills all quotas together: first the stored data, then those that need open connections. */
 const all: Flood = async (user) => {
   for (const name of ['session-filters', 'sessions', 'retained', 'publishers', 'topics'])
     await single[name]!(user)

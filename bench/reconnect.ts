@@ -7,7 +7,7 @@ const clientCount = 2_000
 const loginsAtOnce = 8
 /** Fewer users keep the setup short: each registration is a hash. */
 const devicesPerUser = 10
-/** All clients have one address. */
+/** All clients share one address, so exempt it from the per-address limits. */
 const flags = ['--trusted-address', '127.0.0.1']
 
 export async function measureReconnect(rounds: number): Promise<Spread[]> {
@@ -41,7 +41,7 @@ async function measure(rounds: number, isNamed: boolean): Promise<number[]> {
     const times: number[] = []
     for (let round = 0; round < rounds; round++) {
       await network.startServer(round, flags)
-      // Until every client has been told of the new server.
+      // Wait until every client has learnt of the new server.
       await pause(3_000)
       const back = connections.map((each) => new Promise((resolve) => each.once('connected', resolve)))
       const killedMs = performance.now()

@@ -1,7 +1,6 @@
 /**
- * Silent cuts: a server's line stops carrying anything, without FIN or RST, as when a cable is pulled. The longest silence
- * that a client elsewhere sees, for the default heartbeat and for others; a process that dies is noticed at once by its
- * sockets (`healing`), this only by its silence.
+ * Measures the longest delivery gap when a link silently drops all traffic, without FIN or RST, for several heartbeat
+ * settings. Unlike a killed process (see `healing`), this is detected only by the heartbeat timeout.
  */
 import { connect, type Connection } from '@jwp/client'
 import { freePort, Relay, type Flow } from '@jwp/transport'
@@ -10,7 +9,7 @@ import { quantile, spreadOf, type Spread } from './spread.js'
 
 const messagesPerSecond = 200
 
-/** In milliseconds; the first is the default. A silence limit of four heartbeats, as there. */
+/** Heartbeat intervals and timeouts in milliseconds. The first pair is the default, and all keep its ratio of 1:4. */
 const beats = [
   { heartbeat: 250, limit: 1_000 },
   { heartbeat: 100, limit: 400 },
@@ -20,7 +19,7 @@ const beats = [
 const open: Flow = { toTarget: true, fromTarget: true }
 const cut: Flow = { toTarget: false, fromTarget: false }
 
-/** Two cuts of each kind in every round. */
+/** Number of partitions of each kind per round. */
 const cutsPerRound = 2
 
 export async function measureSilentCut(rounds: number): Promise<Spread[]> {
@@ -52,7 +51,7 @@ function withP99(name: string, values: readonly number[]): Spread[] {
 }
 
 interface Site {
-  /** Its own address of this machine: it listens there and connects from there. */
+  /** The server's own loopback address, which it listens on and connects from. */
   readonly address: string
   readonly relay: Relay
   readonly port: number
@@ -85,14 +84,14 @@ class CutNetwork {
     return network
   }
 
-  /** Between a server that is not the root, and its parent. The silence that its client sees until it has another one. */
+  /** Partitions a child from the root, and returns the delivery gap at the child's client. */
   async cutLine(): Promise<number> {
     const root = await this.#root()
     const child = this.#sites.find((site) => site !== root)!
     return this.#whileCut([child], root, child)
   }
 
-  /** The root from all servers. The silence that clients at the others see until there is another root. */
+  /** Isolates the root, and returns the longest delivery gap among the other servers' clients. */
   async cutRoot(): Promise<number> {
     const root = await this.#root()
     const others = this.#sites.filter((site) => site !== root)
@@ -109,8 +108,8 @@ class CutNetwork {
   }
 
   /**
-   * Nothing passes between `root` and `child` (all others if undefined) until the witnesses hear messages again, and some
-   * time more.
+   * Blocks traffic between `root` and `child`, or all others if that is undefined, until shortly after deliveries
+   * resume.
    */
   async #whileCut(witnesses: readonly Site[], root: Site, child?: Site): Promise<number> {
     const meters = witnesses.map(({ witness }) => new Silence(witness))
@@ -164,7 +163,7 @@ class CutNetwork {
   }
 }
 
-/** The longest silence of a client since this was made. */
+/** Measures a client's longest delivery gap. */
 class Silence {
   readonly #witness: Connection
   readonly #beganMs = performance.now()
@@ -177,7 +176,7 @@ class Silence {
     witness.on('broadcast', this.#heard)
   }
 
-  /** It was silent for a while, and then many messages came: no last ones that were still under way. */
+  /** Whether a gap was followed by steady traffic, rather than by a few messages that were already in flight. */
   get hasEnded(): boolean {
     return this.#longestMs > 100 && this.#arrivals.length > 20
   }

@@ -1,4 +1,4 @@
-/** A figure and how far it wanders: one number from a shared machine says little. */
+/** Minimum, median and maximum of repeated measurements, because a single run on a shared machine is unreliable. */
 export interface Spread {
   readonly name: string
   readonly unit: string
@@ -20,7 +20,7 @@ export function spreadOf(name: string, unit: string, values: readonly number[]):
   }
 }
 
-/** Of values in rising order; the nearest one, not an average. */
+/** Returns a quantile of values sorted in ascending order, without interpolation. */
 export function quantile(sorted: readonly number[], share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? NaN
 }

@@ -11,7 +11,7 @@ FROM node:20-bookworm-slim
 COPY --from=build /app /usr/local
 RUN mkdir /data && chown node:node /data
 USER node
-# Servers and clocks of one container find each other here; containers do not.
+# Processes in one container find each other through this folder. It is not shared between containers.
 ENV JWP_RUNTIME_DIR=/tmp/jwp
 VOLUME /data
 EXPOSE 3779 3781

@@ -1,5 +1,5 @@
 # A clock and three servers: docker compose -f deploy/compose.yaml up
-# Then: npx jwp client -rp 3781. docs/operate/deployment.md tells more.
+# Then: npx jwp client -rp 3781. See docs/operate/deployment.md.
 x-server: &server
   image: jwp
   restart: on-failure
@@ -12,11 +12,11 @@ x-server: &server
     interval: 5s
     timeout: 5s
     start_period: 1m
-  # One secret for the whole network. Put your own into JWP_SECRET before you start it anywhere else.
+  # One secret for the whole cluster. Set your own JWP_SECRET for anything but local use.
   environment:
     JWP_SECRET: ${JWP_SECRET:-for-this-machine-only}
     JWP_PARENT_SECRET: ${JWP_SECRET:-for-this-machine-only}
-    # Passed on if they are set.
+    # These variables are passed through from the host if they are set.
     JWP_HTTP_TOKEN:
     JWP_OPERATOR_TOKEN:
 

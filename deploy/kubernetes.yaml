@@ -6,7 +6,7 @@ kind: ConfigMap
 metadata:
   name: jwp
 data:
-  # For all servers. What depends on a pod's name or namespace is in its command below.
+  # Shared by all servers. Settings that depend on a pod's name or namespace are in its command below.
   server.yaml: |
     lp: 3781
     clock: jwp-clock:3779
@@ -44,7 +44,7 @@ spec:
   ports:
     - { name: clock, port: 3779 }
 ---
-# The clock has no budget: ordering continues without it.
+# The clock needs no disruption budget, because ordering continues without it.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -68,7 +68,7 @@ spec:
       labels: { app: jwp-clock }
     spec:
       automountServiceAccountToken: false
-      # Their variables would begin with JWP_, like the options.
+      # Service link variables would begin with JWP_, like the options.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -138,7 +138,7 @@ spec:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
                   matchLabels: { app: jwp }
-      # The preStop pause, and two seconds for the shutdown.
+      # Covers the preStop pause, plus two seconds for the shutdown.
       terminationGracePeriodSeconds: 15
       containers:
         - name: server

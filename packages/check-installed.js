@@ -1,4 +1,4 @@
-/** Says what to do when packages were added since the last `npm install`: the compiler would only miss them. */
+/** Asks for `npm install` if packages in the lock file are missing, which is clearer than the compiler's errors. */
 import { existsSync, readFileSync } from 'node:fs'
 
 const root = new URL('../', import.meta.url)

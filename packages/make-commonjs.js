@@ -35,7 +35,10 @@ async function writeModules(folder) {
   writeFileSync(join(outdir, 'package.json'), '{ "type": "commonjs" }\n')
 }
 
-/** A copy of the declarations would make the two `Connection` types incompatible, since the class has private fields. */
+/**
+ * Re-exports the ES declarations. A copy would make the two `Connection` types incompatible, because the class has
+ * private fields.
+ */
 function writeDeclarations(folder) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
   for (const { types } of Object.values(exports))

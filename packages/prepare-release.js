@@ -1,6 +1,6 @@
 /**
- * What a version needs that lerna does not do. It runs this as `preversion` and `version` of the workspace: see
- * "Releasing" in CONTRIBUTING.md. `node packages/prepare-release.js notes` prints what the newest version has changed.
+ * The release steps that lerna lacks, run as the workspace's `preversion` and `version` scripts (see "Releasing" in
+ * CONTRIBUTING.md). With the argument `notes`, it prints the newest version's changelog.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 
@@ -10,13 +10,13 @@ const write = (file, text) => writeFileSync(new URL(file, root), text)
 
 const unreleased = '## Unreleased\n'
 
-/** What stands below its heading. */
+/** The changelog section under this heading. */
 function notesOf(heading) {
   const [, below = ''] = read('CHANGELOG.md').split(heading)
   return below.split(/^## /m)[0].trim()
 }
 
-/** Before anything is changed. */
+/** Checks the preconditions of a release, and returns an error message if one fails. */
 function check() {
   if (notesOf(unreleased) === '')
     return 'CHANGELOG.md has nothing below "Unreleased": say what users will notice'

@@ -1,4 +1,4 @@
-/** Removes what tsc compiled from sources that are gone: it would still be run as a command or a test, and be packed. */
+/** Removes compiler output whose source was deleted, which would otherwise still be run and packed. */
 import { existsSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -17,7 +17,7 @@ for (const [project, sources] of projects) {
   const output = join(root, project, 'dist')
   if (!existsSync(output)) continue
   for (const file of readdirSync(output, { recursive: true })) {
-    // Bundles have no declarations.
+    // Identify compiler output by its declaration file, which bundles do not have.
     if (!file.endsWith('.d.ts')) continue
     const name = file.slice(0, -'.d.ts'.length)
     if (['.ts', '.tsx'].some((ending) => existsSync(join(root, project, sources, name + ending)))) continue

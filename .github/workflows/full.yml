@@ -1,4 +1,4 @@
-# The tests that the gate leaves out: every night, on request, and before a release.
+# Runs the tests that .ci/run leaves out: every night, on request, and before a release.
 name: Full tests
 on:
   schedule:
@@ -17,7 +17,7 @@ jobs:
         with:
           # The compatibility tests build released versions from their commits.
           fetch-depth: 0
-      # For the other versions of Node.
+      # .ci/full installs the other versions of Node with micromamba.
       - uses: mamba-org/setup-micromamba@v2
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/full

@@ -1,4 +1,4 @@
-# Publishes a version when its tag arrives. CONTRIBUTING.md, "Releasing", tells how one is made.
+# Publishes a version when its tag is pushed. See "Releasing" in CONTRIBUTING.md.
 name: Release
 on:
   push:
@@ -16,9 +16,9 @@ jobs:
     needs: [check, full]
     runs-on: ubuntu-latest
     permissions:
-      # For the notes of the release.
+      # Needed to create the GitHub release with its notes.
       contents: write
-      # By it the registry knows this workflow, and where packages were built: no token is kept here.
+      # Needed for npm's trusted publishing and provenance, so that no npm token is stored.
       id-token: write
     steps:
       - uses: actions/checkout@v5

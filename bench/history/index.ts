@@ -53,7 +53,7 @@ const dataFlags = ({ folder }: BenchNetwork, name: string): string[] => [
   name,
 ]
 
-/** Starts a server and fills it with messages for these many rooms, in rotation. */
+/** Starts a server and fills it with messages, spread round-robin over `topics` topics. */
 async function fill(network: BenchNetwork, messages: number, topics: number) {
   const server = await network.startServer(undefined, dataFlags(network, 'a'))
   const policy = ['retention', 'set', 'room/#', '--age', '30d', '-rp', String(server.port)]
@@ -132,7 +132,7 @@ async function measureOneTopic(network: BenchNetwork): Promise<void> {
   ])
 }
 
-/** With what the same servers show afterwards. */
+/** Compares these latencies with those of the same servers once they are undisturbed. */
 async function compareLive(what: string, port: number, disturbed: number[]): Promise<void> {
   await pause(3_000)
   const undisturbed = p99(await liveLatencies(port, pause(20_000)))
@@ -140,7 +140,7 @@ async function compareLive(what: string, port: number, disturbed: number[]): Pro
   report('  / undisturbed', p99(disturbed) / undisturbed, 'x')
 }
 
-/** Without other traffic: the median of three rounds, in each of which both systems take their turn. */
+/** Compares replay rates with JetStream's, without other traffic, as the median of three interleaved rounds. */
 async function compareReplays(
   port: number,
   stream: Stream,
@@ -160,7 +160,7 @@ async function compareReplays(
   await (whyNotOnPath('nats-server') === undefined ? withJetStream(stream, compare) : compare())
 }
 
-/** From publishing to delivery, one message at a time, until `meanwhile` ends. */
+/** Measures publish-to-delivery latency, one message at a time, until `meanwhile` settles. */
 async function liveLatencies(port: number, meanwhile: Promise<unknown>): Promise<number[]> {
   const client = await LineClient.toJwp(port)
   await client.ask('{"command":"SUBSCRIBE","filters":["live"]}', 'SUBSCRIBED')

@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net'
 
 export class LineClient {
   lines = 0
-  /** Set it to have each line decoded. */
+  /** If set, each line is decoded and passed to this callback. */
   onLine: ((line: string) => void) | undefined
   #rest = ''
   #goal: { readonly lines: number; readonly reached: () => void } | undefined
@@ -37,7 +37,7 @@ export class LineClient {
       broadcasts: false,
     }
     await client.ask(JSON.stringify(login), 'LOGIN_SUCCESS')
-    // It does not read PINGs, and a replay may outlast the server's wait for an answer.
+    // Send unsolicited PONGs: this client ignores PINGs, and a replay may outlast the server's timeout.
     const keepAlive = setInterval(() => client.socket.write('{"command":"PONG"}\n'), 10_000).unref()
     client.socket.once('close', () => clearInterval(keepAlive))
     return client

@@ -58,7 +58,10 @@ const emptyPage =
     return () => reader.ask('{"command":"HISTORY","id":1,"filters":["room/+/typing"]}', 'HISTORY_END')
   }
 
-/** One worker takes a backlog that has left the log, and whose jobs go round the topics. */
+/**
+ * One worker consumes a backlog that has moved from the log to the history, with jobs spread round-robin over the
+ * topics.
+ */
 const archivedJob =
   (concurrency: number): Setup =>
   async (network, topics) => {

@@ -1,2 +1,2 @@
-/** Where the sources of the harness are, for what is not compiled with them. */
+/** The harness's source folder, for files that the compiler does not copy. */
 export const harnessFolder = new URL('../../peers/', import.meta.url)

@@ -1,6 +1,6 @@
 /**
- * JWP beside its peers: `npm run bench -- [--rows w1,w2] [--systems jwp,nats] [--runs N] [--json]`. README.md beside this file
- * tells the rest.
+ * Compares JWP with other brokers: `npm run bench -- [--rows w1,w2] [--systems jwp,nats] [--runs N] [--json]`. A row is
+ * a workload, and a cell is one run of it on one system. See README.md in this folder.
  */
 import { cpus } from 'node:os'
 import { parseArgs } from 'node:util'
@@ -11,7 +11,7 @@ import { rows, whyMissing, type Row } from './rows.js'
 import { drawRow, linesOf, type Cell, type RowResult } from './table.js'
 import { defaultWarmUpSeconds } from './workloads/steady-state.js'
 
-/** Earlier versions compile differently, and their figures cannot be compared with the page's. */
+/** Older Node versions optimise differently, so their results are not comparable with the published ones. */
 const nodeMajor = 24
 
 export const peersUsage = `npm run bench -- [peers] [options]                 JWP beside what is installed, with ratios
@@ -73,8 +73,8 @@ export async function runPeers(argv: readonly string[]): Promise<number> {
 }
 
 /**
- * Round after round over everything: what changes with the hour changes for all alike. An interruption ends it with what is
- * measured by then.
+ * Interleaves all rows and systems in each round, so that drifting conditions affect them equally. An interruption
+ * returns the results so far.
  */
 async function measure(plan: Plan, interruption: AbortSignal): Promise<RowResult[]> {
   const all = plan.rows.map((row) => {
@@ -108,7 +108,7 @@ function outcomeOf({ result }: Cell): string {
   return othersPct === undefined || othersPct === null ? 'done' : `others ${Math.round(othersPct)} %`
 }
 
-/** What is left takes as long as what is done, cell by cell: a guess. */
+/** Estimates the remaining time from the mean duration of the finished cells. */
 function progress(done: number, all: number, passedMs: number): string {
   const leftMs = (passedMs / done) * (all - done)
   return `cell ${done} of ${all}${done === all ? '' : `, about ${Math.ceil(leftMs / 60_000)} min left`}`
@@ -178,7 +178,7 @@ function chosenPageRows(ids: string | undefined): readonly Row[] {
   })
 }
 
-/** Before anything is measured. */
+/** Checks the prerequisites of `--page` before anything is measured. */
 function checkPage(choice: string | undefined, chosen: readonly Row[]): void {
   if (choice !== undefined) throw new Error('--page has its own systems')
   if (Number.parseInt(process.versions.node, 10) < nodeMajor)

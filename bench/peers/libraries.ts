@@ -1,4 +1,4 @@
-/** The peers' own libraries, which are installed apart from the project's. */
+/** Loads the compared systems' libraries, which are installed separately from the project's. */
 import { createRequire } from 'node:module'
 import { pathToFileURL } from 'node:url'
 import { harnessFolder } from './harness-folder.js'

@@ -1,4 +1,4 @@
-/** Who used how much of the machine while something was measured: servers, load generator, and everybody else. */
+/** Measures the CPU use of the servers, the load generator and all other processes during a benchmark. */
 import { existsSync, readFileSync } from 'node:fs'
 import { cpus } from 'node:os'
 import { pause } from '../processes.js'
@@ -6,21 +6,21 @@ import type { PeerProcesses } from './peer-processes.js'
 
 const statFile = '/proc/stat'
 const glanceMs = 300
-/** Less of the machine than this is idle: somebody is at work. */
+/** The machine counts as quiet when its idle fraction exceeds this. */
 const quietShare = 0.92
 
 export interface Use {
   readonly seconds: number
-  /** Processor seconds. */
+  /** CPU seconds used by the load generator. */
   readonly generator: number
   readonly servers: number
-  /** By the server's number; the first is the root. */
+  /** CPU seconds by server index, starting with the root. */
   readonly byServer: readonly number[]
   readonly hottest: number
   readonly idleShare: number
-  /** Cores that anybody else took. */
+  /** Mean number of cores used by unrelated processes. */
   readonly othersCores: number
-  /** Per server, at the end. */
+  /** Mean resident memory per server, at the end of the measurement. */
   readonly residentMb: number
 }
 
@@ -33,10 +33,10 @@ export interface UseFigures {
   readonly othersPct: number
 }
 
-/** Where the machine tells who uses it. */
+/** Whether the system reports CPU use through /proc. */
 export const isMeasurable = (): boolean => existsSync(statFile)
 
-/** @returns a function that says what was used since the call */
+/** @returns a function that reports the resources used since this call */
 export function watchUse(processes: PeerProcesses): () => Use {
   const generatorBefore = process.cpuUsage()
   const before = processes.cpuSeconds()
@@ -80,14 +80,17 @@ export function figuresOf({
   }
 }
 
-/** What was full: where it is the generator, the figure is its limit, not the system's. */
+/** Names the saturated resource. If it is the generator, the result understates the system under test. */
 export function bottleneck({ seconds, generator, hottest, idleShare }: Use): string {
   if (generator / seconds >= 0.85) return 'generator'
   if (hottest / seconds >= 0.88) return 'one server'
   return idleShare <= 0.1 ? 'machine' : 'window'
 }
 
-/** Waits until nobody uses the machine, but not for ever. @returns whether it is quiet */
+/**
+ * Waits until the machine is idle, for at most `limitSeconds`.
+ * @returns whether it became idle
+ */
 export async function untilQuiet(limitSeconds: number): Promise<boolean> {
   const end = performance.now() + limitSeconds * 1_000
   for (;;) {

@@ -9,32 +9,32 @@ const retryMs = 200
 
 export interface DeviceOptions {
   readonly name: string
-  /** Undefined: it sends no username either. */
+  /** The password, or undefined to connect without credentials. */
   readonly password: string | undefined
-  /** Of its subscriptions and messages (default: 1). */
+  /** QoS of the subscriptions and published messages (default: 1). */
   readonly qos?: 0 | 1
   readonly filters: readonly string[]
   readonly isPersistent: boolean
-  /** It tries the first one first. */
+  /** The servers' ports, in the order in which to try them. */
   readonly ports: readonly number[]
-  /** Its own, on loopback. */
+  /** The loopback source address to connect from. */
   readonly address?: string | undefined
 }
 
 export class Device {
   take: Take = () => {}
-  /** When it was last let in. */
+  /** When the latest connection was accepted. */
   connectedMs = 0
-  /** Reconnections at which its session was gone. */
+  /** Number of reconnections at which the server had lost the session. */
   lostSessions = 0
-  /** The connections that have ended. */
+  /** Number of connections that have dropped. */
   disconnections = 0
   #connection: RawConnection | undefined
   #isClosed = false
   #attempts = 0
   #lastId = 0
   #onSuback = (): void => {}
-  /** By packet id. */
+  /** PUBLISH packets that await a PUBACK, by packet id. */
   readonly #unacknowledged = new Map<number, Buffer>()
 
   constructor(private readonly options: DeviceOptions) {}
@@ -43,7 +43,7 @@ export class Device {
     return this.#connection !== undefined
   }
 
-  /** Tries until it is let in. */
+  /** Retries until a server accepts the connection. */
   async connect(): Promise<void> {
     const { ports, address } = this.options
     while (!this.#isClosed) {
@@ -76,7 +76,7 @@ export class Device {
     return new Promise((resolve) => (this.#onSuback = resolve))
   }
 
-  /** @param topic from `field` */
+  /** @param topic the topic, encoded with `field` */
   publish(topic: Buffer, payload: Buffer, isRetained = false): void {
     const flags = (publish << 4) | (this.#qos << 1) | Number(isRetained)
     if (this.#qos === 0)

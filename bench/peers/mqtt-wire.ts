@@ -10,7 +10,7 @@ export const field = (text: string): Buffer =>
   Buffer.concat([Buffer.of(text.length >> 8, text.length & 255), Buffer.from(text)])
 const topic = field('act')
 
-/** For packets below 16 KiB. */
+/** Encodes the fixed header of a packet smaller than 16 KiB. */
 export const head = (first: number, length: number): Buffer =>
   length < 128 ? Buffer.of(first, length) : Buffer.of(first, (length & 127) | 128, length >> 7)
 
@@ -19,7 +19,10 @@ export function packet(first: number, ...parts: Buffer[]): Buffer {
   return Buffer.concat([head(first, body.length), body])
 }
 
-/** @param take gets a packet's first byte, and where its body begins and ends. @returns the end of the last */
+/**
+ * @param take called with each packet's first byte and the start and end of its body
+ * @returns the offset after the last complete packet
+ */
 export function walkPackets(
   bytes: Buffer,
   end: number,

@@ -64,8 +64,8 @@ export const pageRows: readonly Row[] = rows
   .filter(({ systems }) => systems.length > 0)
 
 /**
- * Rows without a result keep their lines.
- * @throws Error if a figure is missing, or a system has lost messages; nothing is written then
+ * Rewrites the table and the plot. Rows that were not measured keep their old values.
+ * @throws Error before writing if a figure is missing, or a system lost messages
  */
 export function writePage(results: readonly RowResult[], method: string): void {
   const page = readFileSync(pageFile, 'utf8')
@@ -128,7 +128,7 @@ function spreadIn(results: readonly RowResult[], id: string, name: string, figur
   return spread
 }
 
-/** The runs differ by more than the third digit. */
+/** Rounds to two or three significant digits, because runs vary by more than that. */
 function rounded(value: number): string {
   return value >= 100
     ? drawNumber(Number(value.toPrecision(value >= 1_000 ? 2 : 3)))

@@ -1,12 +1,12 @@
 /**
- * The activity that every system carries. Numbers have a fixed width, so it is written and read in place, without JSON. Readers find
- * it at any place inside what a system delivers.
+ * The payload used with every system. Its numbers have a fixed width, so that they can be written and read in place
+ * without parsing JSON, at any offset in a delivered frame.
  */
 const text =
   '{"command":"ACTIVITY_BROADCAST","activity":{"authenticated_user":"u00","seq":"00000000","ts":"0000000000","msg":"hello, everyone"}}'
 const beforePad = text.length - '"}}'.length
 
-/** Where the first key of the activity stands. */
+/** Offset of the activity's first key in the payload. */
 export const keyAt = text.indexOf('"authenticated_user"')
 const publisherAt = text.indexOf('"u00"') + 2
 const seqAt = text.indexOf('"seq":"') + 7
@@ -15,10 +15,10 @@ const [publisherDigits, seqDigits, sentDigits] = [2, 8, 10]
 const key = Buffer.from('"authenticated_user":"u')
 const [quote, letterA, colon, letterU] = [34, 97, 58, 117]
 
-/** The number of what is sent before anything counts. Publishers have the numbers below it. */
+/** The publisher number reserved for warm-up probes. Real publishers use lower numbers. */
 export const probe = 99
 
-/** @param padBytes how much longer than usual its text is */
+/** @param padBytes number of padding bytes to add to the payload */
 export function template(padBytes = 0): Buffer {
   return Buffer.from(text.slice(0, beforePad) + 'x'.repeat(padBytes) + text.slice(beforePad))
 }
@@ -35,7 +35,7 @@ export function payload(from: Buffer, publisher: number, seq: number, sentUs: nu
 
 export const nowUs = (): number => Math.floor(performance.now() * 1_000)
 
-/** Where the first key stands in what was delivered; -1: this is no activity of ours. */
+/** Returns the offset of the activity's first key in a delivery, or -1 if it is not a benchmark payload. */
 export function findKey(bytes: Buffer, offset: number, length: number): number {
   const usual = offset + keyAt
   if (

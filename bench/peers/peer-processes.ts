@@ -1,4 +1,4 @@
-/** The servers that one cell or benchmark has started: what they use, and their end. */
+/** Starts, monitors and stops the server processes of one benchmark run. */
 import { Subprocess } from '@jwp/cli/dist/network/subprocess.js'
 import { freePorts } from '@jwp/transport'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -14,12 +14,12 @@ const patienceMs = 60_000
 const goodbyeMs = 1_500
 
 export interface PeerProcess {
-  /** Of the server that clients connect to; undefined: a helper, which counts but is never killed. */
+  /** The server's index, or undefined for a helper such as the clock, whose CPU time also counts. */
   readonly server: number | undefined
   readonly running: Subprocess
   readonly pid: number
   hasEnded: boolean
-  /** Of one that was killed. */
+  /** CPU seconds that the process had used when it was killed. */
   cpuAtEnd: number
 }
 
@@ -28,7 +28,7 @@ export class PeerProcesses {
   readonly all: PeerProcess[] = []
   #isEnding = false
 
-  /** @param ports of the servers, by their number */
+  /** @param ports the servers' ports, by index */
   constructor(
     name: string,
     readonly ports: readonly number[],
@@ -69,18 +69,18 @@ export class PeerProcesses {
     return started
   }
 
-  /** What each has used so far, in seconds. */
+  /** CPU seconds used so far by each process. */
   cpuSeconds(): number[] {
     return this.all.map((one) => (one.hasEnded ? one.cpuAtEnd : cpuSecondsOf(one.pid)))
   }
 
-  /** The mean of the running servers. */
+  /** Mean resident memory of the running servers. */
   residentMb(): number {
     const running = this.all.filter(({ server, hasEnded }) => server !== undefined && !hasEnded)
     return running.reduce((sum, { pid }) => sum + residentMbOf(pid), 0) / running.length
   }
 
-  /** kill -9. */
+  /** Sends SIGKILL to a process, or to the server with this index. */
   kill(victim: number | PeerProcess): void {
     for (const one of this.all) {
       if ((one !== victim && one.server !== victim) || one.hasEnded) continue
@@ -105,7 +105,7 @@ export class PeerProcesses {
 
 export type Shape = 'chain' | 'tree'
 
-/** The number of the server above this one; undefined: it is the first. */
+/** The index of a server's parent, or undefined for the root. */
 export function parentOf(server: number, shape: Shape): number | undefined {
   if (server === 0) return undefined
   return shape === 'tree' ? (server - 1) >> 1 : server - 1
@@ -141,7 +141,7 @@ export function isOpen(port: number): Promise<boolean> {
   })
 }
 
-/** @throws Error when nobody listens there in time */
+/** @throws Error if nothing listens on the port within the timeout */
 export async function untilOpen(port: number, pollMs = 30): Promise<void> {
   const end = performance.now() + patienceMs
   while (!(await isOpen(port))) {

@@ -2,7 +2,7 @@
 import { dark, light } from '../palette.js'
 export interface Bar {
   readonly title: string
-  /** How many times better JWP is, in the median run between the two extremes. */
+  /** JWP's advantage as a factor: one extreme, the median and the other extreme. */
   readonly factors: readonly number[]
 }
 

@@ -1,6 +1,6 @@
 /**
- * The cheapest client there is, the same for all systems: one shared buffer to read into, and a wire that walks its frames in place.
- * No message becomes an object, and what is sent in a turn leaves in one piece.
+ * A minimal client, shared by all systems. It reads into one shared buffer, where a protocol codec (`Wire`) parses
+ * frames in place without allocating objects. Writes are batched per event-loop turn.
  */
 import { connect, type Socket } from 'node:net'
 import { host } from './peer-processes.js'
@@ -11,24 +11,27 @@ const handshakeMs = 30_000
 
 export interface Wire {
   hello(connection: RawConnection): void
-  /** Walks the frames, and calls `take` with each activity. @returns how many bytes were whole frames */
+  /**
+   * Parses frames and calls `take` with each payload.
+   * @returns the number of bytes in complete frames
+   */
   feed(connection: RawConnection, bytes: Buffer, end: number): number
-  /** Writes a frame with this payload. `topic`: instead of the usual place. */
+  /** Writes a publish frame. `topic` overrides the default destination. */
   frame(connection: RawConnection, payload: Buffer, topic?: string): void
 }
 
 export class RawConnection implements Connection {
   take: Take = () => {}
-  /** The other side has closed it. */
+  /** Called when the server closes the connection. */
   onClosed = (): void => {}
-  /** The system has let us in. */
+  /** Whether the handshake is complete. */
   isReady = false
   readonly #wire: Wire
   readonly #socket: Socket
   #queued: Buffer[] = []
   #isScheduled = false
   #isClosed = false
-  /** The beginning of a frame. */
+  /** An incomplete frame from the previous read. */
   #rest: Buffer | undefined
   readonly #whenReady: Promise<void>
   #becameReady: () => void = () => {}
@@ -62,7 +65,7 @@ export class RawConnection implements Connection {
     })
   }
 
-  /** @throws Error when the system does not let us in */
+  /** @throws Error if the handshake fails or times out */
   static async open(port: number, wire: Wire, localAddress?: string): Promise<RawConnection> {
     const connection = new RawConnection(port, wire, localAddress)
     const impatience = setTimeout(() => {
@@ -84,7 +87,7 @@ export class RawConnection implements Connection {
     this.#becameReady()
   }
 
-  /** Leaves at the end of the turn. */
+  /** Queues bytes, to be written at the end of the turn. */
   write(bytes: Buffer): void {
     this.#queued.push(bytes)
     if (this.#isScheduled) return
@@ -123,7 +126,7 @@ export class RawConnection implements Connection {
       this.#rest = undefined
     }
     const used = this.#wire.feed(this, bytes, end)
-    // The buffer is shared: what is not read yet is copied.
+    // Copy the unparsed rest, because the read buffer is shared.
     if (used < end) this.#rest = Buffer.from(bytes.subarray(used, end))
   }
 }

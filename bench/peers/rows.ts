@@ -20,7 +20,7 @@ import { workQueue } from './workloads/work-queue.js'
 import type { CellOptions, Workload } from './workloads/workload.js'
 
 export interface Column {
-  /** Of the figures that the workload returns. */
+  /** The key of this column's value in the workload's figures. */
   readonly figure: string
   readonly title: string
 }
@@ -34,7 +34,7 @@ export interface Row {
   readonly columns: readonly Column[]
   /** After this many seconds beyond its warm-up and measurement, a cell has failed (default: 180). */
   readonly limitSeconds?: number
-  /** Which system is divided by which. */
+  /** The pairs of systems whose ratio is reported. */
   readonly ratios: readonly (readonly [system: string, by: string])[]
 }
 
@@ -134,7 +134,7 @@ const presenceRow = (id: string, title: string, options: Row['options']): Row =>
   ratios: [],
 })
 
-/** @param names JWP first */
+/** @param names space-separated system names, starting with JWP */
 const trafficRow = (id: string, title: string, names: string, options: Row['options']): Row => {
   const [jwp, ...peers] = names.split(' ')
   return {
@@ -364,7 +364,7 @@ const workloadRows: readonly Row[] = [
   },
   presenceRow('room-250', '250 members join one room', { members: 250 }),
   presenceRow('room-1000', '1,000 members join one room', { members: 1_000 }),
-  // With the same connections in both, a cost that grows with one connection's rooms shows too.
+  // Both rows use 50 connections, to expose any cost that grows with the rooms per connection.
   presenceRow('rooms-2500', '2,500 rooms of 5, 50 connections', { rooms: 2_500, members: 5, clients: 50 }),
   presenceRow('rooms-10000', '10,000 rooms of 5, 50 connections', { rooms: 10_000, members: 5, clients: 50 }),
   socketIoRow({
@@ -464,7 +464,7 @@ export const rows: readonly Row[] = workloadRows.map((row) => ({
   columns: [...row.columns, column('residentMb', 'RSS MB per server')],
 }))
 
-/** Why this row has no figure of this system; undefined: it can be measured. */
+/** Returns why this system cannot be measured in this row, or undefined if it can. */
 export function whyMissing(row: Row, system: Measured): string | undefined {
   const own = row.workload === kill ? systems.find(({ name }) => name === system.name)?.own : undefined
   return system.whyMissing() ?? own?.whyMissing()

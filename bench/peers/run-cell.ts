@@ -1,4 +1,4 @@
-/** Starts the process of a cell, and ends it together with all that it has started. */
+/** Runs one measurement in a child process, and then kills all processes that it started. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import type { CellResult } from './cell.js'
@@ -9,9 +9,9 @@ const cellFile = fileURLToPath(new URL('cell.js', import.meta.url))
 const defaultLimitSeconds = 180
 let running: ChildProcess | undefined
 
-/** At most one runs at a time, or they would measure each other. */
+/** Run only one cell at a time, or they would disturb each other. */
 export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
-  // A process group of its own: one that hangs is ended with its servers.
+  // Use a separate process group, so that a hung cell can be killed together with its servers.
   const child = spawn(process.execPath, [cellFile, row.id, JSON.stringify(options)], {
     stdio: ['ignore', 'pipe', 'inherit'],
     detached: true,
@@ -43,7 +43,7 @@ export function endRunningCell(): void {
   try {
     process.kill(-running.pid, 'SIGKILL')
   } catch {
-    // All of them have ended.
+    // The process group has already exited.
   }
 }
 

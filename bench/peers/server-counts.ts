@@ -6,7 +6,10 @@ import type { Figures } from './workloads/workload.js'
 
 const patienceMs = 60_000
 
-/** The servers must preload `servers/allocation-counter.ts`. @returns a function that gives the counts per message since */
+/**
+ * The servers must preload `servers/allocation-counter.ts`.
+ * @returns a function that gives the counts per message since this call
+ */
 export async function watchCounts(processes: PeerProcesses): Promise<(messages: number) => Promise<Figures>> {
   const servers = processes.all.filter(({ server }) => server !== undefined)
   const [root, leaf] = [servers[0]!, servers.at(-1)!]
@@ -44,7 +47,7 @@ function numberIn(text: string, name: string): number {
   return Number(found[1])
 }
 
-/** Since the previous call. */
+/** Heap bytes that a server has allocated since the previous call. */
 async function allocatedBy({ pid, running }: PeerProcess): Promise<number> {
   const reports = (): RegExpExecArray[] => [...running.printed.matchAll(/^allocated (\d+) bytes$/gm)]
   const last = reports().at(-1)?.[0]

@@ -5,36 +5,36 @@ import type { PeerProcesses, Shape } from './peer-processes.js'
 
 export type Role = 'reader' | 'publisher' | 'both'
 
-/** An activity is somewhere in these bytes, which are good until the call returns. */
+/** Receives a delivery that contains a payload. The bytes are valid only during the call. */
 export type Take = (bytes: Buffer, offset: number, length: number) => void
 
 export interface Connection {
-  /** @param topic only of one that came through `connectToTopics` */
+  /** @param topic only for connections from `System.topics.connect` */
   publish(payload: Buffer, topic?: string): void
   onMessage(take: Take): void
   close(): void
-  /** Published, and not acknowledged yet. */
+  /** Number of published messages that are not yet acknowledged. */
   readonly unacknowledged?: number
 }
 
 export interface Measured {
   readonly name: string
-  /** What was set up, in a few words. */
+  /** A short description of the configuration. */
   readonly note: string
-  /** Why it cannot be measured here; undefined: it can. */
+  /** Returns why the system cannot be measured on this machine, or undefined if it can. */
   whyMissing(): string | undefined
 }
 
 export interface System extends Measured {
-  /** Messages in flight, where the usual number does not fit. */
+  /** Overrides the workload's number of messages in flight. */
   readonly window?: number
   /** @param cpuProfiles folder to which each server writes a profile when it ends, if it can */
   start(servers: number, shape: Shape, cpuProfiles?: string): Promise<PeerProcesses>
-  /** The cheapest client. Resolves once it is let in. */
+  /** Connects a minimal client, and resolves after its handshake. */
   connect(processes: PeerProcesses, server: number, client: string, role: Role): Promise<Connection>
   /**
-   * The cheapest client that reads what these filters match, and publishes to topics.
-   * @param filters in the system's words: levels with its separator, its wildcard for one level
+   * Topic support. `connect` opens a minimal client whose filters use the system's own separator and single-level
+   * wildcard.
    */
   readonly topics?: {
     readonly separator: string
@@ -44,9 +44,9 @@ export interface System extends Measured {
   readonly queue?: WorkQueue
   /** The server that orders messages (default: the first). */
   leader?(processes: PeerProcesses): Promise<number>
-  /** Of servers that are joined by a broker: kill -9 of the one that this server uses. The server itself stays. */
+  /** For servers linked through a broker: kills the broker that this server uses, but not the server. */
   killBroker?(processes: PeerProcesses, server: number): void
-  /** The product's own client, which goes to another server by itself when one dies; undefined: there is nowhere to go. */
+  /** The system's own client library, with automatic failover. Undefined if the system has no failover. */
   readonly own?: {
     whyMissing(): string | undefined
     connect(processes: PeerProcesses, server: number, client: string): Promise<Connection>
@@ -87,14 +87,14 @@ export interface ClockSystem extends Measured {
   connect(processes: PeerProcesses, onGrant: (value: number) => void): Promise<ClockConnection>
 }
 
-/** As `whyMissing` says it of a program. */
+/** Implements `whyMissing` for a system that needs this program. */
 export function whyNotOnPath(program: string): string | undefined {
   for (const folder of (process.env['PATH'] ?? '').split(delimiter)) {
     try {
       accessSync(join(folder, program), constants.X_OK)
       return undefined
     } catch {
-      // Perhaps in the next one.
+      // Try the next folder on the PATH.
     }
   }
   return `${program} is not on PATH`

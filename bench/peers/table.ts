@@ -3,13 +3,13 @@ import { spreadOf, type Spread } from '../spread.js'
 import type { CellResult } from './cell.js'
 import type { Column, Row } from './rows.js'
 
-/** Others took less of a core than this, in percent: the cell counts. */
+/** A run is undisturbed if unrelated processes used less than this percentage of a core. */
 const calmBelowPct = 25
 
 export interface Cell {
   readonly system: string
   readonly round: number
-  /** Nobody used the machine when it began. */
+  /** Whether the machine was idle when the run began. */
   readonly beganQuiet: boolean
   readonly result: CellResult
 }
@@ -17,7 +17,7 @@ export interface Cell {
 export interface RowResult {
   readonly row: Row
   readonly cells: readonly Cell[]
-  /** Why there is no figure of a system. */
+  /** The systems that could not be measured, with the reasons. */
   readonly missing: readonly { readonly system: string; readonly why: string }[]
 }
 
@@ -83,11 +83,11 @@ function measured(cells: readonly Cell[], system: string): Good[] {
   )
 }
 
-/** Where others' share is not known, the machine was quiet at least when it began. */
+/** Whether a run was undisturbed. If other processes' use is unknown, an idle machine at the start is enough. */
 const isCalm = ({ beganQuiet, figures }: Good): boolean =>
   (figures['othersPct'] ?? (beganQuiet ? 0 : Infinity)) < calmBelowPct
 
-/** Rates and latencies suffer when others are at work. Without any calm run, the others have to do. */
+/** Selects the undisturbed runs, or all runs if none was undisturbed. */
 function calmOnes(all: readonly Good[]): readonly Good[] {
   const calm = all.filter(isCalm)
   return calm.length > 0 ? calm : all
@@ -97,12 +97,12 @@ function spreadIn(title: string, cells: readonly Good[], figure: string): Spread
   return spreadOf(
     title,
     '',
-    // What never came to an end took for ever.
+    // A missing time means that the event never happened, and counts as infinite.
     cells.map(({ figures }) => figures[figure] ?? Infinity),
   )
 }
 
-/** Undefined: what is divided by is 0, as the number of lost messages should be. */
+/** Returns undefined if a ratio is not finite, as when both systems lost 0 messages. */
 function ratioOf({ figure, title }: Column, pairs: readonly (readonly [Good, Good])[]): Spread | undefined {
   const ratios = pairs.map(([one, by]) => (one.figures[figure] ?? NaN) / (by.figures[figure] ?? NaN))
   return ratios.every(Number.isFinite) ? spreadOf(title, '', ratios) : undefined

@@ -1,4 +1,4 @@
-/** A wire inside a WebSocket, for connections that only read: what browsers cost a server. */
+/** Wraps a protocol codec in WebSocket framing, to measure the cost of read-only browser clients. */
 import type { RawConnection, Wire } from './raw-connection.js'
 
 const headEnd = '\r\n\r\n'
@@ -15,12 +15,12 @@ const request = Buffer.from(
   ].join('\r\n'),
 )
 const [isFinal, textFrame, pingFrame, pongFrame, isMasked] = [0x80, 1, 9, 10, 0x80]
-/** Masked with zeros, a frame's content is what it was. */
+/** An all-zero mask leaves the payload unchanged. */
 const noMask = Buffer.alloc(4)
 
 export function webSocketWire(inner: Wire): Wire {
   let isOpen = false
-  /** Of the frame that is being read. */
+  /** Payload bytes remaining in the current frame. */
   let left = 0
   return {
     hello: (connection) => connection.write(request),
@@ -49,7 +49,7 @@ export function webSocketWire(inner: Wire): Wire {
           at = frame.from
           left = frame.length
         }
-        // A frame holds whole lines, so what it holds of them so far can be read already.
+        // Lines never span frames, so a partial frame can already be parsed.
         const to = Math.min(end, at + left)
         const used = inner.feed(connection, bytes.subarray(at, to), to - at)
         at += used
@@ -64,7 +64,7 @@ export function webSocketWire(inner: Wire): Wire {
   }
 }
 
-/** What is written to it leaves as a frame. */
+/** A view of the connection that wraps each write in a text frame. */
 const inFrames = (connection: RawConnection): RawConnection =>
   Object.create(connection, {
     write: {
@@ -74,7 +74,7 @@ const inFrames = (connection: RawConnection): RawConnection =>
     },
   }) as RawConnection
 
-/** Of at most 65,535 bytes. */
+/** Encodes a frame header for a payload of at most 65,535 bytes. */
 function headOf(kind: number, length: number): Buffer {
   const head =
     length < 126
@@ -83,7 +83,7 @@ function headOf(kind: number, length: number): Buffer {
   return Buffer.concat([Buffer.from(head), noMask])
 }
 
-/** Undefined: its head is not all there yet. */
+/** Parses a frame header, or returns undefined if it is incomplete. */
 function frameAt(
   bytes: Buffer,
   at: number,

@@ -1,4 +1,4 @@
-/** What is said on the wire to each system: no more than it needs. */
+/** Minimal implementations of each system's wire protocol. */
 import { keyAt } from './payload.js'
 import type { RawConnection, Wire } from './raw-connection.js'
 import type { Role, Take } from './system.js'
@@ -7,7 +7,7 @@ const [newline, carriageReturn, space, digit0] = [10, 13, 32, 48]
 const lineEnd = Buffer.from('\n')
 const crlf = Buffer.from('\r\n')
 
-/** The references: a letter for the role, and lines. */
+/** The baseline servers' protocol: a role letter, then one message per line. */
 export function lineWire(role: Role): Wire {
   const letter = { reader: 'S', publisher: 'P', both: 'B' }[role]
   return {
@@ -26,24 +26,25 @@ export function lineWire(role: Role): Wire {
 
 const login = Buffer.from('{"command":"LOGIN","username":"anonymous"}\n')
 const message = Buffer.from('{"command":"ACTIVITY_MESSAGE","activity":')
-/** A client that asked for features, and has said nothing for a while. */
+/** The server pings an idle client that logged in with features. */
 const ping = '{"command":"PING"}'
 const pong = Buffer.from('{"command":"PONG"}\n')
 const commandAt = '{"command":"'.length
 const from = Buffer.from('from')
 let complaints = 0
 
-/** A system says something that nobody expects: shown, but not for ever. */
+/** Prints an unexpected response, up to 20 times in total. */
 export function complain(words: string): void {
   if (complaints++ < 20) process.stderr.write(`${words}\n`)
 }
 
 /**
- * The public protocol of JWP, as a plain client speaks it: anonymous, without features.
+ * JWP's public protocol, as an anonymous plain client speaks it.
  *
- * The server sets `authenticated_user`, so publishers rename that key to `authenticated_from`, which has the same length. A delivered
- * line then has 34 bytes more than those of the other systems.
- * @param isDeaf a publisher that nobody reads for. In JWP it gets everything all the same, and that counts as the servers' work.
+ * The server sets `authenticated_user`, so publishers rename that key to `authenticated_from`, which has the same
+ * length. A delivered line then has 34 bytes more than in the other systems.
+ * @param isDeaf discard all input, for a publish-only client. JWP still sends it every broadcast, which counts as
+ * server work.
  */
 export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
   return {
@@ -61,11 +62,11 @@ export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
             }
           }),
     frame: (connection, payload, topic) => {
-      // It was made for us, a moment ago.
+      // The payload is a fresh copy, so it can be modified in place.
       from.copy(payload, keyAt + 1 + 'authenticated_'.length)
       connection.write(topic === undefined ? message : messageTo(topic))
       connection.write(payload.subarray(keyAt - 1))
-      // Its last brace ends the line's object.
+      // The payload's last brace also closes the command object.
       connection.write(lineEnd)
     },
   }
@@ -74,7 +75,7 @@ export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
 const messageTo = (topic: string): Buffer =>
   Buffer.from(`{"command":"ACTIVITY_MESSAGE","topic":"${topic}","activity":`)
 
-/** @param filters what it reads; none: it hears nothing at all */
+/** @param filters the subscriptions; without any, the client receives nothing */
 export function jwpTopicsWire(filters: readonly string[]): Wire {
   const subscribing = { username: 'anonymous', features: ['topics'], subscribe: filters, broadcasts: false }
   return jwpWire(false, Buffer.from(`${JSON.stringify({ command: 'LOGIN', ...subscribing })}\n`))
@@ -114,14 +115,14 @@ export function jwpWorkerWire(filter: string, concurrency: number): Wire {
   }
 }
 
-/** `ACTIVITY_B…`, by its first and its tenth letter. */
+/** Recognises ACTIVITY_BROADCAST by its first and tenth letters. */
 function isBroadcast(bytes: Buffer, at: number): boolean {
   return bytes[at + commandAt] === 0x41 && bytes[at + commandAt + 9] === 0x42
 }
 
 interface NatsSubjects {
   readonly publishes: string
-  /** Undefined: it reads nothing. Some: one subscription for each. */
+  /** The subject or subjects to subscribe to, if any. */
   readonly reads?: string | readonly string[] | undefined
   readonly replyTo?: string | undefined
 }
@@ -186,7 +187,7 @@ export function jetstreamWorkerWire(pullSubject: string, inbox: string, take: Ta
   let count = 0
   const acknowledge: Take = (bytes, offset, length) => {
     take(bytes, offset, length)
-    // MSG subject sid reply length
+    // The header line is `MSG subject sid reply length`.
     const replyEnd = bytes.lastIndexOf(space, offset - 1)
     const reply = bytes.toString('latin1', bytes.lastIndexOf(space, replyEnd - 1) + 1, replyEnd)
     acks += `PUB ${reply} 0\r\n\r\n`
@@ -289,7 +290,7 @@ function walkLines(bytes: Buffer, end: number, onLine: (from: number, to: number
   return at
 }
 
-/** The last word of a head, which is a number. */
+/** Parses the number at the end of a header line, backwards from `last`. */
 function numberBefore(bytes: Buffer, last: number): number {
   let value = 0
   let unit = 1

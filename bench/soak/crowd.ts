@@ -1,10 +1,10 @@
-/** What all who use the network while it is soaked have in common: how they register, connect, publish and end. */
+/** Shared helpers with which the soak test's clients register, connect, publish and stop. */
 import { connect, register, type Connection, type ConnectOptions } from '@jwp/client'
 import type { Random } from '@jwp/protocol'
 import type { Ledger } from './ledger.js'
 import type { Tally } from './tally.js'
 
-/** Beside its numbers, in each activity. */
+/** Padding for each message. */
 export const text = 'x'.repeat(80)
 
 const patienceMs = 300_000
@@ -28,7 +28,7 @@ export class Crowd {
   readonly #ports: readonly number[]
   readonly #busy = new Set<Promise<void>>()
   #names = 0
-  /** Nobody begins anything any more. */
+  /** Set at the end of the run, after which clients start no new work. */
   isOver = false
 
   constructor({ ports, ledger, tally, random }: CrowdNeeds) {
@@ -38,7 +38,7 @@ export class Crowd {
     this.random = random
   }
 
-  /** Servers in another order each time, so that all get some. */
+  /** The servers' addresses, rotated at random to spread the clients. */
   get servers(): string[] {
     const first = this.random.below(this.#ports.length)
     return this.#ports.map((_, k) => `127.0.0.1:${this.#ports[(first + k) % this.#ports.length]!}`)
@@ -51,12 +51,14 @@ export class Crowd {
     return account
   }
 
-  /** Whatever the servers are busy with, somebody who wants to get in waits. */
+  /** Connects with a long timeout, because the servers may be busy. */
   connect(options: ConnectOptions = {}): Promise<Connection> {
     return connect({ servers: this.servers, withinMs: patienceMs, ...options })
   }
 
-  /** Names are used once: one that is taken was registered by an attempt whose answer was lost. */
+  /**
+   * Each name is used once, so "already registered" means that an earlier attempt succeeded but its response was lost.
+   */
   async #isRegistered(account: Account): Promise<boolean> {
     try {
       await register({ servers: this.servers, ...account, withinMs: 30_000 })
@@ -66,14 +68,14 @@ export class Crowd {
     }
   }
 
-  /** The next message of a stream. Resolves when it is safe. */
+  /** Publishes a stream's next message, and resolves when it is acknowledged. */
   async publish(connection: Connection, stream: string, topic?: string): Promise<void> {
     const numbered = this.ledger.next(stream)
     await connection.send({ ...numbered, text }, topic === undefined ? {} : { topic })
     this.ledger.acknowledged(numbered)
   }
 
-  /** Whoever is at something has time to finish it. */
+  /** Tracks a background task, so that `end` waits for it and its failure is counted. */
   at(what: string, doing: Promise<void>): void {
     const busy = doing
       .catch((error: unknown) => {

@@ -1,4 +1,4 @@
-/** Small charts of a soak, one for each thing that might grow, as one SVG that can be read on light and dark pages. */
+/** Draws one small chart per resource of a soak run, in an SVG for both light and dark pages. */
 import { dark, light } from '../palette.js'
 import type { Column, Sample } from './measure.js'
 
@@ -18,7 +18,7 @@ const ofBoth = (column: Column): readonly Line[] => [
   { server: 'c', column, label: 'without' },
 ]
 
-/** Rows are the same at all servers: c, which always runs, tells them. */
+/** Table sizes are equal at all servers, so they are read from c, which is never killed. */
 const charts: readonly Chart[] = [
   { title: 'Resident memory, MiB', lines: ofBoth('residentMiB') },
   { title: 'Heap without garbage, MiB', lines: ofBoth('liveHeapMiB') },
@@ -102,7 +102,7 @@ function drawChart({ title, lines }: Chart, samples: readonly Sample[], minutes:
       .join('L')
     return path === '' ? '' : `<path class="line l${k}" d="M${path}"/>`
   })
-  // Above the plot, at its right end: lines that lie on one another would hide names beside them.
+  // Put the legend above the plot, because labels beside overlapping lines would collide.
   const names = lines.map(({ label }, k) => `<tspan class="t${k}" dx="${k === 0 ? 0 : 10}">${label}</tspan>`)
   return [
     `<text class="title" x="12" y="20">${title}</text>`,
@@ -115,7 +115,7 @@ function drawChart({ title, lines }: Chart, samples: readonly Sample[], minutes:
 
 const anchors: Readonly<Record<number, string>> = { 0: 'start', 0.5: 'middle', 1: 'end' }
 
-/** The next number above that reads well, and so does its half. */
+/** Rounds the axis maximum up to a round number whose half is also round. */
 function niceTop(highest: number): number {
   const unit = 10 ** Math.floor(Math.log10(highest))
   return [1, 2, 4, 6, 8, 10].map((times) => times * unit).find((top) => top >= highest)!

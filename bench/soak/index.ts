@@ -1,7 +1,7 @@
 /**
- * `npm run bench -- soak`: a real network under churn for as long as you like. Users, sessions, topics and servers come
- * and go, and what the servers take is written down: what still grows at the end is a leak, or has a reason. Every
- * message is accounted for. docs/internals/testing.md tells what is seen.
+ * `npm run bench -- soak`: runs a real cluster for a long time while users, sessions, topics and servers come and go.
+ * It records the servers' resource use, where continued growth suggests a leak, and accounts for every message. See
+ * docs/internals/testing.md for results.
  */
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -22,10 +22,10 @@ npm run bench -- soak --draw FILE.csv                           draw it again
 `
 
 const sampleEveryMs = 30_000
-/** In samples: collecting all garbage shows what is really needed, and what V8 would have left lying. */
+/** Every nth sample forces a full garbage collection, to separate the live heap from uncollected garbage. */
 const thoroughEvery = 10
 const killEveryMs = 60_000
-/** Of the time: then no new names come, and what still grows is no account. */
+/** Fraction of the run in which new users register. Memory growth after that cannot be due to accounts. */
 const newNamesShare = 2 / 3
 
 export async function runSoak(argv: readonly string[]): Promise<number> {

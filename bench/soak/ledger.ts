@@ -1,4 +1,4 @@
-/** What streams of numbered messages owe to each reader: every number once, in order. It keeps no message. */
+/** Checks that every reader receives each stream of numbered messages once and in order. It stores only counters. */
 
 export interface Numbered {
   readonly stream: string
@@ -7,16 +7,16 @@ export interface Numbered {
 
 interface Stream {
   sent: number
-  /** Acknowledged up to here: if it does not come, it is lost. */
+  /** Highest acknowledged number. A message up to this number that never arrives counts as lost. */
   safe: number
-  /** By reader. */
+  /** Highest number received, by reader name. */
   readonly seen: Map<string, number>
   endedMs?: number
 }
 
-/** A stream that has ended is looked at again until all has come, for so long. */
+/** How long to wait for missing acknowledged messages after a stream has ended. */
 const patienceMs = 300_000
-/** What was not acknowledged may come or not: it has come by then. */
+/** How long to keep a complete stream after its end, because unacknowledged messages may still arrive. */
 const lastWordsMs = 60_000
 
 export class Ledger {
@@ -67,7 +67,7 @@ export class Ledger {
     }
   }
 
-  /** So many acknowledged messages have not come yet, to some reader. */
+  /** Number of acknowledged messages not yet received, summed over all readers. */
   get missing(): number {
     let missing = 0
     for (const { safe, seen } of this.#streams.values())
@@ -75,7 +75,7 @@ export class Ledger {
     return missing
   }
 
-  /** Forgets streams that are over; what they still owe is lost. */
+  /** Removes streams that ended long enough ago, and counts their missing messages as lost. */
   settle(nowMs: number): void {
     for (const [name, { safe, seen, endedMs = Infinity }] of this.#streams) {
       const owed = [...seen.values()].reduce((sum, had) => sum + Math.max(0, safe - had), 0)

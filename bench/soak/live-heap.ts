@@ -1,6 +1,6 @@
 /**
- * What a server really needs: its heap after all garbage is gone. What is in use at any other time is mostly garbage that
- * V8 has not found worth collecting. Asked over Node's inspector.
+ * Measures a server's heap after a full garbage collection, through Node's inspector. At any other time the used heap
+ * is mostly uncollected garbage.
  */
 import { WebSocket } from 'ws'
 
@@ -30,7 +30,7 @@ function collected(address: string): Promise<number | undefined> {
     const timer = setTimeout(() => socket.terminate(), withinMs)
     const ask = (id: number, method: string): void => socket.send(JSON.stringify({ id, method }))
     socket.on('open', () => {
-      // The first one may end a collection that has begun before, and keeps what was garbage since.
+      // Collect repeatedly: the first call may only finish an incremental collection, which misses newer garbage.
       for (let time = 0; time < 3; time++) ask(0, 'HeapProfiler.collectGarbage')
       ask(1, 'Runtime.getHeapUsage')
     })
@@ -39,7 +39,7 @@ function collected(address: string): Promise<number | undefined> {
       const { id = 0, result } = JSON.parse(data.toString()) as Answer
       if (id === 0) return
       lowest = Math.min(lowest, result?.usedSize ?? Infinity)
-      // What is free is counted as used until it was swept, in another thread.
+      // Poll repeatedly, because freed memory counts as used until a background thread has swept it.
       if (id < looks) setTimeout(() => ask(id + 1, 'Runtime.getHeapUsage'), lookEveryMs)
       else {
         resolve(lowest)

@@ -1,8 +1,8 @@
-/** One server at one moment, as `/metrics` and its folder tell it. */
+/** Samples a server's resource use from `/metrics` and from its data folder. */
 import { liveHeapBytes } from './live-heap.js'
 import type { SoakedNetwork, SoakedServer } from './soaked-network.js'
 
-/** In the order of the columns of the file; sizes in MiB. */
+/** The CSV file's columns, in order. Sizes are in MiB. */
 export const columns = [
   'minute',
   'residentMiB',
@@ -22,7 +22,7 @@ export const columns = [
 
 export type Column = (typeof columns)[number]
 
-/** NaN: not known, or not looked at. */
+/** One measurement of a server. A column is NaN if it is unknown or was not measured. */
 export type Sample = Readonly<Record<Column, number>> & { readonly server: string }
 
 const metrics: Partial<Record<Column, string>> = {
@@ -41,7 +41,7 @@ const metrics: Partial<Record<Column, string>> = {
 
 const mebibyte = 1_048_576
 
-/** @param isThorough its garbage is collected first, which it does not do by itself */
+/** @param isThorough also force a garbage collection and measure the live heap */
 export async function measure(
   network: SoakedNetwork,
   server: SoakedServer,
@@ -78,7 +78,7 @@ async function metricsOf(port: number): Promise<ReadonlyMap<string, number> | un
   }
 }
 
-/** As a line of CSV; the server's letter comes first. */
+/** Formats a sample as a CSV line that starts with the server's letter. */
 export function lineOf(sample: Sample): string {
   return [sample.server, ...columns.map((column) => textOf(sample[column]))].join(',')
 }

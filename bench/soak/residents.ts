@@ -1,12 +1,12 @@
-/** Who stays for the whole soak: writers, who publish all the time, and a librarian with ever new topics. */
+/** Clients that stay for the whole soak test: steady publishers, a publisher of retained messages, and subscribers. */
 import type { Connection } from '@jwp/client'
 import { pause } from '../processes.js'
 import { text, type Crowd } from './crowd.js'
 
-/** Topics that retain something at a time. */
+/** Number of topics that have a retained message at any one time. */
 const keptTopics = 200
 
-/** @param topic undefined: to everybody */
+/** Publishes at a steady rate until the run ends. Without `topic`, it broadcasts. */
 export async function write(crowd: Crowd, perSecond: number, topic?: string): Promise<void> {
   const connection = await crowd.connect({ ...(await crowd.register('writer')), broadcasts: false })
   const stream = crowd.ledger.open('writer')
@@ -17,7 +17,7 @@ export async function write(crowd: Crowd, perSecond: number, topic?: string): Pr
   await connection.close()
 }
 
-/** Each topic is new, retains its last word, and is cleared when there are enough of them. */
+/** Publishes each retained message to a new topic, and clears the oldest topic once there are `keptTopics`. */
 export async function shelve(crowd: Crowd, perSecond: number): Promise<void> {
   const connection = await crowd.connect({ ...(await crowd.register('librarian')), broadcasts: false })
   const put = (n: number, activity: object): ReturnType<Connection['send']> =>
@@ -31,7 +31,7 @@ export async function shelve(crowd: Crowd, perSecond: number): Promise<void> {
   await connection.close()
 }
 
-/** Hears everything, whatever its topic, and keeps the ledger. Resolves when it does. */
+/** Connects a client that records every message in the ledger. Resolves once it is subscribed. */
 export async function witness(crowd: Crowd, name: string): Promise<Connection> {
   const { ledger, tally } = crowd
   const connection = await crowd.connect(await crowd.register(name))

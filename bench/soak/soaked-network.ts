@@ -1,6 +1,6 @@
 /**
- * Four servers: two that run for the whole soak, one with a disk and one without, and two that are killed in turns and
- * started again. Their limits are low, so that what is bounded reaches its bound within minutes.
+ * The soak test's four servers. Two run throughout, one with a disk and one without. The other two are killed and
+ * restarted alternately. Limits are low, so that bounded state reaches its bound within minutes.
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,9 +12,9 @@ const limits = [
   ...['--session-lifetime', '5min'],
 ]
 const host = '127.0.0.1'
-/** A server is away for so long. */
+/** How long a killed server stays down. */
 const awayMs = 3_000
-/** Whoever else uses the machine must not end the soak. */
+/** A generous start-up timeout, so that other load on the machine does not abort the soak test. */
 const startWithinMs = 300_000
 
 interface Role {
@@ -55,7 +55,7 @@ export class SoakedNetwork {
     for (const server of this.servers) await this.#start(server)
   }
 
-  /** Of the two that do not stay, the one whose turn it is. Resolves when it is back. */
+  /** Kills and restarts one of the two expendable servers, alternating between them. Resolves after the restart. */
   async killOne(): Promise<void> {
     const victims = this.servers.filter(({ stays }) => !stays)
     const victim = victims[this.#kills++ % victims.length]!
@@ -65,12 +65,12 @@ export class SoakedNetwork {
     await this.#start(victim)
   }
 
-  /** What its folder takes on the disk. */
+  /** Disk space used by the server's data folder. */
   diskBytes({ letter, hasDisk }: SoakedServer): number {
     if (!hasDisk) return 0
     const folder = this.#folderOf(letter)
     return readdirSync(folder).reduce((sum, name) => {
-      // A journal is as long as it may become from the beginning, and has holes.
+      // Count blocks, because the journal is a sparse file created at its maximum length.
       const blocks = statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0
       return sum + blocks * 512
     }, 0)

@@ -1,4 +1,4 @@
-/** How often things have happened, by their names: for the report, and for failures that are part of a run. */
+/** Counts events and expected failures by name, for the final report. */
 export class Tally {
   readonly #counts = new Map<string, number>()
 
@@ -12,7 +12,7 @@ export class Tally {
 
   failed(doing: string, error: unknown): void {
     const { name, message } = error as Error
-    // Names and numbers differ each time.
+    // Mask ids and numbers, so that errors of the same kind share a counter.
     this.add(`${doing}: ${name} ${message.replaceAll(/[\w.-]*\d[\w.-]*/g, 'N').slice(0, 100)}`)
   }
 

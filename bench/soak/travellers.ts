@@ -1,4 +1,4 @@
-/** A device that is away most of the time, and gets every letter that was written to it meanwhile, once and in order. */
+/** A mostly offline device with a durable subscription. It must receive every message once and in order. */
 import type { Connection } from '@jwp/client'
 import { pause, until } from '../processes.js'
 import { text, type Account, type Crowd } from './crowd.js'
@@ -9,7 +9,7 @@ export class Traveller {
   readonly #crowd: Crowd
   readonly #account: Account
   readonly #topic: string
-  /** Letters that are safe in the log, and those that were read. */
+  /** Number of acknowledged messages; `#read` is the highest number received. */
   #written = 0
   #read = 0
 
@@ -51,7 +51,7 @@ export class Traveller {
     await connection.close()
   }
 
-  /** Reads what there is, and some more as it comes. */
+  /** Connects, reads up to the last message acknowledged so far, and disconnects. */
   async #fetch(): Promise<void> {
     const { tally } = this.#crowd
     const enough = this.#written

@@ -1,17 +1,19 @@
-/** Who comes, says something, stays for some seconds and goes: under new names, known ones, or none. */
+/**
+ * Short-lived clients that publish a few messages and leave after seconds. They are new, returning or anonymous users.
+ */
 import type { Connection, ConnectOptions } from '@jwp/client'
 import { pause } from '../processes.js'
 import type { Account, Crowd } from './crowd.js'
 
 const words = 5
-/** Of visitors. The others publish only: to read everything costs whoever soaks the network more than its servers. */
+/** Fraction of visitors that receive broadcasts. More would burden the load generator more than the servers. */
 const readingShare = 0.15
 const devicesPerUser = 4
 
 export class Visitors {
   readonly #crowd: Crowd
   readonly #accounts: Account[] = []
-  /** New names come. Without, only those who are known. */
+  /** Whether visitors may register new users. If false, they reuse existing accounts. */
   takesNewNames = true
 
   constructor(crowd: Crowd) {
@@ -35,7 +37,7 @@ export class Visitors {
     tally.add('visits')
     if (random.chance(0.5)) return connection.close()
     const saved = who.username === undefined ? connection.save() : undefined
-    // Without a word, as programs do that crash.
+    // Disconnect abruptly, like a crashing program.
     await connection.close({ now: true })
     if (saved === undefined || random.chance(0.5)) return
     await pause(random.between(1_000, 20_000))
@@ -65,7 +67,7 @@ export class Visitors {
     }
   }
 
-  /** Logs in with a name or a secret that is none. */
+  /** Tries to log in with an unknown username or a wrong password. */
   async #guess(): Promise<void> {
     const { random, tally } = this.#crowd
     const username = random.chance(0.5)

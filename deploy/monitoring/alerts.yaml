@@ -2,7 +2,7 @@
 groups:
   - name: jwp
     rules:
-      # Servers that are gone have no figures, so no other rule would tell of them, even if it is all of them.
+      # A server that is down exports no metrics, so no other rule would fire, even if all servers are down.
       - alert: JwpServerIsDown
         expr: up{job="jwp"} == 0
         for: 1m

@@ -13,14 +13,14 @@ await rooms.ready
 console.log('say "!roll" or "!roll 20" in any room')
 
 for await (const { user, topic, activity } of rooms) {
-  // Anybody can publish anything. Our own answers come by as well, and begin otherwise.
+  // Payloads are untrusted, so check the type. The bot also receives its own replies, which do not match.
   const asked = typeof activity.text === 'string' && /^!roll(?: ([1-9]\d{0,5}))?$/.exec(activity.text)
   if (!asked) continue
   const sides = Number(asked[1] ?? 6)
   try {
     await connection.send({ text: `a ${1 + randomInt(sides)} out of ${sides} for ${user}` }, { topic })
   } catch (error) {
-    // One room in which it may not speak is no reason to leave the others.
+    // Keep serving the other rooms if publishing to this one is refused.
     if (!(error instanceof MessageRefused)) throw error
     console.log(error.message)
   }

@@ -1,4 +1,4 @@
-// A heater that tells how warm it is, and does what it is told:  node device.js heater-1 localhost:3781
+// A heater that reports its temperature and accepts commands:  node device.js heater-1 localhost:3781
 import { connect } from '@jwp/client'
 
 const [name = 'heater-1', ...servers] = process.argv.slice(2)
@@ -10,7 +10,7 @@ const connection = await connect({
 let celsius = 15
 let target = 20
 
-// The network keeps the last report of each device, for whoever asks later.
+// Reports are retained, so that later subscribers get each device's latest state.
 const report = () => connection.send({ celsius, target }, { topic: `fleet/${name}/report`, retain: true })
 
 setInterval(() => {
@@ -24,7 +24,7 @@ for await (const command of connection.subscribe(`fleet/${name}/command`)) {
   const wanted = command.activity.target
   const isFine = Number.isInteger(wanted) && wanted >= 5 && wanted <= 30
   if (isFine) target = wanted
-  // Only the program that has asked gets the answer.
+  // The response goes only to the client that sent the request.
   await connection
     .respond(command, isFine ? { target } : { refused: 'a heater goes from 5° to 30°' })
     .catch((error) => console.error(error.message))

@@ -1,4 +1,4 @@
-// Shows what the devices report, and tells one or all of them what to do:  node fleet.js localhost:3781
+// Prints the devices' reports, and sends commands to one or all of them:  node fleet.js localhost:3781
 import { createInterface } from 'node:readline'
 import { connect, NotPublished } from '@jwp/client'
 

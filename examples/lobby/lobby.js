@@ -1,4 +1,4 @@
-// Find others for a game, and talk at the table:  node lobby.js ann SECRET localhost:3781
+// A game lobby with matchmaking and a chat per table:  node lobby.js ann SECRET localhost:3781
 import { createInterface } from 'node:readline'
 import { connect, register, RegisterFailed } from '@jwp/client'
 import { isFull, sitDown, tableLifeMs } from './tables.js'
@@ -6,7 +6,7 @@ import { isFull, sitDown, tableLifeMs } from './tables.js'
 const [username, secret, ...others] = process.argv.slice(2)
 const servers = others.length > 0 ? others : ['localhost:3781']
 await register({ servers, username, secret }).catch((error) => {
-  // The name is taken: by ourselves, if the secret is right.
+  // The user may exist from an earlier run. The login below checks the password.
   if (!(error instanceof RegisterFailed)) throw error
 })
 const connection = await connect({ servers, username, secret, broadcasts: false })
@@ -31,7 +31,7 @@ function show(table) {
 
 async function listenAt(topic) {
   talk?.unsubscribe()
-  // The others may have been quicker.
+  // Replay recent messages, because other players may have started chatting already.
   talk = connection.subscribe(topic, { from: { last: 100 } })
   for await (const { user, activity } of talk) console.log(`${user}: ${activity.text}`)
 }

@@ -1,10 +1,10 @@
-// The tables of the lobby. Everybody reads the same messages in the same order, and so has the same tables: who gets
-// the last seat needs no referee.
+// The lobby's game tables. All clients read the same messages in the same order and so compute the same state. No
+// coordinator has to decide which player gets the last seat.
 
-/** How long a table is in the lobby, in milliseconds. Who comes later needs to read no more of the past. */
+/** How long a table stays in the lobby, in milliseconds. This bounds the history that a new client must replay. */
 export const tableLifeMs = 5 * 60_000
 
-/** What one message changes. Returns the table where somebody has sat down; undefined: nobody has. */
+/** Applies one message to the tables. Returns the table that its sender joined, or undefined if there is none. */
 export function sitDown(tables, { user, activity, time, publisher, n }) {
   for (const [id, { since }] of tables) if (time - since > tableLifeMs) tables.delete(id)
   const { open: game, seats, join } = activity

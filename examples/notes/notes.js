@@ -1,4 +1,4 @@
-// Notes that reach all devices of a user, also those that are off:  SECRET=horse node notes.js ann phone
+// Notes that reach all of a user's devices, even offline ones:  SECRET=horse node notes.js ann phone
 import { createInterface } from 'node:readline'
 import { connect, inboxOf, register, RegisterFailed } from '@jwp/client'
 
@@ -6,20 +6,20 @@ const [username = 'ann', device = 'phone', ...given] = process.argv.slice(2)
 const servers = given.length > 0 ? given : ['localhost:3781']
 const account = { servers, username, secret: process.env.SECRET ?? 'for this machine only' }
 
-// The first device makes the account. For the others the name is taken, and the login shows whether it is theirs.
+// The first device creates the account. On later devices registration fails, and the login checks the password.
 await register(account).catch((error) => {
   if (!(error instanceof RegisterFailed)) throw error
 })
 const connection = await connect({ ...account, device, broadcasts: false })
 
-// Only its owner reads an inbox. With `durable`, the network keeps for this device what comes while it is off.
+// Only its owner can read an inbox. With `durable`, the cluster keeps messages while this device is offline.
 const topic = inboxOf(username)
 const notes = connection.subscribe(topic, { durable: true })
 await notes.ready
 console.log(`this is the ${device} of ${username}: type a note`)
 
 function show({ user, activity }) {
-  // Others may write to an inbox, too.
+  // Other users can publish to this inbox too, so check the sender.
   if (user === username) console.log(`${activity.device}: ${activity.text}`)
 }
 

@@ -1,6 +1,4 @@
-/**
- * What is in the bundle, and who may ask for it: everything is loaded when it is first asked for, as it is from `dist`.
- */
+/** The bundle's entry points. Each loads its modules on first use, as when running from `dist`. */
 exports.start = (argv) => require('./dist/start.js').start(argv)
 exports.commandTable = () => require('./dist/command-table.js')
 exports.serviceTable = () => require('./dist/service-table.js')

@@ -1,6 +1,6 @@
 /**
- * Writes what V8 makes of the bundle while it runs this command line. Run by `make-bundle.js`, in a process of its own.
- * A server ends where it would open its port: a build talks to nobody.
+ * Runs the bundle with the given command line and saves V8's code cache. `make-bundle.js` starts this in a separate
+ * process. A server exits just before listening, so that the build opens no ports.
  */
 import { renameSync, writeFileSync } from 'node:fs'
 import { Server } from 'node:net'

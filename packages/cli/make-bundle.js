@@ -1,6 +1,6 @@
 /**
- * Makes the bundle that `jwp` runs from, out of what the compiler has written to `dist`: one file instead of some 650, and
- * what V8 made of it (docs/internals/decisions/0028). Part of `npm run build`.
+ * Bundles the compiler's output in `dist`, some 650 files, into the single file that `jwp` runs, and creates its V8
+ * code cache (docs/internals/decisions/0028). Part of `npm run build`.
  */
 import { build } from 'esbuild'
 import { execFileSync } from 'node:child_process'
@@ -20,10 +20,10 @@ import { isBundleNew } from './bin/bundle.js'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
 
-/** Loaded from their packages, by those who need them: they bring binaries, or are needed late or never. */
+/** Packages that are not bundled, because they contain native binaries or are needed late or never. */
 const leftOutside = ['msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
 
-/** In a file of its own: signals are looked after before the rest is read. */
+/** Keeps the signal handlers in a separate file, so that they are installed before the bundle is read. */
 const earlySignals = {
   name: 'early-signals',
   setup({ onResolve }) {
@@ -31,7 +31,7 @@ const earlySignals = {
   },
 }
 
-/** It is installed for the server, and in a global installation nobody else finds it. */
+/** Resolves lmdb from `@jwp/server`, the only package that can find it in a global installation. */
 const lmdbOfServer = {
   name: 'lmdb-of-server',
   setup({ onResolve, onLoad }) {
@@ -43,11 +43,13 @@ const lmdbOfServer = {
   },
 }
 
-/** Imported on the way to each start, and used by few. Only modules that are plain collections of names may stand here. */
+/** Modules that are imported at every start but rarely used. List only modules that export a plain object. */
 const seldomUsed =
   /^(node:(child_process|dns|dns\/promises|readline|tls|v8|zlib)|cli-spinners|ejs|fast-zlib|lilconfig|minimatch|tinyglobby|ws)$/
 
-/** They are in the bundle or in Node, and run when one of their names is first read: no file is opened for that. */
+/**
+ * Defers evaluating rarely used modules until an export is read. They are bundled or built in, so no file is opened.
+ */
 const atFirstUse = {
   name: 'at-first-use',
   setup({ onResolve, onLoad }) {
@@ -58,7 +60,7 @@ const atFirstUse = {
     )
     onLoad({ filter: /./, namespace: 'at-first-use' }, ({ pluginData: { path, resolveDir } }) => ({
       resolveDir,
-      // As a prototype, since esbuild copies the own names of a module for whoever imports it.
+      // The proxy is the prototype, because esbuild copies a module's own properties on import.
       contents: `let loaded
         const get = (_, name) => (name === '__esModule' ? undefined : (loaded ??= require('${path}'))[name])
         module.exports = Object.create(new Proxy({}, { get }))`,
@@ -66,7 +68,7 @@ const atFirstUse = {
   },
 }
 
-/** oclif asks for these by the names of files. */
+/** Stub modules that forward to the bundle, because oclif loads these by file name. */
 const doors = {
   'command-table.cjs': "module.exports = require('./jwp.cjs').commandTable()\n",
   'service-table.cjs': "module.exports = require('./jwp.cjs').serviceTable()\n",
@@ -75,7 +77,7 @@ const doors = {
 
 const installed = '../../node_modules/.package-lock.json'
 
-/** What the compiler writes whenever it writes anything, or the file itself. */
+/** The file whose modification time tracks an input: its project's tsbuildinfo, or else the input itself. */
 function stampOf(input) {
   for (
     let folder = dirname(resolve(here, input));
@@ -88,7 +90,7 @@ function stampOf(input) {
   return resolve(here, input)
 }
 
-/** For `isBundleNew`. What was written while it was read does not tell what was read: no time fits it. */
+/** Modification times for the staleness check. A file modified during bundling gets 0, which never matches. */
 function timesOf(inputs, readMs) {
   const own = inputs.filter((input) => !/(^|\/)node_modules\//.test(input))
   const stamps = new Set([...own, 'make-bundle.js', 'compile-bundle.js'].map(stampOf)).add(
@@ -109,16 +111,16 @@ const asAscii = (code) =>
 
 if (!isBundleNew()) {
   const readMs = Date.now()
-  // Whoever starts meanwhile finds a whole bundle, or none.
+  // Build in a temporary folder, so that a concurrent `jwp` never sees a partial bundle.
   const unfinished = `${here}bundle-${process.pid}/`
   const shared = {
     absWorkingDir: here,
     bundle: true,
-    // Not as ES modules: those cost twice as much to load, and what V8 made of them cannot be kept in Node 20.
+    // ES modules take twice as long to load, and Node 20 cannot save their code cache.
     format: 'cjs',
     platform: 'node',
     target: 'node20.19',
-    // What V8 has kept compiled cannot say `import()` ("a dynamic import callback was not specified").
+    // Code from V8's cache cannot call `import()` ("a dynamic import callback was not specified").
     supported: { 'dynamic-import': false },
     logLevel: 'warning',
   }
@@ -132,18 +134,18 @@ if (!isBundleNew()) {
     metafile: true,
     entryPoints: ['bundle-entry.cjs'],
     outfile: `${unfinished}jwp.cjs`,
-    // Names stay as they are: stacks are read by people.
+    // Identifiers are not minified, to keep stack traces readable.
     minifyWhitespace: true,
     minifySyntax: true,
     external: leftOutside,
-    // net-ipc asks for another copy of it than we do.
+    // net-ipc would otherwise bring in a second copy of msgpackr.
     alias: { msgpackr: fileURLToPath(import.meta.resolve('msgpackr')) },
     define: {
       'import.meta.url': 'bundleUrl',
       'import.meta.resolve': 'resolveFromBundle',
-      // Or winston loads a library of colours for messages about itself.
+      // Otherwise winston loads a colour library for its own diagnostics.
       'process.env.NODE_ENV': '"production"',
-      // To find its binary takes ten files. It speeds up long lists of strings, and ours travel as bytes.
+      // Locating msgpackr's binary loads ten files. It only speeds up long lists of strings, which JWP sends as bytes.
       'process.env.MSGPACKR_NATIVE_ACCELERATION_DISABLED': '"true"',
     },
     banner: {

@@ -1,4 +1,4 @@
-/** Makes the manual page out of the commands: `man jwp` after an installation. Part of `npm run build`. */
+/** Generates the `man jwp` page from the command definitions. Part of `npm run build`. */
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { defaultInWords, flagName, helpInWords } from '@jwp/protocol/options'
@@ -7,7 +7,7 @@ import { optionOf } from './dist/flags/flags-from.js'
 
 const folder = fileURLToPath(new URL('dist/man/', import.meta.url))
 
-/** A line that begins with a dot or a quote would be a command of troff, and a dash one to break words at. */
+/** Escapes text for troff, which treats a leading dot or quote as a request and may break words at a dash. */
 const told = (text) =>
   text
     .replaceAll('\\', '\\e')

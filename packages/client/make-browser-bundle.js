@@ -8,7 +8,7 @@ await build({
   outfile: 'dist/client.js',
   bundle: true,
   minify: true,
-  // Puts `dist/browser/platform.js` in the place of Node's, as package.json says.
+  // This substitutes `dist/browser/platform.js` for the Node version, as configured in package.json.
   platform: 'browser',
   format: 'esm',
   target: 'es2023',

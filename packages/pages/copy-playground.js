@@ -1,6 +1,6 @@
 /**
- * `npm run playground [-- FOLDER]`: the playground as a folder that any web server can serve, for a class or a site of
- * your own. It loads nothing from elsewhere and asks no server of JWP.
+ * `npm run playground [-- FOLDER]`: copies the playground into a folder for any static web server. It needs no external
+ * resources and no JWP server.
  */
 import { cpSync, existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { resolve } from 'node:path'

@@ -1,7 +1,4 @@
-/**
- * Makes the pages out of what the compiler has written to `dist`: a folder that any web server can serve, `dist/site`. Part of
- * `npm run build`.
- */
+/** Bundles the compiler's output in `dist` into the static site `dist/site`. Part of `npm run build`. */
 import { build } from 'esbuild'
 import {
   cpSync,
@@ -21,15 +18,15 @@ import * as coreOptions from '../server/dist/core/options.js'
 
 const here = fileURLToPath(new URL('.', import.meta.url))
 const site = `${here}dist/site`
-/** Written when all is made. */
+/** A stamp file, written after a successful build. */
 const made = `${here}dist/made.txt`
-/** Both pages are to be there at once, also over a telephone: so many bytes with gzip. */
+/** Each page's size budget in gzipped bytes, so that it loads quickly even on a phone. */
 const pages = [
   { name: 'playground', html: 'index.html', folder: 'play/', mostBytes: 300_000 },
   { name: 'live page', html: 'tree.html', folder: 'tree/', mostBytes: 30_000 },
 ]
 
-/** Those on demand are fetched by who looks at a world of `jwp sim`; its servers are whole. */
+/** The on-demand bundles are fetched only to replay a `jwp sim` run, and contain complete servers. */
 const { bundles, bundlesOnDemand } = JSON.parse(readFileSync(`${here}package.json`, 'utf8'))
 
 /** esbuild matches filters against native paths, which have backslashes on Windows. */
@@ -97,7 +94,10 @@ const idleAnswers = `count = 0; judged = {}; sessions = new Map(); voids = new S
   ownerServers() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
   ask() { return 'all servers are full, try again later' }`
 
-/** Their other methods do nothing. The names come from the real classes, so that a new method cannot be missing. */
+/**
+ * Generates the stub for idle components. Methods default to no-ops, and their names come from the real classes so that
+ * none is missing.
+ */
 async function idleClass() {
   const names = new Set()
   for (const [file, name] of Object.entries(idle)) {
@@ -126,7 +126,7 @@ const withoutThem = {
   },
 }
 
-/** The defaults of a server are worked out here, so that the texts of `--help` stay here, too. */
+/** Inlines the server's default options at build time, to keep their help texts out of the bundle. */
 const optionsAsNumbers = {
   name: 'options-as-numbers',
   setup({ onLoad }) {
@@ -144,7 +144,7 @@ function sourceOf(value) {
   return `{${Object.entries(value).map(([name, part]) => `${name}: ${sourceOf(part)}`)}}`
 }
 
-/** Our files do nothing but define things: what is not used can be left out. */
+/** Marks JWP's modules as free of side effects, so that unused ones are dropped. */
 const onlyDefinitions = {
   name: 'only-definitions',
   setup({ onResolve, resolve }) {
@@ -155,7 +155,7 @@ const onlyDefinitions = {
   },
 }
 
-/** One rule taken out, as in the tests of the simulator. */
+/** Disables one protocol rule by patching the code, as the simulator's mutants do. */
 const without = ({ file, from, to }) => ({
   name: 'without-a-rule',
   setup({ onLoad }) {
@@ -167,7 +167,7 @@ const without = ({ file, from, to }) => ({
   },
 })
 
-/** Of the servers in a playground. */
+/** The plugins that shrink the playground's servers. */
 const small = [onlyDefinitions, withoutThem, optionsAsNumbers]
 
 async function bundle(from, to, plugins = to.endsWith('.css') ? [] : small) {
@@ -187,7 +187,7 @@ async function bundle(from, to, plugins = to.endsWith('.css') ? [] : small) {
   return { to, code: outputFiles[0].text }
 }
 
-/** Older than all that it is made from. What the compiler has written is as old as its stamps. */
+/** Whether the site is newer than all its inputs. Compiler output is dated by its tsbuildinfo files. */
 function isNew() {
   if (!existsSync(made)) return false
   const stamps = [
@@ -214,8 +214,8 @@ function isNew() {
 }
 
 /**
- * The world's own names are cut short, but those that the page uses, too, and those that the code has as a text
- * somewhere: a test compares what is seen with whole servers.
+ * Mangles the simulation's property names, except those that the page uses or that appear in strings. A test compares
+ * the result with unmodified servers.
  */
 function mangledBeside(page, world) {
   const texts = [...world.matchAll(/["'`]([A-Za-z_$][\w$]*)["'`]/g)].map(([, word]) => word)
@@ -240,7 +240,7 @@ async function make() {
   cpSync(`${here}static`, site, { recursive: true })
   const page = parts.find(({ to }) => to === 'play/play.js').code
   for (const { to, code } of parts) {
-    // What everybody loads is made as small as it gets.
+    // Minify further the scripts that every visitor loads.
     const isSqueezed = to in bundles && to.endsWith('.js')
     const mangle = to === 'play/world.js' ? mangledBeside(page, code) : true
     const squeezed = isSqueezed ? (await minify(code, { compress: { passes: 2 }, mangle })).code : code

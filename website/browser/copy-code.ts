@@ -1,6 +1,6 @@
-/** A button at each piece of code that copies it. */
+/** Adds a copy button to each code block. */
 export function offerCopies(pieces: Iterable<HTMLElement>): void {
-  // Only pages that came over a safe line, or from this machine, may copy.
+  // The clipboard API is available only over HTTPS or on localhost.
   if (!isSecureContext) return
   for (const code of pieces) {
     const frame = document.createElement('div')

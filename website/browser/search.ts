@@ -1,12 +1,12 @@
-/** Looks through all pages, here in the browser. The index is loaded when somebody begins to search. */
+/** Client-side search over all pages. The index is loaded when the search field is first used. */
 import MiniSearch, { type SearchResult } from 'minisearch'
 
-/** As `website/src/search-index.ts` writes it. */
+/** An index entry, as written by `website/src/search-index.ts`. */
 type Entry = readonly [address: string, page: string, heading: string, words: string]
 
 const mostResults = 12
 const charactersAround = 60
-/** Who searches for a word wants to read about it first, and to look it up then. */
+/** Ranks the API reference below the guides, which are the better starting point. */
 const weightOfReference = 0.5
 
 export function offerSearch(place: HTMLElement, home: URL): void {
@@ -30,7 +30,7 @@ export function offerSearch(place: HTMLElement, home: URL): void {
     results.hidden = asked === ''
     if (asked === '') return
     const found = (await begin()).search(asked).slice(0, mostResults)
-    // Somebody has typed on while the index was loaded.
+    // The query changed while the index was loading.
     if (input.value.trim() !== asked) return
     list.replaceChildren(...found.map((result) => itemOf(result, home)))
     state.textContent = found.length === 0 ? `Nothing has “${asked}”.` : ''
@@ -116,7 +116,7 @@ function itemOf(result: SearchResult, home: URL): HTMLElement {
   return item
 }
 
-/** Whole words around the first that was found. */
+/** An excerpt around the first matching term, cut at word boundaries. */
 function excerptOf(words: string, terms: readonly string[]): string {
   const low = words.toLowerCase()
   const places = terms.map((term) => low.indexOf(term)).filter((place) => place >= 0)

@@ -1,12 +1,15 @@
-/** Where a file of the checkout is on the site. Folders stay as they are, so pages find each other as files do. */
+/** Maps repository paths to site URLs. The folder structure is kept, so that relative links still work. */
 import { posix } from 'node:path'
 
 const isPicture = (source: string): boolean => /\.(png|svg|jpg)$/.test(source)
 
-/** Tools read it as it is, so the site also has the file itself, beside the page that shows it. */
+/** An API description is also published as a raw file, for tools. */
 export const isApiDescription = (source: string): boolean => source.endsWith('-api.yaml')
 
-/** A folder ends in a slash. What is no text for readers, such as a unit for systemd, gets a page that shows it. */
+/**
+ * The URL for a source path, where a folder ends in a slash. Other text files, such as systemd units, get an HTML page
+ * too.
+ */
 export function addressOf(source: string): string {
   if (source === '' || source.endsWith('/')) return `${source}index.html`
   if (isPicture(source)) return source
@@ -14,19 +17,19 @@ export function addressOf(source: string): string {
   return source.replace(/(^|\/)README\.md$/, '$1index.md').replace(/\.md$/, '.html')
 }
 
-/** The way from one page to another: relative, so that the site works in any folder of any server, and without one. */
+/** The relative URL from one page to another, so that the site works under any path and without a server. */
 export function wayTo(address: string, from: string): string {
   return posix.relative(posix.dirname(from), address)
 }
 
 export interface Link {
-  /** Of the checkout. */
+  /** The target's path in the repository. */
   readonly source: string
-  /** With its `#`, or nothing. */
+  /** The fragment including its `#`, or an empty string. */
   readonly anchor: string
 }
 
-/** What a link of a Markdown file means; undefined: an address elsewhere, or a place on the same page. */
+/** Resolves a link in a Markdown file. Returns undefined for external and same-page links. */
 export function linkFrom(source: string, href: string): Link | undefined {
   if (/^([a-z][a-z+.-]*:|#|\/\/)/i.test(href)) return undefined
   const [, path = '', anchor = ''] = /^([^#]*)(#.*)?$/.exec(href) ?? []

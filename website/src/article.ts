@@ -1,4 +1,4 @@
-/** Markdown as the site shows it, and what menus and the search need of it. */
+/** Renders Markdown to HTML, and extracts the headings and text for menus and search. */
 import GithubSlugger from 'github-slugger'
 import MarkdownIt from 'markdown-it'
 import Token from 'markdown-it/lib/token.mjs'
@@ -11,7 +11,7 @@ export interface Heading {
   readonly anchor: string
 }
 
-/** What stands below a heading, up to the next one. */
+/** A heading and its text, up to the next heading. */
 export interface Section extends Heading {
   readonly words: string
 }
@@ -22,19 +22,19 @@ export interface Article {
   readonly sections: readonly Section[]
 }
 
-/** Characters of code in a line. */
+/** The longest inline code, in characters, that fits on a phone's line. */
 const fitsOnPhone = 30
 
-/** Where a link or a picture of the text is on the site. */
+/** Maps a link or image target to its URL on the site. */
 export type Follow = (href: string) => string
 
 export class ArticleWriter {
   readonly #markdown: MarkdownIt
 
   constructor(highlight: Highlighter) {
-    // Our own texts: their comments are to be left out, and not to be shown.
+    // The sources are trusted, and HTML is enabled so that their comments are not rendered as text.
     this.#markdown = new MarkdownIt({ html: true, highlight })
-    // A phone scrolls a table, and not the page.
+    // Wrap tables, so that on a phone the table scrolls instead of the page.
     this.#markdown.renderer.rules['table_open'] = () => '<div class="wide"><table>\n'
     this.#markdown.renderer.rules['table_close'] = () => '</table></div>\n'
   }
@@ -42,14 +42,14 @@ export class ArticleWriter {
   write(text: string, follow: Follow): Article {
     const tokens = this.#markdown.parse(text, {})
     for (const token of [...tokens, ...tokens.flatMap(({ children }) => children ?? [])]) {
-      // A flag is not to be broken at its dashes.
+      // Keep short inline code, such as a flag, from wrapping at its dashes.
       if (token.type === 'code_inline' && token.content.length <= fitsOnPhone) token.attrSet('class', 'whole')
       for (const name of ['href', 'src']) {
         const value = token.attrGet(name)
         if (value !== null) token.attrSet(name, follow(value))
       }
     }
-    // A corner that is empty heads nothing.
+    // An empty header cell labels nothing, so make it a data cell.
     for (const [k, token] of tokens.entries())
       if (token.type === 'inline' && token.content === '')
         for (const cell of [tokens[k - 1]!, tokens[k + 1]!]) if (cell.tag === 'th') cell.tag = 'td'

@@ -1,4 +1,4 @@
-/** The whole site, as texts and pictures by their address. */
+/** Builds the whole site, and returns its files by URL path. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { addressOf, isApiDescription, isPicture, linkFrom, wayTo } from './addresses.js'
@@ -17,7 +17,7 @@ export async function buildSite(root: string): Promise<Map<string, string | Buff
   const articles = new Map<string, Article>()
   const files = new Map<string, string | Buffer>()
 
-  // Grows while it is walked: by all that a page leads to.
+  // The set grows during iteration, as the pages' links are followed.
   const wanted = new Set(chapters.flatMap(({ pages }) => pages.map(sourceOf)))
   for (const source of wanted) {
     if (isPicture(source)) {

@@ -1,16 +1,16 @@
-/** What the site's menu has, in order. What no chapter names, and some page leads to, is on the site all the same. */
+/** The site's menu, in order. Pages that are not listed are still published if another page links to them. */
 
 export interface Chapter {
   readonly title: string
-  /** Files and folders of the checkout, with another name for the menu where the page's own title is long. */
+  /** Repository paths, optionally with a shorter title for the menu. */
   readonly pages: readonly (string | readonly [source: string, name: string])[]
-  /** Closed unless one is on a page of it. */
+  /** Whether the chapter is collapsed unless it contains the current page. */
   readonly isAside?: boolean
 }
 
 export const home = 'README.md'
 
-/** Pages of the reference are made from source, into this folder. */
+/** The folder for the API reference, which is generated from the source code. */
 export const referenceFolder = 'reference'
 
 export const chapters: readonly Chapter[] = [
@@ -116,7 +116,7 @@ export const chapters: readonly Chapter[] = [
   },
 ]
 
-/** Guides that are newer than this list: they stand at the end of the menu. */
+/** Appends a final chapter with any guides that the menu does not list. */
 export function chaptersWith(guides: readonly string[]): readonly Chapter[] {
   const named = new Set(chapters.flatMap(({ pages }) => pages.map((page) => sourceOf(page))))
   const rest = guides.filter((guide) => !named.has(guide))

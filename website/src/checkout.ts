@@ -1,4 +1,4 @@
-/** The texts of the site as the checkout has them. What is no Markdown becomes some. */
+/** Reads the site's sources from the repository, converting other files and folder listings to Markdown. */
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
 
@@ -16,13 +16,13 @@ const languages: Readonly<Record<string, string>> = {
 }
 
 export class Checkout {
-  /** @param made texts that are in no file, by their path */
+  /** @param made generated pages that have no file, by path */
   constructor(
     readonly root: string,
     private readonly made: ReadonlyMap<string, string>,
   ) {}
 
-  /** Links may say `docs/internals/decisions` and `docs/internals/decisions/`; a folder that has a README is that. */
+  /** Normalises a link target. A folder resolves to its README if it has one, and otherwise gets a trailing slash. */
   sourceOf(path: string): string {
     if (this.made.has(path)) return path
     const absolute = join(this.root, path)

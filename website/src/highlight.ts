@@ -1,4 +1,4 @@
-/** Colours code by classes, so that the style sheet decides about light and dark. */
+/** Highlights code with CSS classes, so that the style sheet controls the light and dark colours. */
 import {
   bundledLanguages,
   codeToTokensWithThemes,
@@ -21,7 +21,7 @@ const languages: readonly BundledLanguage[] = [
   'yaml',
 ]
 
-/** No colours, but marks: each stands for a class. */
+/** Syntax scopes by CSS class. The theme uses placeholder colours that are mapped back to these classes. */
 const classes: Readonly<Record<string, readonly string[]>> = {
   comment: ['comment', 'punctuation.definition.comment'],
   string: ['string', 'punctuation.definition.string'],

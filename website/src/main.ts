@@ -11,7 +11,7 @@ import { buildSite } from './build-site.js'
 const root = fileURLToPath(new URL('../../', import.meta.url))
 const folder = resolve(process.env['INIT_CWD'] ?? '.', process.argv[2] ?? 'site')
 
-/** Only a site has it: a folder with it may be made anew. */
+/** This file identifies an earlier build of the site, whose folder is safe to replace. */
 const mark = 'search-index.js'
 if (existsSync(folder) && readdirSync(folder).length > 0 && !existsSync(join(folder, mark))) {
   process.stderr.write(`${folder} has other files in it: name an empty folder\n`)

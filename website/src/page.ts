@@ -67,10 +67,10 @@ function menu(source: string, site: Site, to: Way): string {
     .join('')
 }
 
-/** More is no help to find a place. */
+/** A longer table of contents is reduced to its second-level headings. */
 const mostContents = 30
 
-/** A page with few parts can be overlooked without. */
+/** Renders the table of contents, unless the page has fewer than three sections. */
 function contents({ sections }: Article): string {
   const all = sections.filter(({ level }) => level === 2 || level === 3)
   const parts = all.length <= mostContents ? all : all.filter(({ level }) => level === 2)

@@ -33,7 +33,7 @@ export async function referenceOf(root: string, folder: string): Promise<Map<str
     excludeExternals: true,
     excludePrivate: true,
     excludeInternal: true,
-    // The compiler has looked already.
+    // The build has already type-checked the sources.
     skipErrorChecking: true,
     logLevel: 'Warn',
     outputs: [{ name: 'markdown', path: out }],

@@ -1,11 +1,11 @@
-/** What the search looks through. A script, and no JSON: a page that was opened as a file may load nothing else. */
+/** Builds the search index. It is a script rather than JSON, because a file: page cannot fetch data. */
 import { addressOf } from './addresses.js'
 import type { Article } from './article.js'
 
-/** As `website/browser/search.ts` reads it. */
+/** An index entry, as read by `website/browser/search.ts`. */
 export type Entry = readonly [address: string, page: string, heading: string, words: string]
 
-/** Smaller parts, such as the parameters of a function, are found as what they belong to. */
+/** Deeper headings, such as a function's parameters, are indexed as part of their parent section. */
 const smallestLevel = 3
 
 export function searchIndexOf(articles: ReadonlyMap<string, Article>): string {

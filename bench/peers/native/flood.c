@@ -1,6 +1,6 @@
 /*
- * Reference server in C that only passes on: one thread, epoll. Each run of whole lines that is read is written to every reader and
- * every other link at once. argv: port [parentPort]. First line of a connection: S reader, P publisher, B both, L link.
+ * A single-threaded epoll baseline server that only forwards. It writes each run of complete lines to every reader and
+ * every other link. argv: port [parentPort]. A connection's first line is its role: S reader, P publisher, B both, L link.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>

@@ -1,13 +1,13 @@
 /**
- * Reference server that only passes on: each run of whole lines that is read is written as one buffer to every reader and every
- * other link. No order, no acknowledgement, no look at what it is.
- * argv: port [parentPort]. First line of a connection: S reader, P publisher, B both, L link.
+ * A baseline server that only forwards: it writes each run of complete lines as one buffer to every reader and every
+ * other link, without ordering, acknowledging or parsing.
+ * argv: port [parentPort]. A connection's first line is its role: S reader, P publisher, B both, L link.
  */
 import { connect, createServer, type Socket } from 'node:net'
 
 const newline = 10
 const [port, parentPort] = process.argv.slice(2).map(Number)
-/** All that a line is written to. */
+/** The readers and links that lines are forwarded to. */
 const outs = new Set<Socket>()
 
 function carry(socket: Socket, known?: 'L'): void {

@@ -18,11 +18,11 @@ interface Block {
 
 export interface FlowOptions {
   readonly port: number
-  /** `root`, `below-root` or `deeper`. */
+  /** The server's position: `root`, `below-root` or `deeper`. */
   readonly role: string
-  /** The clock's at the root, and otherwise the parent's. */
+  /** The parent's port, or the clock's port for the root. */
   readonly neighbourPort: number
-  /** With it, a block is acknowledged and committed only after fsync. */
+  /** With a journal, a block is acknowledged and committed only after fsync. */
   readonly journal?: Journal | undefined
   /** @param first the bytes that the client has sent so far */
   accept(client: Socket, first: Buffer): void
@@ -34,10 +34,10 @@ export const joined = (parts: readonly Buffer[]): Buffer =>
   parts.length === 1 ? parts[0]! : Buffer.concat(parts)
 
 export class OrderedFlow {
-  /** With the last index that each has acknowledged. */
+  /** The children, each with the last index that it acknowledged. */
   readonly #children = new Map<Socket, number>()
   readonly #neighbour: Socket
-  /** Waits for the end of the turn, and at the root for the clock. */
+  /** Messages waiting for the end of the turn, or at the root for a timestamp. */
   #ready: Buffer[] = []
   #readyCount = 0
   #isClockAsked = false
@@ -45,7 +45,7 @@ export class OrderedFlow {
   #stored = 0
   #committed = 0
   #uncommitted: Block[] = []
-  /** Written at the end of the turn. */
+  /** Output to write at the end of the turn, by socket. */
   readonly #queued = new Map<Socket, Buffer[]>()
   #isTurnOpen = false
 

@@ -57,7 +57,7 @@ export const fleets: readonly FleetSystem[] = [
       startOne('mosquitto', (port, folder) => {
         const rules = join(folder, 'acl')
         writeFileSync(rules, 'pattern readwrite dev/%u/#\n', { mode: 0o600 })
-        // As root it would change to a user who cannot read that file.
+        // Started as root, Mosquitto would switch to a user who cannot read the ACL file.
         return mosquittoCommand(port, folder, [`acl_file ${rules}`, 'user root'])
       }),
     passwordOf: () => 'unchecked',

@@ -1,4 +1,4 @@
-/** All that can be measured, by name. */
+/** The registry of all systems and clocks that can be measured. */
 import type { ClockSystem, System } from '../system.js'
 import { jwpClocks, jwpSystems } from './jwp.js'
 import { mqttSystems } from './mqtt.js'

@@ -13,7 +13,7 @@ import { complain, jwpTopicsWire, jwpWire, jwpWorkerWire } from '../wires.js'
 
 const patienceMs = 60_000
 
-/** Its files and what it remembers stay in the folder of the cell. */
+/** An environment that keeps a JWP process's runtime files and state in the given folder. */
 export function jwpEnvironment(folder: string): NodeJS.ProcessEnv {
   const [runtime, state] = [join(folder, 'run'), join(folder, 'state')]
   mkdirSync(runtime, { mode: 0o700, recursive: true })
@@ -158,7 +158,7 @@ const profileFlags = (folder: string, server: number): string[] => [
   ...['--cpu-prof-dir', folder, '--cpu-prof-name', `server-${server}.cpuprofile`],
 ]
 
-/** What is found in a payload, as this client's readers see it. */
+/** The payload's fields, as the client library delivers them. */
 interface SentActivity {
   readonly authenticated_from: string
   readonly seq: string

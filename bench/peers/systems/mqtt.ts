@@ -29,7 +29,7 @@ export function mosquittoCommand(port: number, folder: string, more: string[] = 
     'allow_anonymous true',
     'log_type error',
     'set_tcp_nodelay true',
-    // Its defaults would drop messages, and keep fewer in flight than JWP does.
+    // Mosquitto's defaults would drop messages, and keep fewer in flight than JWP does.
     'max_queued_messages 0',
     'max_inflight_messages 1024',
     ...more,

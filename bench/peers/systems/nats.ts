@@ -82,8 +82,8 @@ export const nats: System = {
 }
 
 /**
- * Readers have ordered consumers. The cheap publisher waits for no acknowledgement (the window bounds it); the library's publishes
- * the next message when the last one is stored, so that order and at-least-once are kept.
+ * Readers use ordered consumers. The minimal publisher awaits no acknowledgements, and is bounded by the window. The
+ * library's publisher awaits each one, to preserve order and at-least-once delivery.
  */
 export const jetstream: System = {
   name: 'nats-jetstream',
@@ -110,7 +110,7 @@ export const jetstream: System = {
       processes.portOf(server),
       natsWire({ publishes: subject, reads }),
     )
-    // Every server must have heard of the subscription before something is delivered to it.
+    // Let the subscription propagate to every server before deliveries start.
     await pause(60)
     if (reads !== undefined) {
       const config = JSON.stringify({
@@ -149,7 +149,7 @@ export const jetstream: System = {
     async work(processes, server, concurrency, take) {
       const wire = jetstreamWorkerWire(`$JS.API.CONSUMER.MSG.NEXT.${stream}.${consumer}`, `w.${server}`, take)
       const connection = await RawConnection.open(processes.portOf(server), wire)
-      // The consumer's leader drops a pull if it has not heard of the subscription.
+      // The consumer's leader drops a pull that arrives before the subscription has propagated.
       await pause(300)
       connection.publish(Buffer.from(String(concurrency)))
     },
@@ -164,7 +164,7 @@ const nothing = Buffer.alloc(0)
 const digits = [0x30, 0x39] as const
 let askers = 0
 
-/** The place of a message in a stream is a number that is unique and rises. */
+/** Uses a stream's sequence numbers as unique, increasing timestamps. */
 export const jetstreamClock: ClockSystem = {
   name: 'nats-jetstream-seq',
   note: 'a message is published to a stream in memory, without replicas; the acknowledgement has its number',
@@ -185,7 +185,7 @@ export const jetstreamClock: ClockSystem = {
     const inbox = `_INBOX.c${askers++}`
     const wire = natsWire({ publishes: 'seq', reads: inbox, replyTo: inbox })
     const connection = await RawConnection.open(processes.portOf(0), wire)
-    // {"stream":"SEQ", "seq":7}
+    // An acknowledgement looks like {"stream":"SEQ", "seq":7}.
     connection.onMessage((bytes, offset) => {
       let value = 0
       for (
@@ -222,7 +222,7 @@ async function callApi(port: number, request: string, config: object): Promise<s
     answer = bytes.toString('utf8', offset, offset + length)
   })
   const end = performance.now() + streamPatienceMs
-  // A mesh needs a moment to choose who leads, and refuses until then.
+  // JetStream refuses requests until it has elected a leader.
   while (!answer.includes('"created"') && !answer.includes('already in use')) {
     if (performance.now() > end) throw new Error(`${request} failed: ${answer || 'no answer'}`)
     connection.publish(Buffer.from(JSON.stringify(config)))
@@ -284,7 +284,7 @@ async function connectToStream(
   }
 }
 
-/** Of the library `nats`, which need not be there, what is used here. */
+/** Types for the parts of the optional `nats` package that are used here. */
 interface Library {
   connect(options: object): Promise<LibraryConnection>
   consumerOpts(): {
@@ -322,7 +322,7 @@ interface LibraryConnection {
 
 const loadNats = async (): Promise<Library> => (await loadLibrary<{ default: Library }>('nats')).default
 
-/** Its defaults, but for the order of the servers. */
+/** Connects the `nats` library with a fixed server order and unlimited reconnects. */
 async function connectLibrary(
   processes: PeerProcesses,
   server: number,

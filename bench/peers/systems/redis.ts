@@ -48,7 +48,7 @@ export const redisClock: ClockSystem = {
   whyMissing: () => whyNotOnPath('redis-server'),
   start,
   async connect(processes, onGrant) {
-    // `:number\r\n`
+    // Redis answers with `:number\r\n`.
     const connection = await RawConnection.open(processes.portOf(0), numberWire(1, 2, onGrant))
     return { request: () => connection.write(increment), close: () => connection.close() }
   },

@@ -1,4 +1,4 @@
-/** The limit of a clock in Node, asked for each number alone and for ranges. */
+/** Minimal Node clocks as an upper bound on performance, queried per number or per range. */
 import { PeerProcesses, untilOpen } from '../peer-processes.js'
 import { RawConnection } from '../raw-connection.js'
 import type { ClockSystem } from '../system.js'

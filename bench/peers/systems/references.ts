@@ -1,4 +1,6 @@
-/** The limits of what can be done: programs of a page that only pass bytes on, and one that also keeps one order. */
+/**
+ * Minimal baseline servers as upper bounds on performance. Most only forward bytes, and one also keeps a total order.
+ */
 import { freePort } from '@jwp/transport'
 import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
@@ -13,7 +15,7 @@ export const serverFile = (name: string): string =>
   fileURLToPath(new URL(`../servers/${name}.js`, import.meta.url))
 const cSource = fileURLToPath(new URL('native/flood.c', harnessFolder))
 
-/** The command line of one server, from its port and that of its parent. */
+/** Returns a server's command, to which its own port and its parent's are appended. */
 type Program = (processes: PeerProcesses) => readonly [command: string, ...first: string[]]
 
 const inNode: Program = () => [process.execPath, serverFile('flood')]

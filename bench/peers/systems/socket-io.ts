@@ -60,7 +60,7 @@ function makeSystem({ name, note, adapter, broker, killBroker }: Setup): System 
   }
 }
 
-/** Speaks just enough Socket.IO: with a thousand of its own clients, the generator would be the limit. */
+/** A minimal Socket.IO client. With a thousand official clients, the load generator would be the bottleneck. */
 function connect(processes: PeerProcesses, server: number): Promise<Connection> {
   const url = `ws://${host}:${processes.portOf(server)}/socket.io/?EIO=4&transport=websocket`
   const socket = new WebSocket(url, { perMessageDeflate: false, skipUTF8Validation: true })
@@ -85,7 +85,7 @@ function connect(processes: PeerProcesses, server: number): Promise<Connection> 
   })
 }
 
-/** As a supervisor would: at once, when the port is free. */
+/** Kills Redis and restarts it as soon as its port is free, as a supervisor would. */
 function restartRedis(brokers: PeerProcesses): void {
   brokers.kill(0)
   void brokers.all[0]!.running.ended.then(() =>

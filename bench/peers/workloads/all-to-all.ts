@@ -1,4 +1,7 @@
-/** Everybody publishes at a modest fixed rate and reads everything. Latency: from the moment of sending to a reader's callback. */
+/**
+ * Every client publishes at a modest fixed rate and receives all messages. Latency runs from sending to the reader's
+ * callback.
+ */
 import { pause } from '../../processes.js'
 import { quantile } from '../../spread.js'
 import { bottleneck, figuresOf, watchUse, type Use } from '../machine-use.js'

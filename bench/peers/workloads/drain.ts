@@ -1,9 +1,9 @@
-/** Waits for what is under way when the load has stopped. With a system that loses messages, some never come. */
+/** Waits for the messages in flight after the load has stopped. In a lossy system, some never arrive. */
 import { pause } from '../../processes.js'
 
 const stallMs = 10_000
 
-/** @returns how many are missing when no more come */
+/** @returns the number of messages still missing once progress has stopped */
 export async function drain(missing: () => number): Promise<number> {
   let [before, changedMs] = [missing(), performance.now()]
   while (missing() > 0 && performance.now() - changedMs < stallMs) {

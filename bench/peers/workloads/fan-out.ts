@@ -1,6 +1,6 @@
 /**
- * One publisher at the last server of a chain, readers spread over the servers, and as many messages as the window lets through:
- * blocks of an eighth of it, the next one when the slowest reader has one more.
+ * Fan-out from one publisher at the end of a chain to readers at all servers. The window is sent in eight blocks, and a
+ * new block follows whenever the slowest reader completes one.
  */
 import { pause } from '../../processes.js'
 import { bottleneck, figuresOf } from '../machine-use.js'

@@ -24,7 +24,7 @@ async function report(figures: Figures = {}): Promise<void> {
 await traffic.connect()
 await report()
 const stop = traffic.pace(options.rate)
-// The warm-up.
+// The warm-up stage, in which delays are not recorded.
 await report()
 traffic.onDelivery = (delayUs) => delaysUs.push(delayUs)
 await report()

@@ -105,7 +105,10 @@ export async function fleet(options: CellOptions): Promise<Outcome> {
   }
 }
 
-/** Devices publish in turn meanwhile, also those that are offline. @returns the time until the last one is back */
+/**
+ * Kills a server while all devices, even offline ones, publish in turn.
+ * @returns the time until the last device has reconnected
+ */
 async function killOne(processes: PeerProcesses, echoes: readonly Echo[], rate: number): Promise<number> {
   const startMs = performance.now()
   let published = 0
@@ -125,7 +128,7 @@ async function killOne(processes: PeerProcesses, echoes: readonly Echo[], rate: 
   }
 }
 
-/** What one server's resident memory grows by when its devices subscribe. */
+/** Measures the growth of a server's resident memory per subscription. */
 export async function subscriptions(options: CellOptions): Promise<Outcome> {
   const { clients = 1, topics = 1 } = options
   const system = named(fleets, options.system)

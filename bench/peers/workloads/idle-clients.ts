@@ -1,4 +1,4 @@
-/** Clients of one server that say nothing: what each takes of its memory. */
+/** Measures a server's memory per idle client. */
 import { pause } from '../../processes.js'
 import { figuresOf, watchUse } from '../machine-use.js'
 import { cpuSecondsOf, residentMbOf } from '../peer-processes.js'
@@ -7,7 +7,7 @@ import { named, systems } from '../systems/index.js'
 import type { CellOptions, Outcome } from './workload.js'
 
 const [settleMs, calmMs] = [1_500, 3_000]
-/** So many log in at once. */
+/** Number of concurrent logins. */
 const atOnce = 100
 
 export async function idleClients(options: CellOptions): Promise<Outcome> {

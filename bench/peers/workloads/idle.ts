@@ -1,4 +1,4 @@
-/** What servers cost while nothing happens. */
+/** Measures the CPU use of idle servers. */
 import { pause } from '../../processes.js'
 import { figuresOf, watchUse } from '../machine-use.js'
 import { cpuSecondsOf } from '../peer-processes.js'

@@ -1,7 +1,7 @@
 /**
- * kill -9 of the middle server of a chain, or of its leader, under load. Clients are the products' own, which reconnect.
- * Where servers are joined by a broker, the middle server's broker is killed instead.
- * A silence is the longest time in which a client hears nothing from a publisher, around the kill and after it.
+ * Kills a chain's middle server, or its leader, under load. Clients use each system's own library, which reconnects. If
+ * the servers are linked through a broker, the middle server's broker is killed instead. A silence is a client's
+ * longest gap in one publisher's messages, from the kill onwards.
  */
 import { pause } from '../../processes.js'
 import { figuresOf, watchUse } from '../machine-use.js'
@@ -13,7 +13,7 @@ import type { CellOptions, Outcome } from './workload.js'
 
 const clientsPerServer = 4
 const [beforeMs, afterMs, drainMs] = [2_000, 9_000, 4_000]
-/** A silence may have begun so long before the kill. */
+/** A gap is counted from at most this long before the kill. */
 const slackMs = 50
 
 export async function kill(options: CellOptions): Promise<Outcome> {
@@ -89,12 +89,12 @@ export async function kill(options: CellOptions): Promise<Outcome> {
     const use = used()
     await pause(drainMs)
     const lost = (): number => sum(clients.map(({ seen }) => 2 * sent - seen[0].size - seen[1].size))
-    // What is only late must not count as lost.
+    // Wait for late messages, which must not count as lost.
     if (killsBroker) await drain(lost)
     const isMoved = ({ server }: { readonly server: number }): boolean => server === victim && !isUndisturbed
     const seenByAll = (k: 0 | 1): number =>
       [...clients[0]!.seen[k]].filter((seq) => clients.every(({ seen }) => seen[k].has(seq))).length
-    /** Undefined: some client had not come back a second before the end. */
+    /** The longest gap, or undefined if some client had not caught up a second before the end. */
     const longest = (those: typeof clients): number | undefined =>
       those.some(({ lastSeq }) => Math.min(...lastSeq) < sent - rate)
         ? undefined

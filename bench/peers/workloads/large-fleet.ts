@@ -50,7 +50,7 @@ export async function largeFleet(options: CellOptions): Promise<Outcome> {
         worstMs: mostOf(steady, 'worstMs'),
         backMs: total('offline') > 0 ? undefined : mostOf(ends, 'backMs'),
         ...{ lost: total('lost'), misplaced: total('misplaced'), doubled: total('doubled') },
-        // The root had one child, and its share of the devices.
+        // Subtract the expected losses: the killed root's one child link, and its share of the devices.
         otherLinksLost: linksLost - 1,
         otherDisconnections: total('disconnections') - count * Math.ceil(each / servers),
         residentMbAtEnd: processes.residentMb(),

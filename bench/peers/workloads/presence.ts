@@ -11,7 +11,7 @@ import { warmUpMsOf } from './steady-state.js'
 import type { CellOptions, Outcome } from './workload.js'
 
 const [loginsAtOnce, callsAtOnce] = [100, 1_000]
-/** All clients share one thread. If it falls behind, they must not take their servers for silent and leave. */
+/** All clients share one thread. A long heartbeat timeout stops them from disconnecting when it falls behind. */
 const limits = { silenceLimitMs: 30_000 }
 
 /** The sums of one phase over several rounds. */

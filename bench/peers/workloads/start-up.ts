@@ -1,4 +1,4 @@
-/** From starting a process to its listening, or to the first line that it prints. */
+/** Measures the time from spawning a process until it listens or prints its first line. */
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { jwpFile, pause } from '../../processes.js'
@@ -79,7 +79,7 @@ export async function startUp(options: CellOptions): Promise<Outcome> {
       processes.kill(k)
       await pause(100)
     }
-    // The share of others is not told: what a process that has ended by itself has used is not known.
+    // Unrelated CPU use is not reported, because the use of a process that has already exited is unknown.
     return {
       figures: {
         residentMb,

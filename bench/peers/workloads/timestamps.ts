@@ -1,4 +1,6 @@
-/** Numbers that are unique and rise. A mode: so many connections, each with so many requests outstanding. */
+/**
+ * Measures the rate of unique, increasing timestamps. Each mode is [connections, outstanding requests per connection].
+ */
 import { pause } from '../../processes.js'
 import { figuresOf, watchUse } from '../machine-use.js'
 import type { PeerProcesses } from '../peer-processes.js'
@@ -12,7 +14,7 @@ export const modes = [
   [50, 1],
   [50, 16],
 ] as const
-/** Latencies beyond this number are not kept. */
+/** Maximum number of samples recorded. */
 const mostKept = 3_000_000
 const patienceMs = 5_000
 
@@ -53,7 +55,7 @@ async function measureMode(
   })
   const askers: { readonly connection: ClockConnection; start(): void }[] = []
   for (let k = 0; k < connections; k++) {
-    /** When each outstanding request was made; a ring. */
+    /** A ring buffer with the start time of each outstanding request. */
     const askedMs = new Float64Array(outstanding)
     let head = 0
     let tail = 0

@@ -1,6 +1,6 @@
 /**
- * One publisher, many topics, and readers that each want some of them. Messages go round over all topics; the next
- * block leaves when so many deliveries have come as an older one makes.
+ * One publisher cycles through many topics, and each reader subscribes to some of them. A new block of messages is sent
+ * for each block's worth of deliveries.
  */
 import { pause } from '../../processes.js'
 import { bottleneck, figuresOf } from '../machine-use.js'
@@ -13,7 +13,7 @@ import { sum } from './warm-up.js'
 import type { CellOptions, Outcome } from './workload.js'
 
 const blocks = 8
-/** So many log in at once. */
+/** Number of concurrent logins. */
 const atOnce = 100
 const serverCount = 3
 const [warmUpPublisher, publisherNumber] = [0, 1]
@@ -112,7 +112,7 @@ async function connectAll(
   return readers
 }
 
-/** Subscriptions have reached every server when a message to each topic has come to all who want it. */
+/** Publishes probes until all their subscribers receive them, which shows that the subscriptions have propagated. */
 async function untilHeard(
   publisher: Connection,
   nameOf: (topic: number) => string,
@@ -122,7 +122,7 @@ async function untilHeard(
 ): Promise<void> {
   const end = performance.now() + warmUpMs
   const plain = template()
-  // Some topics tell for all: each reader's filters were taken at once.
+  // A sample of topics is enough, because each reader subscribed to all its filters at once.
   const some = Math.min(topicCount, 1_000)
   for (;;) {
     const before = heard()

@@ -1,11 +1,11 @@
-/** Who subscribes and publishes to what, in the rows with random traffic. Every message has exactly one receiver. */
+/** The subscriptions and publishers of the random-traffic workloads. Every message has exactly one receiver. */
 
 export interface Pattern {
   readonly qos: 0 | 1
   readonly isRetained?: boolean
   /** The filters of each client. */
   readonly filters: readonly (readonly string[])[]
-  /** The clients from the first up to this number publish. */
+  /** Number of clients that publish, counted from the first. */
   readonly publishers: number
   readonly topics: readonly string[]
   /** Client `k` publishes only to topic `k`. Otherwise each message goes to a random topic. */

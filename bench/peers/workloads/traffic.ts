@@ -11,7 +11,7 @@ const template = Buffer.from(text.replace('""', `"${'x'.repeat(100 - text.length
 const [seqAt, fromAt, sentAt] = [text.indexOf('seq') + 6, text.indexOf('from') + 7, text.indexOf('us') + 5]
 const [seqDigits, fromDigits, sentDigits] = [9, 5, 10]
 const paceMs = 2
-/** So many clients connect at a time. */
+/** Number of concurrent connection attempts. */
 const connectingAtOnce = 500
 /** A duplicate is recognised among this many latest messages. */
 const remembered = 2 ** 22
@@ -25,7 +25,7 @@ export class Traffic {
   readonly #devices: Device[]
   readonly #topics: Buffer[]
   readonly #isDelivered = new Uint8Array(remembered)
-  /** By sender: its last delivered message, and who got it. */
+  /** By sender, the last delivered sequence number; `#lastReceiver` has the client that received it. */
   readonly #lastSeq: Int32Array
   readonly #lastReceiver: Int32Array
   #doubled = 0
@@ -33,8 +33,9 @@ export class Traffic {
   #random = 1
 
   /**
-   * @param servers their ports
-   * @param first where several processes share a fleet: the number of its first client. Each then has its own address.
+   * @param servers the servers' ports
+   * @param first index of this process's first client, if several processes share a fleet. Each client then gets its
+   * own source address.
    */
   constructor(
     servers: readonly number[],
@@ -78,7 +79,7 @@ export class Traffic {
     await Promise.all(Array.from({ length: connectingAtOnce }, connectInTurn))
   }
 
-  /** Publishes so many messages per second, until the result is called. */
+  /** Publishes `rate` messages per second until the returned function is called. */
   pace(rate: number): () => void {
     const [startMs, before] = [performance.now(), this.sent]
     const due = (): number => before + Math.floor((rate * (performance.now() - startMs)) / 1_000)

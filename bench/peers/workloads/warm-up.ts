@@ -1,4 +1,4 @@
-/** Before anything counts: probes, until each reader has heard of each prober. */
+/** Before measuring, sends probe messages until every reader has received one from every probing client. */
 import { pause } from '../../processes.js'
 import { findKey, nowUs, payload, probe, publisherOf, seqOf, template } from '../payload.js'
 import type { Connection } from '../system.js'
@@ -8,14 +8,14 @@ const plain = template()
 
 export interface Reader {
   readonly connection: Connection
-  /** Numbers of the probers that it has heard of. */
+  /** Indexes of the probing clients whose probes this reader has received. */
   readonly probers: Set<number>
 }
 
-/** What a reader does with an activity: `found` is where its key stands, for `sentUsOf`. */
+/** Handles a received payload. `found` is the offset of its first key, for `sentUsOf`. */
 export type OnActivity = (publisher: number, seq: number, bytes: Buffer, found: number) => void
 
-/** @param probers how many there will be */
+/** @param probers the number of probing clients */
 export function listen(
   { connection, probers: heard }: Reader,
   probers: number,
@@ -31,7 +31,7 @@ export function listen(
   })
 }
 
-/** @throws Error when some reader never hears of some prober */
+/** @throws Error if some reader does not receive every client's probe in time */
 export async function warmUp(probers: readonly Connection[], readers: readonly Reader[]): Promise<void> {
   const end = performance.now() + patienceMs
   const isDeaf = ({ probers: heard }: Reader): boolean => heard.size < probers.length

@@ -1,4 +1,4 @@
-/** What one cell measures, and what it says afterwards. */
+/** The options and results of one workload run. */
 import type { PatternName } from './traffic-patterns.js'
 
 export interface CellOptions {
@@ -8,7 +8,7 @@ export interface CellOptions {
   readonly publishers?: number
   readonly clients?: number
   readonly seconds?: number
-  /** Load that runs before anything counts. */
+  /** How long the load runs before measuring starts. */
   readonly warmUpSeconds?: number
   readonly window?: number
   /** Messages per second. */
@@ -16,29 +16,29 @@ export interface CellOptions {
   readonly padBytes?: number
   readonly topics?: number
   readonly rooms?: number
-  /** Of each room. */
+  /** Number of members per room. */
   readonly members?: number
-  /** Readers want all topics, by a filter with a wildcard. */
+  /** Whether readers subscribe to all topics with a wildcard filter. */
   readonly hasWildcard?: boolean
-  /** Of the row with a killed server: nobody is killed, which shows what the silences of this machine are. */
+  /** For the kill workload: kill nothing, to measure this machine's baseline delivery gaps. */
   readonly isUndisturbed?: boolean
-  /** Of the same row: the server that orders messages is killed. */
+  /** For the kill workload: kill the server that orders messages. */
   readonly killsLeader?: boolean
   /** MQTT sessions end with their connections. */
   readonly isClean?: boolean
-  /** Who publishes to whom, in the rows with random traffic. */
+  /** The traffic pattern of the random-traffic workloads. */
   readonly pattern?: PatternName
   /** All clients connect to the last server, so the root has none. */
   readonly isAtLeaf?: boolean
   readonly cpuProfiles?: string
 }
 
-/** Numbers by name; undefined: it never came to that. */
+/** Measurements by name. A value is undefined if the measured event never happened. */
 export type Figures = Readonly<Record<string, number | undefined>>
 
 export interface Outcome {
   readonly figures: Figures
-  /** What was full. */
+  /** The resource that limited the result. */
   readonly bottleneck?: string
 }
 

@@ -1,8 +1,8 @@
 /**
- * The bundle: the whole program in one file, with what V8 made of it when `npm run build` made it (`../make-bundle.js`).
+ * Loads the bundle: the whole program in one file, plus its V8 code cache (see `../make-bundle.js`).
  *
- * In a checkout the compiler may have written since, or other packages may have been installed. Then `dist` runs, module by
- * module, until `npm run build` has made the bundle anew.
+ * In a checkout, recompiling or installing packages makes the bundle stale. `jwp` then runs the modules in `dist` until
+ * `npm run build` rebuilds it.
  */
 'use strict'
 
@@ -13,19 +13,22 @@ const vm = require('node:vm')
 
 const bundle = path.join(__dirname, '../bundle/jwp.cjs')
 
-/** To read what was compiled takes time, too: servers and clocks have a file without the other commands and the help. */
+/**
+ * Path of a command's V8 code cache. Servers and clocks have a smaller one, without other commands or help, which loads
+ * faster.
+ */
 exports.compiledFor = (command) =>
   path.join(
     __dirname,
     `../bundle/${command === 'server' || command === 'clock' ? 'service' : 'jwp'}.compiled`,
   )
 
-/** When the files that tell of a change were written (`../make-bundle.js`). */
+/** Records the modification times of the bundle's inputs (see `../make-bundle.js`). */
 const madeFrom = path.join(__dirname, '../bundle/made-from.json')
 
 /**
- * Whether it was made from what is here. To be younger is not enough: a copied checkout has the times of its copying. An
- * installed package has none of the files, and a bundle of the same version.
+ * Whether the bundle is up to date. Modification times must match exactly, because copying a checkout resets them in
+ * any order. Missing inputs are ignored: an installed package has none, and its bundle is always current.
  */
 exports.isBundleNew = () => {
   const text = read(madeFrom)
@@ -36,12 +39,12 @@ exports.isBundleNew = () => {
   })
 }
 
-/** Before anything that takes time to load. */
+/** Installs signal handlers. Call this before loading anything slow. */
 exports.watchSignalsEarly = (command) => {
   require('../bundle/early-signals.cjs').watchSignalsEarly(command)
 }
 
-/** As `require` would load it, but compiled already, if this is the Node that compiled it. */
+/** Loads the bundle as `require` would, but uses the code cache if it matches this Node version. */
 exports.loadBundle = (command) => {
   const script = new vm.Script(readFileSync(bundle, 'latin1'), {
     filename: bundle,
@@ -49,7 +52,7 @@ exports.loadBundle = (command) => {
   })
   const module = new Module(bundle)
   module.filename = bundle
-  // Files beside it ask for it by its name.
+  // The stub modules next to the bundle `require` it, and must get this instance.
   require.cache[bundle] = module
   const run = script.runInThisContext()
   run.call(module.exports, module.exports, Module.createRequire(bundle), module, bundle, path.dirname(bundle))
@@ -57,7 +60,7 @@ exports.loadBundle = (command) => {
   return { script, exports: module.exports }
 }
 
-/** `undefined`: there is no such file. */
+/** Returns the file's contents, or undefined if it cannot be read. */
 function read(file) {
   try {
     return readFileSync(file)

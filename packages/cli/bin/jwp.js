@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// CommonJS: to ask for Node's loader of ES modules costs a sixth of what a bare Node takes to start.
+// This file is CommonJS, because initialising the ES module loader adds a sixth to Node's start-up time.
 'use strict'
 
 const { isBundleNew, loadBundle, watchSignalsEarly } = require('./bundle.js')

@@ -1,6 +1,6 @@
 /**
- * All commands. A command's file loads flags and texts only; what it runs is imported when it runs, so that
- * `jwp server` does not pay for the demo.
+ * The table of all commands. A command's module holds only flags and help text, and imports its implementation lazily
+ * to keep start-up fast.
  */
 import type { Command } from '@oclif/core/command'
 import AccessCommand from './commands/access.js'

@@ -1,4 +1,4 @@
-// Parts of oclif rather than all of it: the rest would cost a fifth of the time in which a server starts.
+// Import only parts of oclif, because the rest would cost a fifth of a server's start-up time.
 import type { Command } from '@oclif/core/command'
 import { flush } from '@oclif/core/flush'
 import type * as Interfaces from '@oclif/core/interfaces'
@@ -15,11 +15,11 @@ import { guardOutput } from './run/output-guard.js'
 
 /** Runs one `jwp` command line. Failures are printed for people and set the exit code; nothing is thrown. */
 export async function main(argv: readonly string[]): Promise<void> {
-  // dist is what runs, always: oclif must not look for TypeScript sources.
+  // Only compiled code runs, so oclif must not look for TypeScript sources.
   settings.enableAutoTranspile = false
   const [id, ...words] = asFlags(argv)
   const table = await tableFor(id)
-  // Not earlier: with the first command, oclif loads the listener that the guard replaces.
+  // This must follow loading the commands, which is when oclif adds the listener that the guard replaces.
   guardOutput()
   const command = id !== undefined && Object.hasOwn(table.commands, id) ? table.commands[id] : undefined
   try {
@@ -40,7 +40,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   }
 }
 
-/** Commands, and the file and the name under which oclif finds them. */
+/** A command table, with the module and export name under which oclif finds it. */
 interface Table {
   readonly module: string
   readonly identifier: string
@@ -54,7 +54,7 @@ async function tableFor(id: string | undefined): Promise<Table> {
   return { module: 'command-table', identifier: 'COMMANDS', commands: COMMANDS }
 }
 
-/** `jwp help`, `jwp help server` and `jwp version`, as in other command lines. */
+/** Rewrites `jwp help`, `jwp help server` and `jwp version` to the equivalent flags. */
 function asFlags(argv: readonly string[]): string[] {
   const [first, second] = argv
   if (first === 'version') return ['--version']
@@ -62,10 +62,7 @@ function asFlags(argv: readonly string[]): string[] {
   return second === undefined || second.startsWith('-') ? ['--help'] : [second, '--help']
 }
 
-/**
- * Where oclif finds commands and help: beside this file. That is in `dist`, or in the bundle, which must not load `dist` as
- * well.
- */
+/** Points oclif at the commands and help next to this file, so that the bundle never loads `dist` as well. */
 function program({ module, identifier }: Table): Interfaces.LoadOptions {
   const about = createRequire(import.meta.url)('../package.json') as Interfaces.PJSON
   const file = (path: string): string => fileURLToPath(new URL(path, import.meta.url))

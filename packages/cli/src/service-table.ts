@@ -1,6 +1,6 @@
 /**
- * The commands that others wait for when they start, each in a table of its own. oclif reads the flags and texts of every
- * command that it is given, and to sort even two names it loads the collation of the locale: a sixth of a start.
+ * Single-command tables for `jwp server` and `jwp clock`, which must start quickly. oclif processes every command in a
+ * table, and sorting even two names loads the locale's collation, which costs a sixth of the start-up time.
  */
 import ClockCommand from './commands/clock.js'
 import ServerCommand from './commands/server.js'

@@ -1,9 +1,9 @@
-/** `jwp access` on a real server: whoever runs the server may change rules, and others may not. */
+/** `jwp access` on a real server: only a holder of the operator token may change rules. */
 import test from 'ava'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-test('rules are made, listed and withdrawn on the machine of the server, without a word about tokens', async (t) => {
+test('jwp access adds, lists and removes rules on a local server without being given a token', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)

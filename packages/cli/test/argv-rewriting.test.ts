@@ -8,7 +8,7 @@ const tree: KnownFlags = knownFlagsOf(COMMANDS['tree']!)
 
 const table: readonly [typed: string[], rewritten: string[], flags?: KnownFlags][] = [
   [[], []],
-  // The user's own lines.
+  // Typical command lines.
   [
     ['-lp', '3781', '-ms', 'aaa'],
     ['--lp=3781', '--ms=aaa'],
@@ -27,17 +27,17 @@ const table: readonly [typed: string[], rewritten: string[], flags?: KnownFlags]
   [['-ms='], ['--ms=']],
   [['-ms=a=b'], ['--ms=a=b']],
   [['-ms', ''], ['--ms=']],
-  // The long names of the layered design.
+  // Long single-dash names with underscores.
   [
     ['-time_before_reconnect', '10000', '-sync_interval', '5000', '-activity_check_interval', '50'],
     ['--time_before_reconnect=10000', '--sync_interval=5000', '--activity_check_interval=50'],
   ],
-  // Two dashes mean the same.
+  // Flags may also have two dashes.
   [
     ['--lp', '3781', '--max-children', '4'],
     ['--lp=3781', '--max-children=4'],
   ],
-  // A value is a value, whatever it looks like.
+  // The argument after a flag is its value, even if it looks like a flag.
   [
     ['-s', '-odd-secret', '-lp', '1'],
     ['--s=-odd-secret', '--lp=1'],
@@ -45,14 +45,14 @@ const table: readonly [typed: string[], rewritten: string[], flags?: KnownFlags]
   [['-s', '-lp'], ['--s=-lp']],
   [['-s', '--'], ['--s=--']],
   [['-ms', 'two\nlines'], ['--ms=two\nlines']],
-  // Flags without a value take none.
+  // Boolean flags do not consume the next argument.
   [
     ['-json', '-lp', '3781'],
     ['--json', '--lp=3781'],
   ],
-  // The last flag lacks its value: oclif says so.
+  // A missing value is left for oclif to report.
   [['-lp'], ['--lp']],
-  // Words that are no flags of jwp stay, and so does everything after a lone --.
+  // Unknown flags and positional arguments are unchanged, as is everything after a lone --.
   [
     ['-x', '-nonsense', '3', 'word', '-', '-5'],
     ['-x', '-nonsense', '3', 'word', '-', '-5'],
@@ -67,12 +67,12 @@ const table: readonly [typed: string[], rewritten: string[], flags?: KnownFlags]
 ]
 
 for (const [typed, rewritten, flags] of table) {
-  test(`jwp … ${JSON.stringify(typed)}`, (t) => {
+  test(`the arguments ${JSON.stringify(typed)} are rewritten for oclif`, (t) => {
     t.deepEqual(rewriteArgv(typed, flags ?? server), rewritten)
   })
 }
 
-test('rewriting twice changes nothing more', (t) => {
+test('rewriting arguments is idempotent', (t) => {
   for (const [typed, , flags] of table) {
     const once = rewriteArgv(typed, flags ?? server)
     t.deepEqual(rewriteArgv(once, flags ?? server), once)

@@ -1,4 +1,4 @@
-/** What operators are told when a server hangs, dies, is another one than they think, or is far away. */
+/** How operator commands handle a server that hangs, dies, is too old or is remote. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -31,7 +31,7 @@ test.serial('without TLS the token does not leave this machine', async (t) => {
   })
 })
 
-test('a server that hangs is given up, before its answer and within it', async (t) => {
+test('an operator request times out if the server hangs before or during its response', async (t) => {
   const place = await placeThat(t, ({ url }, response) => url === '/within' && response.write('{'))
   for (const path of ['/before', '/within'])
     await t.throwsAsync(askAsOperator(place, path, undefined, { silenceMs: 200 }), {
@@ -39,17 +39,17 @@ test('a server that hangs is given up, before its answer and within it', async (
     })
 })
 
-test('a change that was sent and not answered may have been made', async (t) => {
+test('the error for an unanswered change warns that it may still take effect', async (t) => {
   const place = await placeThat(t, ({ socket }) => socket.destroy())
   await t.throwsAsync(askAsOperator(place, '/users', {}), { message: /may still take effect/ })
 })
 
-test('a token that no header can carry is refused in words', (t) => {
+test('a token with characters that are invalid in an HTTP header gives a clear error', (t) => {
   const asked = { host: 'localhost', port: 1, token: '€', tls: undefined }
   t.throws(() => operatorPlace(asked, ''), { message: /invalid in an HTTP header/ })
 })
 
-test('the backup of a server that dies meanwhile leaves the one before as it was', async (t) => {
+test('a server that dies during a backup leaves the previous backup file intact', async (t) => {
   const place = await placeThat(t, ({ socket }, response) => response.write('half', () => socket.end()))
   const folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
@@ -64,13 +64,13 @@ test('the backup of a server that dies meanwhile leaves the one before as it was
 
 const login = { timestamp: '2030-01-01T00:00:00.000Z', server: 'a', event: 'login', message: 'in' }
 
-test('events that are alike in all but their number are each told, and once', (t) => {
+test('events that differ only in their id are each reported exactly once', (t) => {
   const news = new NewEvents()
   const told = ['a.1', 'a.2', 'a.1', 'a.2', 'b.1'].filter((eventId) => news.isNew({ ...login, eventId }))
   t.deepEqual(told, ['a.1', 'a.2', 'b.1'])
 })
 
-test('an older server in the network does not keep the others from telling their events', async (t) => {
+test("jwp events prints the other servers' events if one server is too old to report them", async (t) => {
   const old = await placeThat(t, (_request, response) => response.writeHead(404).end())
   const { host, port } = await placeThat(t, ({ url, socket }, response) => {
     const servers = [old.port, socket.localPort].map((at) => ({ name: 'a', place: `localhost:${at}` }))

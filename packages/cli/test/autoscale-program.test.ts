@@ -1,4 +1,4 @@
-/** What a server that starts another one hands on of its own command line. */
+/** Which of its flags a server forwards to the servers that it starts by autoscaling. */
 import test from 'ava'
 import { rewriteArgv } from '#dist/argv/argv-rewriting.js'
 import { knownFlagsOf } from '#dist/argv/known-flags.js'
@@ -14,7 +14,7 @@ function handedOn(line: string, dataFolder?: string): string[] {
   return [...flags]
 }
 
-test('flags of the network are handed on, those of one server are not', (t) => {
+test('an autoscaled server inherits cluster-wide flags, but not per-server ones', (t) => {
   const own =
     '-lp 3781 -rp 3780 -rh alpha -s aaa -ms bbb --name here --secret-file own.key --parent-secret-file a.key --end-when-idle 5s'
   const shared =
@@ -22,11 +22,11 @@ test('flags of the network are handed on, those of one server are not', (t) => {
   t.deepEqual(handedOn(`${own} ${shared}`), rewriteArgv(shared.split(' '), knownFlagsOf(COMMANDS['server']!)))
 })
 
-test('no secret gets into a list of processes', (t) => {
+test("an autoscaled server's command line contains no secrets", (t) => {
   t.deepEqual(handedOn('-ms=sss --s=-odd --lp=3781'), [])
 })
 
-test('a server that keeps its state on disk starts others that do, each in a folder of its own', (t) => {
+test('a server with --data gives each autoscaled server its own data folder', (t) => {
   t.deepEqual(handedOn('--data /var/lib/jwp --data-sync off', '/var/lib/jwp'), [
     '--data-sync=off',
     '--data=/var/lib/jwp-4000',

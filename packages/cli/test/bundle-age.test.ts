@@ -1,4 +1,4 @@
-/** jwp runs from its bundle only if that was made from what is here: otherwise it would run old code, and nobody would see. */
+/** jwp must use its bundle only while it is up to date, or it would silently run old code. */
 import test, { type ExecutionContext } from 'ava'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -10,7 +10,7 @@ const bin = fileURLToPath(new URL('../../bin', import.meta.url))
 const stamp = '../dist/tsconfig.tsbuildinfo'
 const writtenMs = 1_700_000_000_250
 
-/** A package whose bundle was made when the compiler had written at `writtenMs`. */
+/** Creates a package whose bundle was built from compiler output last modified at `writtenMs`. */
 function packageIn(t: ExecutionContext): {
   isBundleNew: () => boolean
   compile: (atMs: number) => void
@@ -33,17 +33,17 @@ function packageIn(t: ExecutionContext): {
   return { isBundleNew, compile, clean }
 }
 
-test('an installed package has nothing but its bundle', (t) => {
+test('the bundle of an installed package, which has no build stamps, is up to date', (t) => {
   t.true(packageIn(t).isBundleNew())
 })
 
-test('no bundle was made', (t) => {
+test('a missing bundle is not up to date', (t) => {
   const { isBundleNew, clean } = packageIn(t)
   clean()
   t.false(isBundleNew())
 })
 
-test('a checkout: until the compiler writes again', (t) => {
+test("a checkout's bundle is up to date until the compiler writes again", (t) => {
   const { isBundleNew, compile } = packageIn(t)
   compile(writtenMs)
   t.true(isBundleNew())
@@ -51,7 +51,7 @@ test('a checkout: until the compiler writes again', (t) => {
   t.false(isBundleNew())
 })
 
-test('what the compiler wrote earlier is something else, too: a copied checkout has other times', (t) => {
+test('a build stamp older than recorded, as in a copied checkout, also makes the bundle stale', (t) => {
   const { isBundleNew, compile } = packageIn(t)
   compile(writtenMs - 60_000)
   t.false(isBundleNew())

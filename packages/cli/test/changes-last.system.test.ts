@@ -1,11 +1,11 @@
-/** What operators have changed outlives the process and, in a backup, the network. */
+/** Operators' changes survive a restart, and a backup and restore. */
 import { join } from 'node:path'
 import test from 'ava'
 import { connect, register } from '@jwp/client'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-test('bans, secrets, the level and who changed them are there after a restart and after a restore', async (t) => {
+test('bans, passwords, the feature level and the audit log survive a restart and a restore', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, other, clock] = (await freePorts(3)) as [number, number, number]

@@ -1,11 +1,11 @@
-/** What a run may have besides servers and clients: drawn from the seed, always the same. */
+/** The optional features of a chaos run, which are chosen deterministically from the seed. */
 import test from 'ava'
 import fc from 'fast-check'
 import { chooseExtras } from '#dist/chaos/choose-extras.js'
 import { drawExtras, extras, withNeeds } from '#dist/chaos/extra.js'
 import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/chaos/regions.js'
 
-test('a seed always chooses the same; over some seeds each is there, and each is not', (t) => {
+test('a seed always selects the same extras, and each extra is on for some seeds and off for others', (t) => {
   const drawn = Array.from({ length: 40 }, (_, seed) => drawExtras(seed))
   t.deepEqual(
     drawn,
@@ -17,14 +17,14 @@ test('a seed always chooses the same; over some seeds each is there, and each is
   }
 })
 
-test('devices read topics, so there are topics', async (t) => {
+test('selecting an extra also selects the extras that it depends on', async (t) => {
   t.deepEqual(withNeeds(['devices']), ['topics', 'devices'])
   t.deepEqual(withNeeds(['tokens']), ['users', 'tokens'])
   t.deepEqual(withNeeds(['web']), ['web'])
   t.deepEqual(await chooseExtras(1, ['web', 'topics']), { extras: ['topics', 'web'], leftOut: [] })
 })
 
-test('every server stands in one region, no region is empty, and the way back is as long', (t) => {
+test('every server is in exactly one region, no region is empty, and latency is symmetric', (t) => {
   fc.assert(
     fc.property(fc.integer(), fc.integer({ min: 2, max: 20 }), (seed, count) => {
       const names = Array.from({ length: count }, (_, at) => `s${at}`)
@@ -43,7 +43,7 @@ test('every server stands in one region, no region is empty, and the way back is
   t.pass()
 })
 
-test('clients and clocks are near everybody, and without regions nobody is far', (t) => {
+test('latency is added only between servers in different regions, never for clients or clocks', (t) => {
   const regions = drawRegions(1, ['a', 'b'])
   t.true(oneWayMs(regions, 'a', 'b') > 0)
   t.is(oneWayMs(regions, 'client', 'a'), 0)

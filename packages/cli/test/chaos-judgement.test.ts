@@ -1,4 +1,4 @@
-/** What chaos promises and what it lets pass: told from what was done, never from what the servers say. */
+/** Which guarantees `jwp chaos` checks, decided from the injected faults rather than from the servers' reports. */
 import test from 'ava'
 import { auditDeliveries } from '#dist/demo/delivery-audit.js'
 import { SteadyPublisher } from '#dist/demo/steady-publisher.js'
@@ -25,14 +25,14 @@ const pause: Fault = { kind: 'pause', target, forMs: 1_500 }
 const cut: Fault = { kind: 'cut-off', target, way: 'both', forMs: 1_100 }
 const kill: Fault = { kind: 'kill', target, backAfterMs: 500 }
 
-test('one order is promised for kills, short pauses and short cuts', (t) => {
+test('chaos requires total order through kills, short pauses and short partitions', (t) => {
   t.is(whyOrderIsFree([struck(kill, 0, 9_000), struck(kill, 100, 500)]), undefined)
   t.is(whyOrderIsFree([struck(pause, 0, 1_500)]), undefined)
   t.is(whyOrderIsFree([struck(cut, 0, 1_100)]), undefined)
   t.is(whyOrderIsFree([struck({ kind: 'clock', how: 'kill', forMs: 3_000 }, 0, 3_000)]), undefined)
 })
 
-test('it is not for longer ones, nor for short ones that follow each other, nor for a death during a partition', (t) => {
+test('chaos waives total order for long or overlapping partitions, and for a kill during a partition', (t) => {
   t.is(whyOrderIsFree([struck(pause, 0, 1_600)]), 'partitioned for too long')
   t.is(whyOrderIsFree([struck(cut, 0, 1_200)]), 'partitioned for too long')
   t.is(whyOrderIsFree([struck(cut, 0, 1_100), struck(pause, 900, 1_700)]), 'partitioned for too long')
@@ -40,7 +40,7 @@ test('it is not for longer ones, nor for short ones that follow each other, nor 
   t.is(whyOrderIsFree([struck(pause, 0, 0, 'it is down'), struck(kill, 0, 500)]), undefined)
 })
 
-test('a machine that is too busy leaves what one order is promised for, as a pause would', (t) => {
+test('CPU starvation suspends the total-order check as a pause would', (t) => {
   t.is(whyOrderIsFree([], [{ fromMs: 0, toMs: 1_500 }]), undefined)
   t.is(whyOrderIsFree([], [{ fromMs: 0, toMs: 1_600 }]), busyMachine)
   const two = (gapMs: number) => [
@@ -54,13 +54,13 @@ test('a machine that is too busy leaves what one order is promised for, as a pau
   t.is(whyOrderIsFree([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 500 }]), busyMachine, 'an election')
 })
 
-test('disks that come back together keep the order, those that straggle may not', (t) => {
+test('after a blackout, total order is required only if the servers restart close together', (t) => {
   const blackout: Fault = { kind: 'blackout', backAfterMs: 1_000 }
   t.is(whyOrderIsFree([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_800 }]), undefined)
   t.regex(whyOrderIsFree([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_900 }])!, /too far apart/)
 })
 
-test('what was sent while the order was free is judged for all but the one order', (t) => {
+test('messages exempt from total order are still checked for per-publisher order', (t) => {
   const publisher = new SteadyPublisher('p', 1, () => Promise.resolve())
   const other = new SteadyPublisher('q', 1, () => Promise.resolve())
   const free = new FreeOrder([publisher, other])
@@ -78,7 +78,7 @@ test('what was sent while the order was free is judged for all but the one order
   t.regex(auditDeliveries(notes, swapped, () => false).examples[0]!, /y received p\/1 out of publisher order/)
 })
 
-test('a range is free from what was not acknowledged at its beginning to what was sent at its end', (t) => {
+test('an order exemption for a round in which nothing was sent covers no messages', (t) => {
   const sent: (() => void)[] = []
   const publisher = new SteadyPublisher('p', 10, () => new Promise<void>((resolve) => sent.push(resolve)))
   const free = new FreeOrder([publisher])
@@ -88,7 +88,7 @@ test('a range is free from what was not acknowledged at its beginning to what wa
   t.true(free.isPromised({ publisher: 'unknown', number: 1 }))
 })
 
-test('who hears whom in each shape of a cut', (t) => {
+test('each kind of partition blocks the right senders and receivers', (t) => {
   const off = cutOff('a', 'both')
   t.deepEqual([off('a', 'b'), off('b', 'a'), off('client', 'a'), off('b', 'c')], [true, true, true, false])
   const deaf = cutOff('a', 'deaf')
@@ -104,7 +104,7 @@ test('who hears whom in each shape of a cut', (t) => {
   t.deepEqual([clients('client', 'a'), clients('a', 'client'), clients('b', 'a')], [true, true, false])
 })
 
-test('a board tells every relay what passes, by who dials, until the last cut is over', (t) => {
+test('relays block traffic by source address until each partition is removed', (t) => {
   const board = new CutBoard()
   let flowFor: (from: string) => Flow = () => ({ toTarget: true, fromTarget: true })
   const relay = { setFlow: (told: typeof flowFor) => void (flowFor = told) } as unknown as Relay
@@ -120,7 +120,7 @@ test('a board tells every relay what passes, by who dials, until the last cut is
   t.deepEqual(flowFor('127.0.0.1'), { toTarget: true, fromTarget: true })
 })
 
-test('moves are read from the logs, other lines are passed over', (t) => {
+test('topology changes and stalls are read from server logs, and other lines are ignored', (t) => {
   const book = new EventBook()
   const beforeMs = performance.now()
   book.read('a', '{"event":"orphaned","parent":"b"}', false)
@@ -138,7 +138,7 @@ test('moves are read from the logs, other lines are passed over', (t) => {
   t.deepEqual(book.stalls, { count: 1, longestMs: 600 })
 })
 
-test('median and 99th percentile', (t) => {
+test('medianAndP99 handles empty, small and large samples', (t) => {
   t.deepEqual(medianAndP99([]), { median: 0, p99: 0 })
   t.deepEqual(medianAndP99([3, 1, 2]), { median: 2, p99: 3 })
   const hundred = Array.from({ length: 100 }, (_, at) => at + 1)

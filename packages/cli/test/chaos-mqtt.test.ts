@@ -1,4 +1,4 @@
-/** The judge of MQTT clients in a chaos run. */
+/** The checker for MQTT deliveries in a chaos run. */
 import test from 'ava'
 import { judgeMqtt, type MqttNotes } from '#dist/chaos/mqtt/mqtt-promise.js'
 
@@ -12,14 +12,14 @@ function judged([from, to]: readonly [1 | 2, 1 | 2], numbers: readonly number[],
   return judgeMqtt(clients, () => hasOneOrder)
 }
 
-test('a duplicate is a flaw only if both ends use QoS 2', (t) => {
+test('an MQTT duplicate is a violation only if both ends use QoS 2', (t) => {
   t.like(judged([2, 2], [1, 2, 3]), { due: 6, delivered: 6, examples: [] })
   t.like(judged([2, 2], [1, 2, 1, 3]), { twice: 1, repeated: 0 })
   t.like(judged([1, 2], [1, 2, 1, 3]), { twice: 0, repeated: 1, outOfOrder: 0 })
   t.like(judged([2, 1], [1, 2, 1, 3]), { twice: 0, repeated: 1, outOfOrder: 0 })
 })
 
-test('loss and reordering are flaws wherever total order holds; an invented message always is', (t) => {
+test('MQTT loss and reordering are violations while total order holds, and a message that was never sent always is', (t) => {
   t.like(judged([1, 1], [3, 1]), { lost: 1, outOfOrder: 1, excused: 0 })
   t.like(judged([2, 2], [3, 1, 4], false), { lost: 0, outOfOrder: 0, excused: 2, unasked: 1 })
 })

@@ -1,4 +1,4 @@
-/** Two faults of one round may meet: a process is killed while it starts again. */
+/** Two faults in one round can overlap, so that a process is killed while it restarts. */
 import test, { type ExecutionContext } from 'ava'
 import { RelayedProcess } from '#dist/chaos/relayed-process.js'
 import { eventually, freePort, Relay } from '@jwp/transport'
@@ -13,7 +13,7 @@ async function behindRelay(t: ExecutionContext): Promise<{ process: RelayedProce
   return { process, ends }
 }
 
-test('a process that is killed while it starts has not failed, one that ends by itself has', async (t) => {
+test('a process killed during start-up is not a failure, but one that exits by itself is', async (t) => {
   const { process, ends } = await behindRelay(t)
   const starting = process.start({ label: 'the clock', argv: ['clock', '-lp', String(await freePort())] })
   await process.kill()

@@ -1,4 +1,4 @@
-/** What readers of topics and devices are owed: a judge that has no idea of how servers do it. */
+/** The black-box checkers for topic subscribers and devices in a chaos run. */
 import test from 'ava'
 import {
   judgeReading,
@@ -11,7 +11,7 @@ import { isMeant } from '#dist/chaos/readers/topic-filter.js'
 import { mayRepeatFrom } from '#dist/chaos/readers/what-may-repeat.js'
 import { timestampFaults } from '#dist/chaos/timestamp-promise.js'
 
-test('filters mean what docs/build/topics.md says', (t) => {
+test('the chaos checker matches filters as docs/build/topics.md specifies', (t) => {
   const meant: readonly [filter: string, topics: string, others: string][] = [
     ['team/red', 'team/red', 'team/red/chat Team/red team'],
     ['team/+', 'team/red team/blue', 'team team/red/chat'],
@@ -26,10 +26,10 @@ test('filters mean what docs/build/topics.md says', (t) => {
   }
 })
 
-/** Odd numbers are about `odd`, even ones about `even`. */
+/** Odd message numbers go to the topic `odd`, and even ones to `even`. */
 const topicOf = (number: number): string => (number % 2 === 1 ? 'odd' : 'even')
 
-/** `p1 q2`: what came, publisher by letter, a millisecond each. */
+/** Parses deliveries such as `p1 q2` (publisher letter, message number), received one millisecond apart. */
 const visit = (text: string, mayRepeatFromMs = Infinity): Visit => ({
   mayRepeatFromMs,
   received: text.split(' ').map((word, atMs) => {
@@ -52,7 +52,7 @@ function judge(filter: string, ...visits: Visit[]): Partial<ReadingResult> {
   return Object.fromEntries(Object.entries(flaws).filter(([, count]) => count > 0))
 }
 
-test('a reader gets what its filter means, all of it, once, in order, and nothing else', (t) => {
+test('the topic checker detects lost, duplicated, reordered and unmatched messages', (t) => {
   t.deepEqual(judge('odd', visit('p1 q1 p3')), {})
   t.deepEqual(judge('odd', visit('p1 p3')), { lost: 1 })
   t.deepEqual(judge('odd', visit('p1 q1 q1 p3')), { twice: 1 })
@@ -61,7 +61,7 @@ test('a reader gets what its filter means, all of it, once, in order, and nothin
   t.deepEqual(judge('odd', visit('p1 q1 p2 p3')), { unasked: 1 })
 })
 
-test('a device has it all after several visits; what had just come when it left may come again', (t) => {
+test("the topic checker spans a device's connections, and allows redelivery only of its last messages before leaving", (t) => {
   t.deepEqual(judge('odd', visit('p1'), visit('q1 p3')), {})
   t.deepEqual(judge('odd', visit('p1'), visit('p3')), { lost: 1 })
   t.deepEqual(judge('odd', visit('p1 q1'), visit('q1 p3')), { twice: 1 }, 'it had said farewell')
@@ -70,7 +70,7 @@ test('a device has it all after several visits; what had just come when it left 
   t.deepEqual(judge('odd', visit('p1 q1 q1', 1), visit('p3')), { twice: 1 }, 'within one visit nothing may')
 })
 
-test('nothing comes again after a farewell, a little after a sudden end, and more if faults struck', (t) => {
+test('no redelivery is allowed after a graceful close, a little after an abrupt one, and more after a fault', (t) => {
   const left = { leftMs: 10_000, backMs: 12_000 }
   t.is(mayRepeatFrom({ ...left, isAbrupt: false }, []), Infinity)
   t.is(mayRepeatFrom({ ...left, isAbrupt: true }, []), 9_000)
@@ -79,7 +79,7 @@ test('nothing comes again after a farewell, a little after a sudden end, and mor
   t.is(mayRepeatFrom({ ...left, isAbrupt: false }, [{ fromMs: 1_000, toMs: 2_000 }]), Infinity)
 })
 
-test('timestamps rise along the one order, and are the same for everybody', (t) => {
+test('the timestamp checker requires increasing timestamps that agree between clients', (t) => {
   const heard = (name: string, text: string) => ({
     name,
     received: text.split(' ').map((word) => {

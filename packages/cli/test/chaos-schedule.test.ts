@@ -1,4 +1,4 @@
-/** What chaos draws from a seed: always the same, fair, and within what was asked for. */
+/** The fault schedule that `jwp chaos` generates from a seed is deterministic and respects the options. */
 import test from 'ava'
 import fc from 'fast-check'
 import { drawSchedule, type ScheduleOptions } from '#dist/chaos/draw-schedule.js'
@@ -17,12 +17,12 @@ const options: ScheduleOptions = {
 const faultsOf = (changed: Partial<ScheduleOptions>): Fault[] =>
   drawSchedule({ ...options, ...changed }).rounds.flatMap(({ strikes }) => strikes.map(({ fault }) => fault))
 
-test('the same seed draws the same schedule, another seed another', (t) => {
+test('the same seed gives the same fault schedule, and another seed a different one', (t) => {
   t.deepEqual(drawSchedule(options), drawSchedule(options))
   t.notDeepEqual(drawSchedule(options), drawSchedule({ ...options, seed: 2 }))
 })
 
-test('every tree has one root and hangs together, every round lies in the time and comes after the one before', (t) => {
+test('every schedule has a connected tree, and non-overlapping rounds that start within the run', (t) => {
   fc.assert(
     fc.property(fc.integer({ min: 1 }), fc.integer({ min: 2, max: 60 }), (seed, servers) => {
       const { names, parents, rounds } = drawSchedule({ ...options, seed, servers, seconds: 60 })
@@ -39,7 +39,7 @@ test('every tree has one root and hangs together, every round lies in the time a
   t.pass()
 })
 
-test('no server ends in a round with a long partition', (t) => {
+test('no server is killed or restarted in a round with a long partition', (t) => {
   for (let seed = 1; seed <= 200; seed++) {
     for (const { strikes } of drawSchedule({ ...options, seed }).rounds) {
       const faults = strikes.map(({ fault }) => fault)
@@ -49,7 +49,7 @@ test('no server ends in a round with a long partition', (t) => {
   }
 })
 
-test('only the families that were asked for strike, and every kind of fault comes up', (t) => {
+test('a schedule uses only the requested fault families, and every kind of fault occurs', (t) => {
   const pauses = faultsOf({ families: ['pause'] })
   t.true(pauses.length > 20)
   t.true(pauses.every(({ kind }) => kind === 'pause'))
@@ -68,11 +68,11 @@ test('only the families that were asked for strike, and every kind of fault come
   ])
 })
 
-test('all are killed at once only if there are disks', (t) => {
+test('a schedule without --data has no blackout', (t) => {
   for (let seed = 1; seed <= 50; seed++) t.false(faultsOf({ seed }).some(({ kind }) => kind === 'blackout'))
 })
 
-test('with several clocks the leader, others and their etcd are struck; nothing else is drawn differently', (t) => {
+test('with replicated clocks, clock faults target the leader, other clocks and etcd, and other faults are unchanged', (t) => {
   const clocks = faultsOf({ families: ['clock'], hasSeveralClocks: true }).flatMap((fault) =>
     fault.kind === 'clock' ? [fault.whom] : [],
   )
@@ -84,7 +84,7 @@ test('with several clocks the leader, others and their etcd are struck; nothing 
   t.deepEqual(faultsOf({ families: ['kill', 'cut'], hasSeveralClocks: true }), others)
 })
 
-test('faults are told in words', (t) => {
+test("describeFault names a fault's action, target and duration", (t) => {
   t.is(
     describeFault({ kind: 'kill', target: { role: 'root' }, backAfterMs: 730 }, 'a'),
     'kill -9 the root (a), back after 0.73 s',

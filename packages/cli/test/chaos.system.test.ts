@@ -1,9 +1,9 @@
-/** Chaos as it is run by hand, for a short while and with fixed seeds: real processes, all kinds of faults. */
+/** Short runs of `jwp chaos` with fixed seeds and real processes. */
 import test from 'ava'
 import type { ChaosReport } from '#dist/chaos/chaos-report.js'
 import { runJwp } from './support/run-jwp.js'
 
-test.serial('a tree of five and all kinds of faults: every promise holds', async (t) => {
+test.serial('jwp chaos finds no violation with five servers and all default fault families', async (t) => {
   t.timeout(900_000)
   const ended = await runJwp([
     'chaos',
@@ -31,7 +31,7 @@ test.serial('a tree of five and all kinds of faults: every promise holds', async
 })
 
 test.serial(
-  'clocks over etcd, topics, devices, pages, far lines, tokens and MQTT: every promise holds',
+  'jwp chaos finds no violation with etcd clocks, topics, devices, WebSockets, high latency, tokens and MQTT',
   async (t) => {
     t.timeout(900_000)
     const few = ['--seed', '3', '--seconds', '5', '--servers', '3', '--clients', '4', '--rate', '60']

@@ -3,7 +3,7 @@ import test, { type ExecutionContext } from 'ava'
 import { freePorts, waitUntil } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-/** A session with one server; gives its port too. */
+/** Starts a session with one server, and returns it with the server's port. */
 async function oneServer(t: ExecutionContext): Promise<[JwpSession, number]> {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
@@ -25,7 +25,7 @@ const linesOf = (text: string): Line[] =>
     .map((line) => JSON.parse(line) as Line)
 
 test.serial(
-  'C2: no -u is anonymous, -u alone registers and shows the secret once, both log in',
+  'C2: jwp client is anonymous without -u, registers with -u alone and prints the password once, and logs in with -u and -s',
   async (t) => {
     const [jwp, port] = await oneServer(t)
     const nameless = await jwp.run(`client -rp ${port}`, {}, '{"text":"hello"}\n')
@@ -65,26 +65,29 @@ test.serial(
   },
 )
 
-test.serial('no process there, and a process there that is no server', async (t) => {
-  const jwp = new JwpSession()
-  t.teardown(() => jwp.close())
-  const [unused, clock] = await freePorts(2)
-  const alone = await jwp.run(`client -rp ${unused}`)
-  t.is(alone.exitCode, 5)
-  t.regex(alone.stderr, /^error: no server is listening at localhost:\d+\ntry: .*jwp server -lp/)
-  await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
-  const misled = await jwp.run(`client -rp ${clock}`)
-  t.is(misled.exitCode, 4)
-  t.regex(misled.stderr, /^error: .*a clock answers GET_TIME only\ntry: pass a server's port/)
-  const drawn = await jwp.run(`tree localhost:${clock} -s x`)
-  t.is(drawn.exitCode, 5)
-  t.regex(
-    drawn.stderr,
-    /^error: localhost:\d+ is a clock, not a JWP server\ntry: jwp tree <host:port> with the address/,
-  )
-  const [port] = await freePorts(1)
-  await jwp.startUntil(`server -lp ${port} -rp ${clock} -s x`, /is a clock; servers listen at other ports/)
-})
+test.serial(
+  'commands explain a port where nothing listens, and a port that belongs to a clock',
+  async (t) => {
+    const jwp = new JwpSession()
+    t.teardown(() => jwp.close())
+    const [unused, clock] = await freePorts(2)
+    const alone = await jwp.run(`client -rp ${unused}`)
+    t.is(alone.exitCode, 5)
+    t.regex(alone.stderr, /^error: no server is listening at localhost:\d+\ntry: .*jwp server -lp/)
+    await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
+    const misled = await jwp.run(`client -rp ${clock}`)
+    t.is(misled.exitCode, 4)
+    t.regex(misled.stderr, /^error: .*a clock answers GET_TIME only\ntry: pass a server's port/)
+    const drawn = await jwp.run(`tree localhost:${clock} -s x`)
+    t.is(drawn.exitCode, 5)
+    t.regex(
+      drawn.stderr,
+      /^error: localhost:\d+ is a clock, not a JWP server\ntry: jwp tree <host:port> with the address/,
+    )
+    const [port] = await freePorts(1)
+    await jwp.startUntil(`server -lp ${port} -rp ${clock} -s x`, /is a clock; servers listen at other ports/)
+  },
+)
 
 test.serial('a long input is published whole and in order, and a listener gets it', async (t) => {
   const [jwp, port] = await oneServer(t)
@@ -107,7 +110,7 @@ test.serial('a long input is published whole and in order, and a listener gets i
 })
 
 test.serial(
-  'a line that is not a JSON object is named, the others go out, and the exit code tells',
+  'jwp client reports a line that is not a JSON object, publishes the others and exits with 1',
   async (t) => {
     const [jwp, port] = await oneServer(t)
     const mixed = await jwp.run(`client -rp ${port}`, {}, 'nonsense\n\n{"a":1}\n[2]\n')

@@ -12,7 +12,7 @@ const files = ['', 'docs/'].flatMap((folder) =>
     .map((name) => folder + name),
 )
 
-/** Each `jwp …` of the code for shells, up to where something else begins: a pipe, a comment, the next command. */
+/** Extracts each `jwp …` command from the shell code blocks, up to a pipe, a comment or the next command. */
 function commandsIn(markdown: string): string[][] {
   const blocks = [...markdown.matchAll(/^```sh\n([^]*?)^```$/gm)].map(([, code]) => code!)
   return blocks.flatMap((code) => {
@@ -26,7 +26,7 @@ function commandsIn(markdown: string): string[][] {
   })
 }
 
-/** What is wrong with it; undefined: nothing. */
+/** Returns why a command line is invalid, or undefined if it is valid. */
 function faultOf([name = '', ...words]: readonly string[]): string | undefined {
   if (!Object.hasOwn(COMMANDS, name)) return `there is no "jwp ${name}"`
   const known = knownFlagsOf(COMMANDS[name]!)
@@ -47,7 +47,7 @@ for (const file of files) {
     })
 }
 
-test('the lab sheets have commands, and a wrong one is noticed', (t) => {
+test('the check of documented commands covers the lab sheets, and detects unknown commands and flags', (t) => {
   t.true(files.some((file) => /^docs\/course\/1/.test(file)))
   const markdown = "```sh\nA=b npx jwp sub 'x #' -rp 1 --josn >a # jwp b\nls | jwp pubb x\njwp tree &\n```"
   t.deepEqual(commandsIn(markdown).map(faultOf), [

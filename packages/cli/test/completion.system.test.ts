@@ -1,4 +1,4 @@
-/** What a shell offers after `jwp`, asked in a real bash. */
+/** Shell completion for `jwp`, tested in a real bash. */
 import { execFileSync } from 'node:child_process'
 import test from 'ava'
 import { runJwp } from './support/run-jwp.js'
@@ -22,7 +22,7 @@ test('bash completes commands, flags and choices', async (t) => {
   t.deepEqual(offered('jwp', 'server', '--data', ''), [], 'files, which bash knows itself')
 })
 
-test('other shells get scripts of their own, and no others do', async (t) => {
+test('jwp completion supports zsh and fish, and rejects other shells', async (t) => {
   t.regex((await runJwp(['completion', 'zsh'])).stdout, /bashcompinit/)
   t.regex(
     (await runJwp(['completion', 'fish'])).stdout,

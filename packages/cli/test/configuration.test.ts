@@ -190,7 +190,7 @@ test('an invalid or incomplete variable stops the start', async (t) => {
   t.regex(await failureOf({ env: { JWP_TLS_CERT: 'a' } }), /--tls-cert \(JWP_TLS_CERT\) requires --tls-key/)
 })
 
-test('a switch that is off needs nothing, and leaves its settings valid', async (t) => {
+test('a disabled switch does not require other options, and its dependent settings stay valid', async (t) => {
   await t.notThrowsAsync(load({ file: 'set-aside: false\nautoscale: false\nautoscale-max: 3' }))
 })
 

@@ -1,11 +1,11 @@
-/** Folders of servers and clocks that are damaged, as people meet them: words, and one command that goes on. */
+/** Damaged data folders of servers and clocks give a clear error and a way to recover. */
 import test from 'ava'
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-test('data that is gone: words and exit code 1; with --set-aside the server joins as new', async (t) => {
+test('a missing database file gives an error and exit code 1, and with --set-aside the server joins as new', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [first, second] = await freePorts(2)
@@ -34,7 +34,7 @@ test('data that is gone: words and exit code 1; with --set-aside the server join
   t.is(aside().length, 1)
 })
 
-test('a clock whose file is missing where one has been says so, and begins anew; an emptied one is refused', async (t) => {
+test('a clock warns and starts afresh if its file has vanished, and refuses to start if it is empty', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port] = await freePorts(1)

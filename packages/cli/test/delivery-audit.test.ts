@@ -6,7 +6,7 @@ import {
   type ReceiverNotes,
 } from '#dist/demo/delivery-audit.js'
 
-/** `"p1 q1 p2"`: what a receiver got, publisher by letter. */
+/** Parses deliveries such as `"p1 q1 p2"` (publisher letter, message number). */
 function receiver(name: string, text: string): ReceiverNotes {
   const received = text.split(' ').map((word) => ({ publisher: word[0]!, number: Number(word.slice(1)) }))
   return { name, received }
@@ -19,7 +19,7 @@ function publisher(name: string, acknowledged: number[], sent = acknowledged.len
 const p = publisher('p', [1, 2, 3])
 const q = publisher('q', [1, 2])
 
-test('one order everywhere, nothing missing, is flawless', (t) => {
+test('the audit passes if all receivers get every message in the same order', (t) => {
   const result = auditDeliveries([p, q], [receiver('x', 'p1 q1 p2 q2 p3'), receiver('y', 'p1 q1 p2 q2 p3')])
   t.deepEqual(result, {
     sent: 5,
@@ -41,14 +41,14 @@ test('an acknowledged message is lost once per receiver that lacks it', (t) => {
   t.false(isFlawless(result))
 })
 
-test('a message that was not acknowledged may arrive or not; it shows in the count', (t) => {
+test('the audit counts an unacknowledged message separately, and never as lost', (t) => {
   const result = auditDeliveries([publisher('p', [1], 2)], [receiver('x', 'p1 p2'), receiver('y', 'p1')])
   t.is(result.lost, 0)
   t.is(result.unacknowledged, 1)
   t.false(isFlawless(result))
 })
 
-test('a second receipt counts as twice and not as out of order', (t) => {
+test('the audit counts a repeated delivery as a duplicate, not as out of order', (t) => {
   const result = auditDeliveries(
     [p, q],
     [receiver('x', 'p1 q1 p2 p1 q2 p3'), receiver('y', 'p1 q1 p2 q2 p3')],

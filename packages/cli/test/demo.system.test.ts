@@ -1,10 +1,10 @@
-/** The demo as it is run by `npm run demo`: all of it, on real processes. */
+/** The complete demo, as `npm run demo` runs it, with real processes. */
 import test from 'ava'
 import { drawReport, isSuccess, type DemoReport } from '#dist/demo/demo-report.js'
 import { plain } from '#dist/terminal/palette.js'
 import { runJwp } from './support/run-jwp.js'
 
-test('three kills, and every message accounted for', async (t) => {
+test('jwp demo kills three servers and accounts for every message', async (t) => {
   t.timeout(900_000)
   const ended = await runJwp(['demo', '--json', '--rate', '200'])
   t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
@@ -54,7 +54,7 @@ const flawless: DemoReport = {
   durationMs: 12_345,
 }
 
-test('the table of a run without a flaw', (t) => {
+test('the report of a successful demo is a table that fits 80 columns', (t) => {
   t.true(isSuccess(flawless))
   t.deepEqual(drawReport(flawless, plain), [
     'killed with SIGKILL (measured)',
@@ -81,20 +81,20 @@ test('the table of a run without a flaw', (t) => {
 })
 
 for (const flaw of ['lost', 'twice', 'outOfOrder', 'unacknowledged'] as const) {
-  test(`one message ${flaw} is a broken promise`, (t) => {
+  test(`the demo fails if the audit counts one message as ${flaw}`, (t) => {
     const flawed = { ...flawless, audit: { ...flawless.audit, [flaw]: 1 } }
     t.false(isSuccess(flawed))
     t.regex(drawReport(flawed, plain).at(-1)!, /A guarantee was violated/)
   })
 }
 
-test('a tree that has not healed at the end is a broken promise', (t) => {
+test('the demo fails if the tree has not healed at the end', (t) => {
   const flawed = { ...flawless, isHealed: false }
   t.false(isSuccess(flawed))
   t.regex(drawReport(flawed, plain).join('\n'), /one tree at the end +no/)
 })
 
-test('a tree that healed later than the demo waits is no broken promise', (t) => {
+test('the demo succeeds if the tree heals only after a measurement has timed out', (t) => {
   const slow = { ...flawless, kills: [{ ...flawless.kills[0]!, wholeAfterMs: undefined }] }
   t.true(isSuccess(slow))
   t.regex(drawReport(slow, plain)[2]!, /timed out/)

@@ -1,4 +1,4 @@
-/** The screen of `jwp top`, from what servers tell twice. */
+/** The screen of `jwp top`, computed from two polls of the servers. */
 import test from 'ava'
 import { asClientId, asServerId, type ServerStatus } from '@jwp/protocol'
 import { plain } from '#dist/terminal/palette.js'
@@ -16,7 +16,7 @@ interface Sketch {
   readonly report?: Partial<Load['report']>
 }
 
-/** As far as the screen looks at it. */
+/** Builds a load report with only the fields that the screen uses. */
 function load(
   status: ServerStatus,
   { atMs, in: activitiesIn = 0, out = 0, cpuMs = 0, report }: Sketch,
@@ -64,7 +64,7 @@ const now = look(
   ),
 )
 
-test('what has happened between two looks, the busiest first', (t) => {
+test('jwp top shows the rates between two polls, busiest first', (t) => {
   t.deepEqual(drawLoad(networkLoad(before, now), 'o', { columns: 80, rows: 40, palette: plain }), [
     '2 servers · 32 clients · 205 messages/s in, 12.0k out',
     'log: 1,200 entries, 0B, retained by the retention policy',
@@ -83,7 +83,7 @@ test('what has happened between two looks, the busiest first', (t) => {
   ])
 })
 
-test('keys sort by the column that begins with them', (t) => {
+test('each sort key of jwp top sorts by its column', (t) => {
   const drawn = (key: 's' | 'c' | 'p'): string[] =>
     drawLoad(networkLoad(before, now), key, { columns: 80, rows: 40, palette: plain }).slice(4, 6)
   t.deepEqual(
@@ -104,7 +104,7 @@ test('keys sort by the column that begins with them', (t) => {
   t.is(sortKeyOf('in'), undefined)
 })
 
-test('what does not fit is cut at the right and counted at the end of the longest table', (t) => {
+test('jwp top truncates wide lines, and counts the rows omitted from the longest table', (t) => {
   const servers = Array.from({ length: 30 }, (_, k) => {
     const each = { ...child, id: asServerId(`s${k}#1`), name: `a server with a long name ${k}` }
     return load(each as ServerStatus, { atMs: 3_000, report: { busy: topics(1) } })
@@ -117,7 +117,7 @@ test('what does not fit is cut at the right and counted at the end of the longes
   t.regex(lines.join('\n'), /^team\/red/m)
 })
 
-test('what keeps the log has a name: a server that lags, or a reader who is offline', (t) => {
+test('jwp top names the lagging server or offline subscriber that the log is retained for', (t) => {
   const line = (hold: Load['report']['hold']): string => {
     const held = load(root, { atMs: 3_000, report: { hold } })
     const lagging = load({ ...child, log: { ...child.log, applied: 200 } }, { atMs: 3_000 })
@@ -134,14 +134,14 @@ test('what keeps the log has a name: a server that lags, or a reader who is offl
   )
 })
 
-test('servers that are silent are named, also when all are', (t) => {
+test('jwp top lists unreachable servers, even if none is reachable', (t) => {
   const silent = { loads: new Map(), silent: [silentServer('b', 'connection refused')] }
   const lines = drawLoad(networkLoad(before, silent), 'o', { columns: 80, rows: 40, palette: plain })
   t.is(lines[1], 'no server reachable')
   t.true(lines.includes('localhost:3702 is unreachable: connection refused'))
 })
 
-test('amounts take five characters at most', (t) => {
+test('short() formats any amount in at most five characters', (t) => {
   const amounts = [0, 0.04, 3.14, 9.96, 950, 999.6, 1_234, 9_996, 12_345, 99_960, 123_456, 4_560_000, 7.2e10]
   t.deepEqual(amounts.map(short), [
     '0',

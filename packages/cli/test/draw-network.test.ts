@@ -14,7 +14,7 @@ const whole = {
   silent: [],
 }
 
-test('a whole tree, children by port below their parent', (t) => {
+test('jwp tree draws children below their parent, sorted by port', (t) => {
   t.deepEqual(drawNetwork(whole, plain), [
     '4 servers · 3 clients · epoch 3 · clock localhost:3779 · jwp 0.1.0, protocol 1',
     'a        localhost:3701  root   2 clients  log 1,200  jwp 0.1.0  ok',
@@ -27,7 +27,7 @@ test('a whole tree, children by port below their parent', (t) => {
   t.false(isWhole(whole, 5))
 })
 
-test('names are left out when they say nothing but the address', (t) => {
+test('jwp tree omits server names that equal the address', (t) => {
   const view = {
     servers: [status('a', { role: 'root', name: 'localhost:3701', clock: 'clock' })],
     silent: [],
@@ -38,7 +38,7 @@ test('names are left out when they say nothing but the address', (t) => {
   ])
 })
 
-test('orphans stand beside the root, with what waits in them', (t) => {
+test('jwp tree draws orphans at the top level, with their pending count', (t) => {
   const view = {
     servers: [
       status('a', { role: 'root', clock: 'hybrid' }),
@@ -56,7 +56,7 @@ test('orphans stand beside the root, with what waits in them', (t) => {
   t.false(isWhole(view))
 })
 
-test('a silent server is drawn below the parent that names it', (t) => {
+test('jwp tree draws an unreachable server below the parent that lists it', (t) => {
   const view = {
     servers: [status('a', { role: 'root', children: 'bc', clock: 'clock' }), status('b', { parents: 'a' })],
     silent: [silentServer('c', 'connection refused')],
@@ -70,7 +70,7 @@ test('a silent server is drawn below the parent that names it', (t) => {
   t.false(isWhole(view))
 })
 
-test('statuses from two moments that look like a ring are drawn once each', (t) => {
+test('jwp tree draws each server once if inconsistent statuses form a cycle', (t) => {
   const view = { servers: [status('a', { parents: 'b' }), status('b', { parents: 'a' })], silent: [] }
   const lines = drawNetwork(view, plain)
   t.is(lines.length, 3)
@@ -78,7 +78,7 @@ test('statuses from two moments that look like a ring are drawn once each', (t) 
   t.false(isWhole(view))
 })
 
-test('a child whose parent does not know it yet, or whose ancestry ends elsewhere, is not whole', (t) => {
+test("a tree is not whole if a parent does not list its child, or a child's ancestry ends at another root", (t) => {
   const root = status('a', { role: 'root', children: 'b', clock: 'clock' })
   t.true(isWhole({ servers: [root, status('b', { parents: 'a' })], silent: [] }))
   t.false(isWhole({ servers: [{ ...root, children: [] }, status('b', { parents: 'a' })], silent: [] }))
@@ -86,7 +86,7 @@ test('a child whose parent does not know it yet, or whose ancestry ends elsewher
   t.false(isWhole({ servers: [root, stale], silent: [] }))
 })
 
-test('what others call themselves, their clock and their version cannot steer the terminal', (t) => {
+test('jwp tree escapes control characters in server names, hosts and versions', (t) => {
   const evil = '\u001b[2J\u202e\u200bx'
   const root = status('a', { role: 'root', children: 'bc', clock: 'clock', name: evil })
   const view = {

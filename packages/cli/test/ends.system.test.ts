@@ -1,4 +1,4 @@
-/** How processes end: asked at any moment, more than once, by a terminal that is gone, or with nowhere to write. */
+/** How commands exit on early or repeated signals, a closed terminal, or unwritable output. */
 import test, { type ExecutionContext } from 'ava'
 import { spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -14,7 +14,7 @@ const session = (t: ExecutionContext): JwpSession => {
 
 const supportFile = (name: string): string => new URL(`support/${name}`, import.meta.url).href
 
-test('SIGTERM while a command is still being loaded: nothing has begun, exit code 0', async (t) => {
+test('SIGTERM while a command is still loading gives exit code 0', async (t) => {
   const [port] = await freePorts(1)
   for (const line of [`server -lp ${port}`, `clock -lp ${port}`, 'up', `client -rp ${port}`]) {
     const ended = await runJwp(line.split(' '), {
@@ -24,7 +24,7 @@ test('SIGTERM while a command is still being loaded: nothing has begun, exit cod
   }
 })
 
-test('SIGTERM again and again: the server still ends in order, with exit code 0', async (t) => {
+test('a server shuts down gracefully with exit code 0 despite repeated SIGTERMs', async (t) => {
   const jwp = session(t)
   const [port] = await freePorts(1)
   const server = await jwp.startUntil(`server -lp ${port}`, /became root/)
@@ -52,7 +52,7 @@ test('SIGHUP never ends a server or a clock', async (t) => {
   }
 })
 
-test('SIGHUP ends jwp up, with all that it has started, and jwp client, in order', async (t) => {
+test('SIGHUP gracefully stops jwp client, and jwp up with all its processes', async (t) => {
   const jwp = session(t)
   const base = await freePortRange(3)
   const up = await jwp.startUntil(
@@ -70,7 +70,7 @@ test('SIGHUP ends jwp up, with all that it has started, and jwp client, in order
   t.is((ended.stdout.match(/left the cluster gracefully/g) ?? []).length, 2)
 })
 
-/** Everything that it prints meets a full disk. */
+/** Runs a command with its stdout redirected to /dev/full. */
 function onFullDisk(argv: readonly string[], environment: Readonly<Record<string, string>>) {
   const script = fileURLToPath(new URL('../../bin/jwp.js', import.meta.url))
   const child = spawn('sh', ['-c', 'exec "$0" "$@" > /dev/full', process.execPath, script, ...argv], {
@@ -85,7 +85,7 @@ function onFullDisk(argv: readonly string[], environment: Readonly<Record<string
   return { child, ended }
 }
 
-test('standard output on a full disk: words, exit code 1, no stack trace', async (t) => {
+test('stdout on a full disk gives an error message and exit code 1, without a stack trace', async (t) => {
   const jwp = session(t)
   const [port] = await freePorts(1)
   await jwp.startUntil(`server -lp ${port} -ms aaa`, /became root/)
@@ -103,7 +103,7 @@ test('standard output on a full disk: words, exit code 1, no stack trace', async
   }
 })
 
-test('a user without an account and without a home can do everything that needs none', async (t) => {
+test('commands run under a uid that has no account and no home folder', async (t) => {
   const jwp = session(t)
   const [port, clockPort] = await freePorts(2)
   const environment = { NODE_OPTIONS: `--import=${supportFile('no-account.js')}`, HOME: '', SHELL: '' }

@@ -1,4 +1,4 @@
-/** Every failure that a user can cause ends with one sentence, advice, and the documented number. */
+/** Every user error gives a one-line message, advice and the documented exit code. */
 import test from 'ava'
 import { COMMANDS } from '#dist/command-table.js'
 import { runJwp } from './support/run-jwp.js'
@@ -57,7 +57,7 @@ const table: readonly {
   { typed: 'clock --lease 1s', exitCode: 2, says: /--peers/, advises: /--help/ },
   { typed: 'clock --peers http://a --lease 50ms', exitCode: 2, says: /200 to 60000 ms/, advises: /--help/ },
   { typed: 'clock --data here --file there', exitCode: 2, says: /--data/, advises: /jwp clock --help/ },
-  // What belongs to one server cannot be said to all that it starts.
+  // `jwp up` does not accept per-server flags.
   { typed: 'up --name x', exitCode: 2, says: /Nonexistent flag: --name/, advises: /jwp up --help/ },
   {
     typed: 'up --max-clients 1 --autoscale --autoscale-command x',
@@ -121,7 +121,7 @@ const table: readonly {
 ]
 
 for (const { typed, exitCode, says, advises } of table) {
-  test(`jwp ${typed}`, async (t) => {
+  test(`jwp ${typed} fails with a message and advice`, async (t) => {
     const ended = await runJwp(typed.split(' '))
     t.is(ended.exitCode, exitCode)
     t.is(ended.stdout, '')
@@ -144,7 +144,7 @@ for (const command of Object.keys(COMMANDS)) {
   })
 }
 
-test('an autoscale command that would do nothing is refused', async (t) => {
+test('a blank --autoscale-command is rejected', async (t) => {
   const ended = await runJwp([
     'server',
     '-lp',
@@ -159,13 +159,13 @@ test('an autoscale command that would do nothing is refused', async (t) => {
   t.regex(ended.stderr, /^error: --autoscale-command: a command is required\ntry: jwp server --help\n$/)
 })
 
-test('what a secret file stands for does not depend on where --help sorts it', async (t) => {
+test('the help of each secret-file flag names the flag that it replaces', async (t) => {
   const { stdout } = await runJwp(['server', '--help'])
   t.regex(stdout, /--parent-secret-file=<file>\s+Read -s from/)
   t.regex(stdout, /--secret-file=<file>\s+Read -ms from/)
 })
 
-test('jwp help, jwp help COMMAND and jwp version are what they are elsewhere', async (t) => {
+test('jwp help, jwp help COMMAND and jwp version work like --help and --version', async (t) => {
   const [help, ofServer, version] = await Promise.all([
     runJwp(['help']),
     runJwp(['help', 'server']),

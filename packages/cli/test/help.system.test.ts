@@ -24,7 +24,7 @@ for (const [command, columns] of [...Object.keys(COMMANDS), ''].flatMap((name) =
   })
 }
 
-test('flags stand in groups, in our order, with default and variable at the end of their texts', async (t) => {
+test('--help lists flags in ordered groups, each followed by its default and variable', async (t) => {
   const help = await helpAt(120, 'server')
   const headlines = [...help.matchAll(/^([A-Z ]*FLAGS|DESCRIPTION|EXAMPLES)$/gm)].map(([line]) => line)
   t.deepEqual(headlines, [
@@ -46,7 +46,7 @@ test('flags stand in groups, in our order, with default and variable at the end 
   t.regex(help, /^ {2}-lp=<port> +Port .*\(required;\s+env: JWP_LP\)/m)
 })
 
-test('jwp --help begins with what is needed first', async (t) => {
+test('jwp --help lists the commands for running a cluster first', async (t) => {
   const commands = [...(await helpAt(80)).matchAll(/^ {2}(\w+) {2,}[A-Z]/gm)].map(([, command]) => command)
   t.deepEqual(commands, Object.keys(COMMANDS))
   t.regex(await helpAt(80), /^RUN A CLUSTER\n {2}up [^]*^MONITOR\n {2}tree /m)

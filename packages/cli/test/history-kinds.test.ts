@@ -4,7 +4,7 @@ import { moment } from '#dist/options/moment-kind.js'
 
 process.env['TZ'] = 'Asia/Tokyo'
 
-test('a limit whose unit is in doubt is refused', (t) => {
+test('a retention limit with an ambiguous unit is rejected', (t) => {
   t.is(policyAge.read('30d'), 2_592_000_000)
   for (const age of ['30', '3600', '1.5', '1m', '-1d', ''])
     t.throws(() => policyAge.read(age), { message: /with a unit/ }, age)
@@ -13,7 +13,7 @@ test('a limit whose unit is in doubt is refused', (t) => {
     t.throws(() => policyBytes.read(bytes), { message: /with a unit/ }, bytes)
 })
 
-test('a bound is a cursor, an existing date or an age with a unit', (t) => {
+test('a history page bound is a cursor, a valid date or an age with a unit', (t) => {
   t.is(pageBound.read('c1a.2b-3c\r'), 'c1a.2b-3c')
   for (const text of ['2024-01-02', '2024-01-02 00:00', '2024-01-01T15:00+0000', '2024-01-01 16:00:00,0+01'])
     t.is(pageBound.read(text), Date.UTC(2024, 0, 1, 15), text)

@@ -15,7 +15,7 @@ const { isBundleNew } = createRequire(import.meta.url)('../../bin/bundle.js') as
   isBundleNew: () => boolean
 }
 
-/** The addresses of files, in the order in which they were loaded, until the server listened. */
+/** Returns the URLs of the files loaded before the server listened, in load order. */
 async function loadedBy(t: ExecutionContext, program: readonly string[]): Promise<string[]> {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
@@ -37,7 +37,7 @@ async function loadedBy(t: ExecutionContext, program: readonly string[]): Promis
 const needless =
   /\/(packages\/(simulator|client)|cli\/dist\/(chaos|demo|sim|tree|up|client)|etcd|node_modules\/(lmdb|prom-client|fs-native-extensions|typescript|log-update))\//
 
-test('module by module: no other program, no disk, no figures', async (t) => {
+test('run from dist, jwp server loads no other command, LMDB or metrics library before it listens', async (t) => {
   const start = `import(${JSON.stringify(new URL('../../dist/start.js', import.meta.url).href)})`
   const files = await loadedBy(t, ['-e', `${start}.then(({ start }) => start(process.argv.slice(1)))`, '--'])
   t.true(files.some((file) => file.includes('/packages/server/dist/shell/')))
@@ -50,7 +50,7 @@ test('module by module: no other program, no disk, no figures', async (t) => {
 // The bundle is out of date when only the compiler has run; `npm run build` makes it.
 const withBundle = isBundleNew() ? test : test.skip
 
-withBundle('from the bundle: it, and what is left outside on purpose', async (t) => {
+withBundle('run from the bundle, jwp server loads nothing from dist and no bundled dependency', async (t) => {
   const files = await loadedBy(t, [script])
   t.true(files.some((file) => file.endsWith('/packages/cli/bundle/service-table.cjs')))
   t.deepEqual(
@@ -66,7 +66,7 @@ withBundle('from the bundle: it, and what is left outside on purpose', async (t)
 })
 
 for (const command of ['server', '--help'])
-  withBundle(`V8 takes what the build has compiled for jwp ${command}`, (t) => {
+  withBundle(`V8 accepts the code cache built for jwp ${command}`, (t) => {
     const asked = `require(process.argv[1]).loadBundle('${command}').script.cachedDataRejected`
     t.is(
       execFileSync(process.execPath, ['-p', `String(${asked})`, beside('../../bin/bundle.js')], {

@@ -16,7 +16,7 @@ test('a loss is reported for a day, with its cause and a remedy', (t) => {
   ])
 })
 
-test('kinds and causes of a newer server are shown too', (t) => {
+test('jwp doctor shows unknown loss kinds and causes from a newer server', (t) => {
   const [{ what } = { what: '' }] = found({ kind: 'constructor', cause: 'new', count: 2, agoMs: 0 })
   t.is(what, 'a lost 2 messages, most recently just now: new')
 })

@@ -6,12 +6,12 @@ import { COMMANDS } from '#dist/command-table.js'
 
 const page = fileURLToPath(import.meta.resolve('#dist/man/jwp.1'))
 
-test('the manual page has every command, and nothing that a reader of such pages complains about', (t) => {
+test("the manual page lists every command, and passes mandoc's lint", (t) => {
   const text = execFileSync('mandoc', ['-T', 'ascii', page], { encoding: 'utf8' }).replaceAll(/.\x08/g, '')
   for (const command of Object.keys(COMMANDS)) t.true(text.includes(`   jwp ${command}\n`), command)
   t.regex(text, /--retention-age=<time>/)
   const { stdout } = spawnSync('mandoc', ['-T', 'lint', '-W', 'warning', page], { encoding: 'utf8' })
-  // It has no date: the same sources make the same page.
+  // The page has no date on purpose, so that builds are reproducible.
   t.deepEqual(
     stdout.split('\n').filter((line) => line !== '' && !line.includes('missing date')),
     [],

@@ -1,4 +1,4 @@
-/** Programs of other people that open browsers, as they behave. */
+/** `openBrowser` with stand-ins for the system's opener, such as xdg-open. */
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -7,7 +7,7 @@ import { eventually } from '@jwp/transport'
 import { openBrowser } from '#dist/dashboard/open-browser.js'
 
 test.serial(
-  'an opener that becomes the browser is not waited for; one that fails, or is not there, is noticed',
+  'openBrowser does not wait for an opener that keeps running, and detects a failing or missing one',
   async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-opener-'))
     const path = process.env['PATH']

@@ -1,4 +1,4 @@
-/** `jwp events` and `jwp drain` on real servers: what operators see of them. */
+/** Operator commands such as `jwp events`, and their token, on real servers. */
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
@@ -7,7 +7,7 @@ import test from 'ava'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-test('events are told as JSON in a pipe, also those of servers that join later, and to operators only', async (t) => {
+test('jwp events prints JSON in a pipe, follows servers that join later, and requires the operator token', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [alpha, beta, clock] = await freePorts(3)
@@ -34,7 +34,7 @@ test('events are told as JSON in a pipe, also those of servers that join later, 
   t.deepEqual([guessed.exitCode, guessed.stdout], [4, ''])
 })
 
-test('events go on when their server is started again, with another token', async (t) => {
+test('jwp events keeps following a server that restarts with a new token', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)
@@ -47,7 +47,7 @@ test('events go on when their server is started again, with another token', asyn
   await t.notThrowsAsync(jwp.until(following, /became-root[^]*became-root/))
 })
 
-test('a token that is replaced ends all that it has opened, and no pipe is opened again', async (t) => {
+test('replacing the operator token closes the streams opened with it, and SIGHUP does not reread a named pipe', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)

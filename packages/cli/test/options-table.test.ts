@@ -26,7 +26,7 @@ const options = Object.values(COMMANDS).flatMap(({ flags }) =>
   Object.values(flags).flatMap((flag) => optionOf(flag) ?? []),
 )
 
-/** Amounts in prose, such as `10 minutes` and `256 MiB`, without their space and in our units. */
+/** Converts amounts in prose, such as `10 minutes` and `256 MiB`, to flag syntax. */
 const asTyped = (words: string): string => words.replace(/minutes?/, 'min').replace(/[\s`]/g, '')
 
 test('a default that the docs name beside a flag is the default that the flag has', (t) => {

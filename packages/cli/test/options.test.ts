@@ -1,4 +1,4 @@
-/** Every flag is made from one entry in a list of options; what people read and what is checked comes from there. */
+/** Every flag is generated from an option definition, which supplies both its help and its validation. */
 import test from 'ava'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
 import {
@@ -27,7 +27,7 @@ test('every flag of every command is made from an option, and has its name', (t)
   )
 })
 
-/** Each once, though several commands may have it. */
+/** The distinct options, because several commands may share one. */
 const once = [...new Map(flags.map((each) => [each.option, each])).values()]
 
 for (const { command, option } of once) {
@@ -60,7 +60,7 @@ const ofLibraries = {
 }
 
 for (const [name, list] of Object.entries(ofLibraries)) {
-  test(`amounts in ${name} tell what more and less of them costs`, (t) => {
+  test(`numeric options in ${name} document the effect of raising and lowering them`, (t) => {
     for (const option of Object.values<Option>(list)) {
       const isAmount = option.kind.unit !== undefined
       t.is(option.raise !== undefined && option.lower !== undefined, isAmount, option.flag)

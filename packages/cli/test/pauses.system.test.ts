@@ -1,7 +1,7 @@
 /**
- * SIGSTOP and SIGCONT on real processes: a server that wakes up suspects itself before its neighbours. A pause below
- * the silence limit (1 s) moves no server; a longer one moves the servers below the paused one, once, and its end
- * moves no other.
+ * SIGSTOP and SIGCONT on real processes. A pause shorter than the heartbeat timeout (1 s) moves no server. A longer one
+ * moves the paused server's children once. On resuming, a server attributes the silence to its own stall, so no other
+ * server moves.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
@@ -9,14 +9,14 @@ import { eventually } from '@jwp/transport'
 import { isFlawless } from '#dist/demo/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 
-/** Silence limit less one heartbeat, and some more for a busy machine: a pause that took longer proves nothing. */
+/** The heartbeat timeout minus one heartbeat and a margin. A pause that overran this on a busy machine is retried. */
 const unnoticedMs = 720
 
 for (const [name, role] of [
   ['a', 'the root'],
   ['b', 'an inner server'],
 ]) {
-  test.serial(`${role} stands still for 0.6 s, and no server moves`, async (t) => {
+  test.serial(`pausing ${role} for 0.6 s moves no server`, async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
     await six.talk('c', 'd', 'e', 'f')
@@ -39,7 +39,7 @@ for (const [name, role] of [
 }
 
 test.serial(
-  'an inner server stands still for 3 s: its child moves once, and its waking moves no other',
+  'pausing an inner server for 3 s moves its child once, and resuming it moves no other server',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
@@ -63,7 +63,7 @@ test.serial(
 )
 
 test.serial(
-  'the root stands still for 3 s: its children find another, and its waking moves no other',
+  'pausing the root for 3 s makes its children elect a new one, and resuming it moves no other server',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
@@ -73,8 +73,8 @@ test.serial(
     paused.pause()
     const orphaned = (): string[] => six.book.orphanedBetween(fromMs, performance.now(), 'a').sort()
     await eventually('its children find it dead', () => orphaned().length >= 2)
-    // On a busy machine an election takes longer than the rest of the three seconds.
-    // The other one takes the first server that would have it: the new root, or d, e or f if they answer sooner.
+    // On a busy machine the election outlasts the three seconds. The loser attaches to the first server that accepts
+    // it: the new root, or d, e or f.
     await eventually('one of them leads the other one', async () => {
       const [aboveB, aboveC] = await six.rootsOf('b', 'c')
       return aboveB === aboveC && (aboveB === 'b' || aboveB === 'c')

@@ -1,4 +1,4 @@
-/** `jwp` as people run it: real processes on free ports, a keyring of their own. */
+/** Runs `jwp` as real processes, on free ports and with a private keyring. */
 import test, { type ExecutionContext } from 'ava'
 import { createServer } from 'node:net'
 import { freePortRange, freePorts } from '@jwp/transport'
@@ -10,31 +10,34 @@ const session = (t: ExecutionContext): JwpSession => {
   return made
 }
 
-test.serial("the user's own lines: a clock, a server, and one that joins it without a secret", async (t) => {
-  const jwp = session(t)
-  const [clock, first, second] = await freePorts(3)
-  await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
-  await jwp.startUntil(`server -lp ${first} -ms aaa --clock localhost:${clock}`, /became root/)
-  await jwp.startUntil(`server -lp ${second} -rp ${first} -ms bbb`, /attached to/)
+test.serial(
+  'a second local server joins the first without being given its secret, and jwp tree shows both',
+  async (t) => {
+    const jwp = session(t)
+    const [clock, first, second] = await freePorts(3)
+    await jwp.startUntil(`clock -lp ${clock}`, /listening on port/)
+    await jwp.startUntil(`server -lp ${first} -ms aaa --clock localhost:${clock}`, /became root/)
+    await jwp.startUntil(`server -lp ${second} -rp ${first} -ms bbb`, /attached to/)
 
-  const tree = await jwp.run('tree')
-  t.is(tree.exitCode, 0)
-  const lines = tree.stdout.trimEnd().split('\n')
-  t.is(lines.length, 3)
-  t.regex(lines[0]!, /^2 servers · 0 clients · epoch 1 · clock localhost:/)
-  t.regex(lines[1]!, new RegExp(`^localhost:${first} +root `))
-  t.regex(lines[2]!, new RegExp(`^└─ localhost:${second} +child `))
+    const tree = await jwp.run('tree')
+    t.is(tree.exitCode, 0)
+    const lines = tree.stdout.trimEnd().split('\n')
+    t.is(lines.length, 3)
+    t.regex(lines[0]!, /^2 servers · 0 clients · epoch 1 · clock localhost:/)
+    t.regex(lines[1]!, new RegExp(`^localhost:${first} +root `))
+    t.regex(lines[2]!, new RegExp(`^└─ localhost:${second} +child `))
 
-  const json = await jwp.run(`tree ${second} -s bbb -json`)
-  t.is(
-    (JSON.parse(json.stdout) as { servers: unknown[] }).servers.length,
-    2,
-    'the secret of one opens the way to all',
-  )
-  t.notRegex(json.stdout, /"secret"|aaa|bbb/)
-})
+    const json = await jwp.run(`tree ${second} -s bbb -json`)
+    t.is(
+      (JSON.parse(json.stdout) as { servers: unknown[] }).servers.length,
+      2,
+      'the secret of one opens the way to all',
+    )
+    t.notRegex(json.stdout, /"secret"|aaa|bbb/)
+  },
+)
 
-test.serial('a server joins another that is only being started', async (t) => {
+test.serial('a server joins a parent that is still starting', async (t) => {
   const jwp = session(t)
   const [first, second] = await freePorts(2)
   const joining = jwp.startUntil(`server -lp ${second} -rp ${first}`, /attached to/)
@@ -42,7 +45,7 @@ test.serial('a server joins another that is only being started', async (t) => {
   await t.notThrowsAsync(joining)
 })
 
-test.serial('SIGTERM and SIGINT: the server leaves in order and the exit code is 0', async (t) => {
+test.serial('a server shuts down gracefully with exit code 0 on SIGTERM and SIGINT', async (t) => {
   const jwp = session(t)
   for (const signal of ['SIGTERM', 'SIGINT'] as const) {
     const [port] = await freePorts(1)
@@ -69,7 +72,7 @@ test.serial('secrets in the environment work as flags do', async (t) => {
   t.pass()
 })
 
-test.serial('a port in use, for server and clock', async (t) => {
+test.serial('a server or clock whose port is in use exits with code 3 and advice', async (t) => {
   const jwp = session(t)
   const holder = createServer()
   await new Promise<void>((resolve) => holder.listen(0, resolve))
@@ -84,42 +87,45 @@ test.serial('a port in use, for server and clock', async (t) => {
   }
 })
 
-test.serial('a name that is taken, an unknown host, a secret that is missing across machines', async (t) => {
-  const jwp = session(t)
-  const [first, second] = await freePorts(2)
-  await jwp.startUntil(`server -lp ${first} -ms aaa --name alpha`, /became root/)
-  const table = [
-    {
-      line: `server -lp ${second} -rp ${first} --name alpha --silence-limit 1s`,
-      exitCode: 4,
-      says: /name alpha is in use/,
-      advises: /another --name/,
-    },
-    {
-      line: `server -lp ${second} -rh 192.0.2.1 -rp ${first}`,
-      exitCode: 2,
-      says: /requires its secret/,
-      advises: /-s <secret>/,
-    },
-    { line: `tree ${first} -s wrong`, exitCode: 4, says: /wrong secret/, advises: /-s/ },
-    {
-      line: `tree ${second}`,
-      exitCode: 5,
-      says: /no server of this user is running/,
-      advises: /-s <secret>/,
-    },
-  ]
-  for (const { line, exitCode, says, advises } of table) {
-    const ended = await jwp.run(line)
-    t.is(ended.exitCode, exitCode, line)
-    t.regex(ended.stderr, says, line)
-    t.regex(ended.stderr, /^try: /m, line)
-    t.regex(ended.stderr.slice(ended.stderr.indexOf('try: ')), advises, line)
-    t.notRegex(ended.stderr, /\n +at /, line)
-  }
-})
+test.serial(
+  'a taken name, an unknown host and a missing or wrong secret each give an error and advice',
+  async (t) => {
+    const jwp = session(t)
+    const [first, second] = await freePorts(2)
+    await jwp.startUntil(`server -lp ${first} -ms aaa --name alpha`, /became root/)
+    const table = [
+      {
+        line: `server -lp ${second} -rp ${first} --name alpha --silence-limit 1s`,
+        exitCode: 4,
+        says: /name alpha is in use/,
+        advises: /another --name/,
+      },
+      {
+        line: `server -lp ${second} -rh 192.0.2.1 -rp ${first}`,
+        exitCode: 2,
+        says: /requires its secret/,
+        advises: /-s <secret>/,
+      },
+      { line: `tree ${first} -s wrong`, exitCode: 4, says: /wrong secret/, advises: /-s/ },
+      {
+        line: `tree ${second}`,
+        exitCode: 5,
+        says: /no server of this user is running/,
+        advises: /-s <secret>/,
+      },
+    ]
+    for (const { line, exitCode, says, advises } of table) {
+      const ended = await jwp.run(line)
+      t.is(ended.exitCode, exitCode, line)
+      t.regex(ended.stderr, says, line)
+      t.regex(ended.stderr, /^try: /m, line)
+      t.regex(ended.stderr.slice(ended.stderr.indexOf('try: ')), advises, line)
+      t.notRegex(ended.stderr, /\n +at /, line)
+    }
+  },
+)
 
-test.serial('jwp up ends everything in order on Ctrl-C', async (t) => {
+test.serial('jwp up stops all its processes gracefully on Ctrl-C', async (t) => {
   const jwp = session(t)
   const base = await freePortRange(4)
   const up = await jwp.startUntil(
@@ -167,7 +173,7 @@ test.serial('no process outlives a jwp up that was killed', async (t) => {
   t.pass('even the port of the clock is free again')
 })
 
-test.serial('jwp up: a port in use ends all processes with the number of that failure', async (t) => {
+test.serial('jwp up stops all its processes and exits with code 3 if a port is in use', async (t) => {
   const jwp = session(t)
   const base = await freePortRange(4)
   await jwp.startUntil(`server -lp ${base + 2}`, /became root/)

@@ -14,7 +14,7 @@ test('a quota is reported from 80%, where it is fullest', (t) => {
   )
 })
 
-test('a server with half the memory is named', (t) => {
+test('jwp doctor reports a server with at most half the quota memory of another', (t) => {
   t.deepEqual(found(server('a', 0, 1_000), server('b', 0, 501)), [])
   t.regex(found(server('a', 0, 1_000), server('b', 0, 100))[0]!, /^b has 10% of the quota memory of a/)
 })

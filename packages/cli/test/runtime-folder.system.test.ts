@@ -1,4 +1,4 @@
-/** Folders that cannot be used: the runtime folder is a convenience, a data folder is not. */
+/** Unusable folders: a server runs without its runtime folder, but not without its data folder. */
 import test, { type ExecutionContext } from 'ava'
 import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,10 +13,10 @@ const session = (t: ExecutionContext): JwpSession => {
 
 const warnings = (text: string): number => (text.match(/cannot use the runtime directory/g) ?? []).length
 
-test('without a runtime folder servers run, join and end in order, and say so once', async (t) => {
+test('without a runtime folder, servers warn once, and still run, join and stop gracefully', async (t) => {
   const jwp = session(t)
   writeFileSync(join(jwp.folder, 'file'), '')
-  // Node's own way to make folders never returns from the first. The second is what a read-only disk is to root.
+  // Node's recursive mkdir hangs on the first path. The second is unwritable even for root, like a read-only disk.
   for (const folder of ['/proc/jwp', join(jwp.folder, 'file', 'below')]) {
     const environment = { JWP_RUNTIME_DIR: folder }
     const [first, second] = await freePorts(2)
@@ -49,14 +49,14 @@ test('a runtime folder may be a link, and may be removed while servers run', asy
   t.is((await root.ended).exitCode, 0)
 })
 
-test('a runtime folder that was removed while a server runs: the server warns once at most, and is found again', async (t) => {
+test('if its runtime folder is removed, a server warns at most once and recreates its entry', async (t) => {
   const jwp = session(t)
   const folder = join(jwp.folder, 'real')
   const environment = { JWP_RUNTIME_DIR: folder }
   const [first, second] = await freePorts(2)
   const root = await jwp.startUntil(`server -lp ${first} -ms aaa`, /became root/, environment)
   const child = await jwp.startUntil(`server -lp ${second} -rp ${first}`, /attached to/, environment)
-  // Out of reach first: a file where the folder should be.
+  // First make the folder unusable, by replacing it with a file.
   rmSync(folder, { recursive: true })
   writeFileSync(folder, '')
   await jwp.until(root, /cannot use the runtime directory/)
@@ -78,7 +78,7 @@ test('a runtime folder that was removed while a server runs: the server warns on
   t.false(existsSync(join(folder, `server-${first}.json`)))
 })
 
-test('a data folder that cannot be made is an error in words, for servers, clocks and networks', async (t) => {
+test('jwp server, clock and up give a clear error if the data folder cannot be created', async (t) => {
   const jwp = session(t)
   const [port] = await freePorts(1)
   for (const line of [`server -lp ${port} --data /proc/x`, 'up --servers 1 --data /proc/x']) {

@@ -1,4 +1,4 @@
-/** Secrets that are in no command line: from files, and which source wins. */
+/** Reading secrets from files, and the precedence of flag, file and environment. */
 import test, { type ExecutionContext } from 'ava'
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -19,7 +19,7 @@ function fileWith(t: ExecutionContext, text: string, mode = 0o600): string {
   return path
 }
 
-test('the first line of a file is the secret, whatever ends it', (t) => {
+test("a secret file's first line is the secret, with any line ending", (t) => {
   t.is(readSecretFile(fileWith(t, 'aaa')), 'aaa')
   t.is(readSecretFile(fileWith(t, 'aaa\nnotes')), 'aaa')
   t.is(readSecretFile(fileWith(t, 'aaa\r\nnotes')), 'aaa')
@@ -27,7 +27,7 @@ test('the first line of a file is the secret, whatever ends it', (t) => {
   for (const mode of [0o440, 0o640]) t.is(readSecretFile(fileWith(t, '\ufeffshared\r\n', mode)), 'shared')
 })
 
-test('a file that others may read or change keeps no secret', (t) => {
+test('a secret file that other users can read or change is rejected', (t) => {
   for (const mode of [0o604, 0o620, 0o660, 0o644]) {
     const failure = t.throws(() => readSecretFile(fileWith(t, 'aaa\n', mode)), { instanceOf: CliFailure })
     t.regex(failure.message, new RegExp(`is accessible to other users .*${mode.toString(8)}`))
@@ -36,7 +36,7 @@ test('a file that others may read or change keeps no secret', (t) => {
   }
 })
 
-test('what is no file with a secret says so', (t) => {
+test('an empty, oversized or missing secret file gives a clear error', (t) => {
   t.throws(() => readSecretFile(fileWith(t, '')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, '\nsecond')), { message: /is empty: expected a secret/ })
   t.throws(() => readSecretFile(fileWith(t, 'x'.repeat(70_000))), { message: /too long for a secret/ })

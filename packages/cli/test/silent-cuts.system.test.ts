@@ -1,4 +1,4 @@
-/** Cuts without a word (no FIN, no RST) between real processes: the tree heals around them, and joins again after them. */
+/** Silent partitions (no FIN or RST) between real processes: the tree heals around them, and merges afterwards. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { cutApart, cutOff, cutPair } from '#dist/chaos/cuts.js'
@@ -7,11 +7,11 @@ import { isFlawless } from '#dist/demo/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 import { runJwp } from './support/run-jwp.js'
 
-// macOS has only one loopback address, so a relay cannot tell who has dialled.
+// macOS has only one loopback address, so a relay cannot identify the source of a connection.
 const withOwnAddresses = (await loopbackAddresses()).areOwn ? test.serial : test.serial.skip
 
 withOwnAddresses(
-  'the line between a server and its parent falls silent: it moves, and messages go on',
+  'a server silently partitioned from its parent reattaches, and delivery continues',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
@@ -38,7 +38,7 @@ withOwnAddresses(
 
 for (const way of ['deaf', 'mute'] as const) {
   withOwnAddresses(
-    `the root's line is cut one way (${way}): another root takes over, then all are one tree`,
+    `a one-way partition of the root (${way}) causes a failover, and the tree merges afterwards`,
     async (t) => {
       t.timeout(900_000)
       const six = await FleetUnderTest.startSix(t)
@@ -59,7 +59,7 @@ for (const way of ['deaf', 'mute'] as const) {
 }
 
 withOwnAddresses(
-  'the network is cut in two: both halves go on, and become one tree with every message',
+  'both halves of a partitioned cluster keep delivering, and merge without loss or duplicates',
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
@@ -78,7 +78,7 @@ withOwnAddresses(
   },
 )
 
-test('a silence limit that one lost heartbeat would reach is refused in words', async (t) => {
+test('a --silence-limit below twice the heartbeat interval is rejected', async (t) => {
   const ended = await runJwp(['server', '-lp', '1', '--heartbeat', '500ms', '--silence-limit', '900ms'])
   t.is(ended.exitCode, 2)
   t.regex(ended.stderr, /\(900 ms\) must be at least twice the heartbeat interval \(500 ms\)/)

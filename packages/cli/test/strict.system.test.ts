@@ -38,7 +38,7 @@ async function assertOneOrder(t: ExecutionContext, under: FleetUnderTest): Promi
 }
 
 test.serial(
-  'with etcd, one order survives a root that is isolated, restarted, stalled and killed',
+  'with etcd, total order survives a root that is isolated, restarted, stalled and killed',
   async (t) => {
     t.timeout(300_000)
     const under = await FleetUnderTest.start(t, { ...strict, hasSeveralClocks: true })
@@ -207,7 +207,7 @@ test.serial('of simultaneous compare-and-sets one wins, and only it is delivered
   )
 })
 
-test.serial("a server does not found a cluster at another cluster's clock", async (t) => {
+test.serial("a strict server does not start a new cluster on another cluster's clock", async (t) => {
   t.timeout(300_000)
   const under = await FleetUnderTest.start(t, strict)
   const root = await under.untilHealed()

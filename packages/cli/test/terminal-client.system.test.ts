@@ -20,7 +20,7 @@ async function begin(t: ExecutionContext, columns: number): Promise<[JwpSession,
   return [jwp, port!, terminal]
 }
 
-test('a slash is a command, what starts like JSON and is none is asked about, and nothing else is published', async (t) => {
+test('the interactive client runs slash commands without publishing them, and asks before publishing malformed JSON', async (t) => {
   const [jwp, port, terminal] = await begin(t, 100)
   const listener = jwp.start(`client -rp ${port} --count 4`)
   await jwp.runUntil('tree', /2 clients/)
@@ -41,7 +41,7 @@ test('a slash is a command, what starts like JSON and is none is asked about, an
   terminal.type('[1,2]\r')
   await terminal.shows(/not a JSON object: \[1,2\]/)
   terminal.type('n\r')
-  // Given back, to be corrected.
+  // The declined text is put back on the input line for editing.
   await terminal.shows(/^anonymous> \[1,2\]$/m)
   terminal.type('\u0015{"a":[1,2]}\r')
   await terminal.shows(/anonymous \{"a":\[1,2\]\}$/m)
@@ -59,7 +59,7 @@ test('a slash is a command, what starts like JSON and is none is asked about, an
   )
 })
 
-test('what others say leaves nothing of a long typed line behind', async (t) => {
+test('incoming messages leave no remnants of a wrapped input line in jwp client', async (t) => {
   const [jwp, port, terminal] = await begin(t, 40)
   const typed = 'a line that is longer than this terminal is wide, and then some more of it'
   terminal.type(typed)
@@ -77,12 +77,12 @@ test('what others say leaves nothing of a long typed line behind', async (t) => 
   t.is(await terminal.ended, 0)
 })
 
-test('the host that a server sends the client to is shown with what cannot be seen in it', async (t) => {
+test('jwp client escapes invisible characters in the hostname of a redirect', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)
   await jwp.startUntil(`server -lp ${port} --clock localhost:${clock}`, /became root/)
-  // As a name it is the same: what has no width does not count there.
+  // This still resolves to localhost, because name resolution ignores zero-width characters.
   const hostname = 'local\u200bhost'
   const sender = createServer((socket) => {
     socket.on('error', () => undefined)
@@ -102,7 +102,7 @@ test('the host that a server sends the client to is shown with what cannot be se
   t.is(await terminal.ended, 0)
 })
 
-test('who joins a topic speaks to it until leaving it', async (t) => {
+test('after /join, typed lines are published to that topic until /leave', async (t) => {
   const [jwp, port, terminal] = await begin(t, 100)
   terminal.type('/join team/#\r')
   await terminal.shows(/· invalid topic team\/#/)
@@ -121,17 +121,17 @@ test('who joins a topic speaks to it until leaving it', async (t) => {
   t.is(await terminal.ended, 0)
 })
 
-test('a terminal that does not know its width is taken for one of 80 columns', async (t) => {
+test('jwp client assumes 80 columns if the terminal reports no width', async (t) => {
   const [, , terminal] = await begin(t, 0)
   terminal.type('hello\r')
   await terminal.shows(/\d anonymous hello$/m)
-  // What was typed gave way to what was published.
+  // The typed line was erased, and only the delivered message remains.
   t.is(terminal.text().match(/hello/g)?.length, 1)
   terminal.type('/quit\r')
   t.is(await terminal.ended, 0)
 })
 
-test('a device is in its topics again, and sees what was said meanwhile', async (t) => {
+test('jwp client --device rejoins its topics and shows the messages that it missed', async (t) => {
   const [jwp, port] = await begin(t, 100)
   const secret = /with the secret (\S+)/.exec((await jwp.run(`client -rp ${port} -u ann`)).stderr)![1]!
   const open = async (): Promise<TerminalSession> => {
@@ -164,7 +164,7 @@ test('a device is in its topics again, and sees what was said meanwhile', async 
   await quit(second)
 })
 
-test('/msg reaches one user, and nobody else', async (t) => {
+test('/msg reaches only its recipient', async (t) => {
   const [jwp, port, stranger] = await begin(t, 100)
   const open = async (name: string): Promise<TerminalSession> => {
     const terminal = new TerminalSession(['client', '-rp', String(port), '-u', name, '--presence'], {

@@ -1,10 +1,10 @@
-/** Columns line up on the terminal, whatever the names are written in. */
+/** Table columns line up on the terminal for names in any script. */
 import stringWidth from 'string-width'
 import test from 'ava'
 import { plain } from '#dist/terminal/palette.js'
 import { textColumns } from '#dist/terminal/text-columns.js'
 
-test('names that are wider, or narrower, than their letters are many shift no column', (t) => {
+test('wide characters, combining marks and emoji do not shift table columns', (t) => {
   const names = ['ann', '東京', 'ｆｕｌｌ', 'e\u0301te\u0301', '👩‍👩‍👧', '🇨🇭', '']
   const lines = textColumns(
     names.map((text) => [{ text }, { text: '7', align: 'right' as const }, { text: 'end' }]),
@@ -18,7 +18,7 @@ test('names that are wider, or narrower, than their letters are many shift no co
   )
 })
 
-test('what would steer the terminal is shown, and counted as it is shown', (t) => {
+test('control characters in a cell are escaped, and measured in their escaped form', (t) => {
   const [steering, other] = textColumns(
     [
       [{ text: 'a\u001b[2J' }, { text: 'end' }],

@@ -1,9 +1,9 @@
-/** What somebody is told to try whom no other secret would help. */
+/** The advice for login failures that a different password would not fix. */
 import { LoginFailed } from '@jwp/client'
 import test from 'ava'
 import { explainLogin } from '#dist/client/explain-login.js'
 
-test('neither a ban nor a refused token is taken for a wrong secret', (t) => {
+test('the advice for a ban or a refused token does not suggest a wrong password', (t) => {
   const explained = (info: string, code?: 'banned'): unknown =>
     explainLogin(new LoginFailed(info, { code }), { username: undefined, newSecret: undefined })
   t.like(explained('zoe is banned', 'banned'), { advice: "contact the cluster's operator" })

@@ -4,7 +4,7 @@ import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 import { TerminalSession } from './support/terminal-session.js'
 
-test('it is drawn until q or Ctrl-C, and a server that is gone is silent', async (t) => {
+test('jwp top runs until q or Ctrl-C, and shows a killed server as unreachable', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, clock] = await freePorts(2)

@@ -11,12 +11,12 @@ async function oneServer(t: ExecutionContext, flags = ''): Promise<[JwpSession, 
   return [jwp, port!]
 }
 
-test.serial('what is published to a topic is printed where it is listened to', async (t) => {
+test.serial('jwp sub and jwp client --topic print only messages of matching topics', async (t) => {
   const [jwp, port] = await oneServer(t)
   const people = jwp.run(`sub team/# lobby -rp ${port} --count 3`)
   const programs = jwp.run(`sub team/+ -rp ${port} --json --count 2`)
   const talking = jwp.run(`client -rp ${port} --topic team/red --count 3`, {}, '{"text":"first"}\n')
-  // Whoever has begun to listen gets the rest: these go out until all have ended.
+  // The subscribers may not be ready yet, so keep publishing until they have all exited.
   let isOver = false
   const over = Promise.all([people, programs, talking]).finally(() => (isOver = true))
   for (let n = 1; !isOver; n++) {
@@ -35,7 +35,7 @@ test.serial('what is published to a topic is printed where it is listened to', a
   t.notRegex(shown.stdout + json.stdout + talked.stdout, /nobody/)
 })
 
-test.serial('who listens later is told how things are, and what was said, if it asks', async (t) => {
+test.serial('jwp sub prints retained messages, and replays history with --last or --from', async (t) => {
   const [jwp, port] = await oneServer(t)
   const said = {
     'lamp on --retain': '',
@@ -68,7 +68,7 @@ test.serial('who listens later is told how things are, and what was said, if it 
 })
 
 test.serial(
-  'a device of a user has what came to its topics while it was away, until it forgets them',
+  'jwp sub --device prints the messages that it missed while offline, until --forget',
   async (t) => {
     const [jwp, port] = await oneServer(t)
     const say = async (...texts: string[]): Promise<void> => {
@@ -99,7 +99,7 @@ test.serial(
   },
 )
 
-test.serial('who may not read a topic is told so, and the command ends', async (t) => {
+test.serial('jwp sub reports a topic that it may not read, and exits with code 4', async (t) => {
   const [jwp, port] = await oneServer(t)
   const { exitCode, stderr } = await jwp.run(`sub team/red $user/ann -rp ${port}`)
   t.is(exitCode, 4)
@@ -109,7 +109,7 @@ test.serial('who may not read a topic is told so, and the command ends', async (
   )
 })
 
-test.serial('with --json, pub prints the place of each activity', async (t) => {
+test.serial('jwp pub --json prints the log position of each message', async (t) => {
   const [jwp, port] = await oneServer(t)
   const one = JSON.parse((await jwp.run(`pub team/red hello -rp ${port} --json`)).stdout) as { index: number }
   t.deepEqual(Object.keys(one), ['epoch', 'index', 'timestamp', 'cursor'])
@@ -118,49 +118,40 @@ test.serial('with --json, pub prints the place of each activity', async (t) => {
   t.true(one.index < Number(two) && Number(two) < Number(three))
 })
 
-test.serial(
-  'what is no topic, no filter or no activity is refused before anything is connected',
-  async (t) => {
-    const jwp = new JwpSession()
-    t.teardown(() => jwp.close())
-    for (const [typed, says] of [
-      ['sub a/#/b', /invalid filter "a\/#\/b": in a filter, # must be the last level/],
-      ['pub team/# hello', /invalid topic "team\/#": a topic must not contain \+ or #/],
-      ['pub team/red {"text"', /neither plain text nor a JSON object/],
-      ['client -rp 1 --topic a+', /invalid topic "a\+"/],
-      ['sub', /filter/],
-      ['sub a --from yesterday', /expected a date such as .* or an age such as 10min, not "yesterday"/],
-      ['sub a --from 2999-01-01', /2999-01-01 is in the future/],
-      ['sub a --from 1h --last 3', /--last and --from cannot be used together/],
-    ] as const) {
-      const { exitCode, stderr } = await jwp.run(typed)
-      t.is(exitCode, 2, typed)
-      t.regex(stderr, says)
-    }
-  },
-)
+test.serial('an invalid topic, filter or message is rejected before connecting', async (t) => {
+  const jwp = new JwpSession()
+  t.teardown(() => jwp.close())
+  for (const [typed, says] of [
+    ['sub a/#/b', /invalid filter "a\/#\/b": in a filter, # must be the last level/],
+    ['pub team/# hello', /invalid topic "team\/#": a topic must not contain \+ or #/],
+    ['pub team/red {"text"', /neither plain text nor a JSON object/],
+    ['client -rp 1 --topic a+', /invalid topic "a\+"/],
+    ['sub', /filter/],
+    ['sub a --from yesterday', /expected a date such as .* or an age such as 10min, not "yesterday"/],
+    ['sub a --from 2999-01-01', /2999-01-01 is in the future/],
+    ['sub a --from 1h --last 3', /--last and --from cannot be used together/],
+  ] as const) {
+    const { exitCode, stderr } = await jwp.run(typed)
+    t.is(exitCode, 2, typed)
+    t.regex(stderr, says)
+  }
+})
 
-test.serial(
-  'what the servers refuse is named, the other lines go out, and the exit code tells',
-  async (t) => {
-    const [jwp, port] = await oneServer(t, ' --retained-bytes 1000')
-    t.is((await jwp.run(`access deny publish news -rp ${port}`)).exitCode, 0)
-    const long = JSON.stringify({ text: 'x'.repeat(2_000) })
-    const lines = `{"text":"one"}\n${long}\n{"text":"three"}\n`
-    const published = await jwp.run(`pub room - --retain --json -rp ${port}`, {}, lines)
-    t.is(published.exitCode, 1)
-    t.regex(
-      published.stderr,
-      /^line 2: the activity was not published: retained messages would take \d+ bytes/,
-    )
-    t.is(published.stdout.trim().split('\n').length, 2)
-    for (const command of [`pub news hello -rp ${port}`, `client --topic news -rp ${port}`]) {
-      const { exitCode, stderr } = await jwp.run(command, {}, '{"text":"hello"}\n')
-      t.is(exitCode, 1)
-      t.regex(stderr, /the activity was not published: anonymous may not publish to "news"\n$/)
-    }
-  },
-)
+test.serial('jwp pub reports a refused line, publishes the others and exits with 1', async (t) => {
+  const [jwp, port] = await oneServer(t, ' --retained-bytes 1000')
+  t.is((await jwp.run(`access deny publish news -rp ${port}`)).exitCode, 0)
+  const long = JSON.stringify({ text: 'x'.repeat(2_000) })
+  const lines = `{"text":"one"}\n${long}\n{"text":"three"}\n`
+  const published = await jwp.run(`pub room - --retain --json -rp ${port}`, {}, lines)
+  t.is(published.exitCode, 1)
+  t.regex(published.stderr, /^line 2: the activity was not published: retained messages would take \d+ bytes/)
+  t.is(published.stdout.trim().split('\n').length, 2)
+  for (const command of [`pub news hello -rp ${port}`, `client --topic news -rp ${port}`]) {
+    const { exitCode, stderr } = await jwp.run(command, {}, '{"text":"hello"}\n')
+    t.is(exitCode, 1)
+    t.regex(stderr, /the activity was not published: anonymous may not publish to "news"\n$/)
+  }
+})
 
 test.serial('--raw publishes and prints payloads byte for byte', async (t) => {
   const [jwp, port] = await oneServer(t)

@@ -1,4 +1,4 @@
-/** What servers tell of a message becomes one timeline, by one watch. */
+/** Combining the servers' trace reports into one timeline on a common clock. */
 import test from 'ava'
 import { asEpoch, asPublisherId, asServerId, timestampAtUnixMs } from '@jwp/protocol'
 import type { Passage } from '@jwp/server'
@@ -32,7 +32,7 @@ function following(...from: number[]): Timelines {
   return timelines
 }
 
-test('a message is told when all servers have told of it', (t) => {
+test("a message's timeline is complete once all servers have reported it", (t) => {
   const timelines = following(0, 0)
   const atA = { isPlacedHere: true, loggedMs: 12, committedMs: 13, deliveredMs: 13 }
   timelines.heard(a, passage({ ...atA, arrived: { atMs: 11, from: 'server' } }), 0)
@@ -55,7 +55,7 @@ test('a message is told when all servers have told of it', (t) => {
   ])
 })
 
-test('where there is room the steps are drawn along the time', (t) => {
+test("a traced message's steps are drawn on a timeline if the terminal is wide enough", (t) => {
   const timelines = following(0)
   const steps = { loggedMs: 15, committedMs: 20, deliveredMs: 20, clients: 1 }
   timelines.heard(
@@ -69,7 +69,7 @@ test('where there is room the steps are drawn along the time', (t) => {
   t.is(lines[3]!.slice(-21), '  r········l········d')
 })
 
-test('a server that dies, or says nothing, is named, and keeps no message for ever', (t) => {
+test('a dead or silent server is listed as missing, and does not hold up a timeline forever', (t) => {
   const timelines = following(0, 0, 0)
   timelines.heard(a, passage({}), 0)
   timelines.lost(b)
@@ -81,13 +81,13 @@ test('a server that dies, or says nothing, is named, and keeps no message for ev
   t.deepEqual(timelines.take(4_000)[0]!.missing, ['c'], 'nobody waits for the dead')
 })
 
-test('messages from before a server was asked are left out', (t) => {
+test('messages from before a server began tracing are skipped', (t) => {
   const timelines = following(0, passage({}).timestamp + 1)
   timelines.heard(a, passage({}), 0)
   t.deepEqual(timelines.take(10_000), [])
 })
 
-test('watches are compared by answers, the quickest of which counts', (t) => {
+test("a server's clock offset is estimated from its fastest response", (t) => {
   const watches = new Watches()
   watches.showed(a, 1_000.2, 1_000, 1_001)
   t.is(watches.of(a).aheadMs, 0, 'nothing speaks against it')

@@ -1,4 +1,4 @@
-/** What a typed line means, and what is said of a command that does not exist. */
+/** Parsing the client's input lines, and suggestions for unknown commands. */
 import { Readable } from 'node:stream'
 import test from 'ava'
 import { didYouMean } from '#dist/argv/did-you-mean.js'
@@ -27,19 +27,19 @@ for (const [line, meaning] of [
   ['//help', activity({ text: '/help' })],
   ['// a comment', activity({ text: '/ a comment' })],
 ] as const) {
-  test(`typed: ${JSON.stringify(line)}`, (t) => {
+  test(`readTypedLine classifies ${JSON.stringify(line)}`, (t) => {
     t.deepEqual(readTypedLine(line) as unknown, meaning)
   })
 }
 
-test('where no user can be asked, what is unclear is not published', (t) => {
+test('ambiguous input is not published when there is no user to confirm it', (t) => {
   t.deepEqual(activityOfTypedLine('hello'), { text: 'hello' })
   for (const line of ['{"broken', '[1,2]', '/help', '']) t.is(activityOfTypedLine(line), undefined)
   for (const line of ['hello', '[1]', '{"broken', '/help']) t.is(activityOfPipedLine(line), undefined)
   t.deepEqual(activityOfPipedLine('{"a":1}'), { a: 1 })
 })
 
-test('commands are known in any case, others are said to be none, with the one that was meant', (t) => {
+test('slash commands are case-insensitive, and an unknown one gets a suggestion', (t) => {
   t.is(terminalCommandOf('help'), 'help')
   t.is(terminalCommandOf('WHO'), 'who')
   t.regex(
@@ -55,7 +55,7 @@ test('commands are known in any case, others are said to be none, with the one t
     t.true(helpLines().some((line) => line.startsWith(name)))
 })
 
-test('/msg finds names with spaces among the users that are connected, and tells who is not', (t) => {
+test('/msg matches online users whose names contain spaces, and detects an offline recipient', (t) => {
   const here = { online: new Set(['ann', 'ann b', 'bob']), onlineMore: false }
   t.deepEqual(messageIn('ann  hello there', here), { to: 'ann', text: 'hello there', isAway: false })
   t.deepEqual(messageIn('ann b hello', here), { to: 'ann b', text: 'hello', isAway: false })
@@ -69,7 +69,7 @@ test('/msg finds names with spaces among the users that are connected, and tells
     t.regex((messageIn(rest, here) as { info: string }).info, /usage: \/msg/)
 })
 
-test('a word is meant when it is a slip of the finger or a beginning away', (t) => {
+test('didYouMean suggests a name for a typo or a prefix', (t) => {
   const known = ['server', 'clock', 'client', 'tree', 'up']
   t.is(didYouMean('servre', known), 'server')
   t.is(didYouMean('clok', known), 'clock')
@@ -93,7 +93,7 @@ test('only numbers that parsing changes are inexact', (t) => {
   t.is(inexactNumberIn('{"id":1234567890123456789}', { text: 'other' }), undefined)
 })
 
-test('input lines are UTF-8 or UTF-16, however they are split, and other bytes are named', async (t) => {
+test('input lines are decoded from UTF-8 or UTF-16 in any chunking, and invalid bytes are reported', async (t) => {
   const read = async (bytes: Buffer) => {
     const input = Readable.from(Array.from(bytes, (byte) => Buffer.of(byte)))
     const lines: string[] = []

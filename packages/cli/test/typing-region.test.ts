@@ -1,4 +1,4 @@
-/** The typed line at the bottom of a terminal, however long it is, while others scroll by above it. */
+/** The input line at the bottom of a terminal, which may wrap while output scrolls above it. */
 import test, { type ExecutionContext } from 'ava'
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -31,7 +31,7 @@ function open(t: ExecutionContext) {
     cursor: () => terminal.cursor(),
     type: async (keys: string): Promise<void> => {
       for (const key of keys) keyboard.write(key)
-      // Keys of one letter are taken at once, those that begin with an escape as a whole.
+      // readline handles plain keys immediately, and escape sequences once they are complete.
       await nextTurn()
       await written
     },
@@ -46,7 +46,7 @@ function open(t: ExecutionContext) {
 const long = 'the quick brown fox jumps over the lazy dog'
 const longRows = ['me> the quick brown ', 'fox jumps over the l', 'azy dog'].map((row) => row.trimEnd())
 
-test('what is said while a long line is typed leaves nothing of it behind', async (t) => {
+test('output above a wrapped input line leaves no remnants of that line', async (t) => {
   const { region, type, rows, cursor } = open(t)
   await type(long)
   t.deepEqual(await rows(), longRows)
@@ -58,7 +58,7 @@ test('what is said while a long line is typed leaves nothing of it behind', asyn
   t.deepEqual(await rows(), ['one', 'two', 'three', 'four', ...longRows.slice(0, 2), 'azy dog!'])
 })
 
-test('the same with the cursor in the first row of several', async (t) => {
+test('output leaves no remnants when the cursor is in the first row of a wrapped input line', async (t) => {
   const { region, type, rows, cursor } = open(t)
   await type(long)
   await type('\u0001')
@@ -69,7 +69,7 @@ test('the same with the cursor in the first row of several', async (t) => {
   t.deepEqual(cursor(), { column: 4, row: 2 })
 })
 
-test('a line that ends where the row ends', async (t) => {
+test('an input line that exactly fills its row is redrawn correctly', async (t) => {
   const { region, type, rows, lines } = open(t)
   await type('x'.repeat(columns - 4))
   region.say('one')
@@ -81,7 +81,7 @@ test('a line that ends where the row ends', async (t) => {
   t.deepEqual(lines, ['x'.repeat(columns - 4)])
 })
 
-test('a line that was typed vanishes, however many rows it had, and wide characters count twice', async (t) => {
+test('an entered line is erased completely, even if it wraps or has double-width characters', async (t) => {
   const { region, type, rows, lines } = open(t)
   const wide = '\u6f22\u5b57'.repeat(15)
   for (const text of [long, wide]) {
@@ -101,14 +101,14 @@ test('a prompt that becomes shorter or longer leaves nothing behind', async (t) 
   t.deepEqual(await rows(), [`me> ${'x'.repeat(16)}`, 'x'])
 })
 
-test('what is given back can be typed on', async (t) => {
+test('text inserted into the input line can be continued by typing', async (t) => {
   const { region, type, lines } = open(t)
   region.type('{"a":1')
   await type('}\r')
   t.deepEqual(lines, ['{"a":1}'])
 })
 
-test('Ctrl-D ends, and what is said then is an ordinary line', async (t) => {
+test('Ctrl-D ends the input, and later output is written as ordinary lines', async (t) => {
   const { region, type, rows, ends } = open(t)
   await type('\u0004')
   t.is(ends(), 1)
@@ -127,7 +127,7 @@ test('rows are counted as a terminal wraps', (t) => {
   t.is(rowsAbove('e\u0301'.repeat(9), 10), 0)
 })
 
-test('what is typed hidden reaches the program, and is neither shown nor remembered', async (t) => {
+test('hidden input reaches the program, but not the screen or the history', async (t) => {
   const { region, lines, type, rows } = open(t)
   region.hide(true)
   region.prompt('secret: ')

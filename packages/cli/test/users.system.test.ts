@@ -1,10 +1,13 @@
-/** `jwp users` and `jwp log` on real servers: a change at one is felt at the other, and told with its author. */
+/**
+ * `jwp users` and `jwp log` on real servers: a change at one server applies at the other, and is logged with its
+ * author.
+ */
 import test from 'ava'
 import { connect, LoginFailed, register, SecretNotChanged } from '@jwp/client'
 import { freePorts } from '@jwp/transport'
 import { JwpSession } from './support/jwp-session.js'
 
-test('users are listed, put out, given secrets and removed; the log names who did it; the library ends with the reason', async (t) => {
+test('jwp users lists, disconnects and deletes users and resets passwords; the log names the author, and clients get the reason', async (t) => {
   const jwp = new JwpSession()
   t.teardown(() => jwp.close())
   const [port, other, clock] = await freePorts(3)

@@ -10,18 +10,18 @@ const networkWide = knownFlagsOf({ flags: sharedServerFlags })
 
 const words = (typed: string): string[] => wordsThatSet(networkWide, rewriteArgv(typed.split(' '), up))
 
-test('what is meant for every server is said again, whichever way it was typed; the rest is not', (t) => {
+test('jwp up forwards only the shared server flags, however they were spelt', (t) => {
   t.deepEqual(
     words('-n 3 --data x --fan-out=4 -max-rate 5 --no-balance --offline=all -sync_interval 7 --json'),
     ['--max-rate=5', '--no-balance', '--offline=all', '--sync_interval=7'],
   )
 })
 
-test('a value that looks like a flag is none', (t) => {
+test('a value that looks like a flag is not forwarded as one', (t) => {
   t.deepEqual(words('--data --max-rate=5'), [])
 })
 
-test('jwp server knows all of them', (t) => {
+test('jwp server accepts every flag that jwp up forwards', (t) => {
   const server = knownFlagsOf(COMMANDS['server']!)
   t.deepEqual(
     [...networkWide.keys()].filter((name) => !server.has(name)),

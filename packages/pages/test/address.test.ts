@@ -23,7 +23,7 @@ const places: fc.Arbitrary<Place> = fc.record({
   step: fc.option(fc.integer({ min: 1, max: 7 }), { nil: undefined }),
 })
 
-test('an address leads to the place that it was made for', (t) => {
+test('a playground scenario survives a round trip through its URL', (t) => {
   fc.assert(
     fc.property(places, (place) => {
       t.deepEqual(placeAt(addressOf(place)), { place, trouble: [] })
@@ -31,13 +31,13 @@ test('an address leads to the place that it was made for', (t) => {
   )
 })
 
-test('an address can be read by people', (t) => {
+test('a playground URL is human-readable', (t) => {
   const scene = { ...usualScene, acts: [{ atMs: 500, does: 'kill', to: ['b'] } as const] }
   const address = addressOf({ scene, atMs: 900, without: undefined, step: undefined })
   t.is(address, '#seed=1&servers=7&rate=10&acts=500.kill.b&at=900')
 })
 
-test('what an address says wrongly is named, and the rest of it is shown', (t) => {
+test('the invalid parts of a playground URL are reported, and the valid ones are used', (t) => {
   const { place, trouble } = placeAt(
     '#seed=1&servers=900&acts=5.kill.b_x_7.kill_9.toString.a&tour=99&without=x',
   )
@@ -53,7 +53,7 @@ test('what an address says wrongly is named, and the rest of it is shown', (t) =
   t.deepEqual(place.scene.acts, [{ atMs: 5, does: 'kill', to: ['b'] }])
 })
 
-test('an address keeps the mode, and names an unknown one', (t) => {
+test('a playground URL preserves strict mode, and an unknown mode is reported', (t) => {
   const scene = { ...usualScene, isStrict: true }
   const address = addressOf({ scene, atMs: undefined, without: undefined, step: undefined })
   t.is(address, '#seed=1&servers=7&rate=10&mode=strict')
@@ -61,7 +61,7 @@ test('an address keeps the mode, and names an unknown one', (t) => {
   t.deepEqual(placeAt('#seed=1&mode=lax').trouble, ['mode must be default or strict, not “lax”'])
 })
 
-test('no text breaks it', (t) => {
+test('parsing arbitrary text as a playground URL never throws', (t) => {
   t.notThrows(() => {
     fc.assert(fc.property(fc.string(), (text) => void placeAt(text)))
   })

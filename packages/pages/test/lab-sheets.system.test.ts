@@ -1,4 +1,4 @@
-/** Every address of the playground in the lab sheets shows what the sheet says. */
+/** Every playground link in the lab sheets shows what the sheet claims. */
 import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
@@ -14,7 +14,7 @@ const sheets = readdirSync(folder)
   .map((name) => ({ name, exercises: exercisesOf(readFileSync(new URL(name, folder), 'utf8')) }))
 
 for (const { name, exercises } of sheets.filter(({ exercises }) => exercises.length > 0))
-  test(`${name} says what its addresses show`, async (t) => {
+  test(`the playground links in ${name} show what the sheet claims`, async (t) => {
     for (const { address, moments } of exercises) {
       const { place, trouble } = placeAt(address)
       t.deepEqual(trouble, [], address)
@@ -28,11 +28,11 @@ for (const { name, exercises } of sheets.filter(({ exercises }) => exercises.len
     }
   })
 
-test('there are six sheets', (t) => {
+test('there are six lab sheets with at least three exercises each', (t) => {
   t.is(sheets.filter(({ name, exercises }) => /^\d/.test(name) && exercises.length > 2).length, 6)
 })
 
-test('a claim that is wrong, and one that nobody can check, are noticed', (t) => {
+test('the lab sheet checker detects a false claim and an unrecognised one', (t) => {
   const [exercise] = exercisesOf(
     '<http://localhost:3781/play#seed=1&at=0>\n\n- At 0 s: one root, a; b and c\n  are below d; all is well.\n',
   )
@@ -48,7 +48,7 @@ test('a claim that is wrong, and one that nobody can check, are noticed', (t) =>
   )
 })
 
-/** Servers that lack a rule exist in the page only. */
+/** Yields the state at each moment. A disabled rule exists only in the browser bundles, so that case runs them. */
 async function* watch(
   { scene, without }: Place,
   moments: readonly Moment[],

@@ -1,4 +1,6 @@
-/** That servers without a rule break a promise is seen in a browser (test/browser/playground.system.test.ts). */
+/**
+ * The control case, with all rules enabled. test/browser/playground.system.test.ts checks the violations without them.
+ */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld } from '@jwp/simulator/play'
@@ -7,7 +9,7 @@ import { usualScene } from '#dist/play/plan/place.js'
 import { isBroken } from '#dist/play/plan/words.js'
 
 for (const { rule, acts } of missingRules)
-  test(`servers that have the rule keep all promises: ${rule}`, (t) => {
+  test(`no guarantee is violated while this rule is enabled: ${rule}`, (t) => {
     const world = new PlayWorld({ ...usualScene, messagesPerSecond: 20, acts }, nodePlatform)
     while (world.atMs < 13_000) {
       world.advanceTo(world.atMs + 250)

@@ -1,4 +1,4 @@
-/** What the live page says has happened. */
+/** The events that the live page derives from changes of the tree. */
 import test from 'ava'
 import { asServerId, treeChange, type SampledServer, type TreeSample } from '@jwp/protocol'
 import { pastWith, standingAndFallen, troubleIn, type Past } from '#dist/live/past.js'
@@ -12,7 +12,7 @@ const server = (name: string, more: Partial<SampledServer> = {}): SampledServer 
 
 const root = server('a', { role: 'root', parent: undefined })
 
-/** What is said when one sample follows another, a second later each. */
+/** Returns the page's state after a series of samples, one second apart. */
 function told(...samples: (readonly SampledServer[])[]): Past {
   let past: Past | undefined
   let before: TreeSample | undefined
@@ -26,11 +26,11 @@ function told(...samples: (readonly SampledServer[])[]): Past {
 
 const texts = ({ happenings }: Past): string[] => happenings.map(({ text }) => text)
 
-test('what is there when the page opens is no news', (t) => {
+test('servers that are present when the live page opens cause no events', (t) => {
   t.deepEqual(texts(told([root, server('b')], [root, server('b')])), [])
 })
 
-test('a server dies, and those below it say how long they had no parent', (t) => {
+test('when a server dies, the live page shows how long its child took to reattach', (t) => {
   const c = server('c', { parent: asServerId('b#1') })
   const healed = { lost: 'b', tookMs: 43, atMs: 400 }
   const past = told(
@@ -49,7 +49,7 @@ test('a server dies, and those below it say how long they had no parent', (t) =>
   )
 })
 
-test('a server that comes back is the same one, in another process', (t) => {
+test('the live page recognises a restarted server by its name', (t) => {
   const past = told([root, server('b')], [root], [root, server('b', { id: asServerId('b#2') })])
   t.deepEqual(texts(past), ['b joined and is attached to a', 'b left'])
   t.deepEqual(standingAndFallen(past)[1], [])
@@ -57,12 +57,12 @@ test('a server that comes back is the same one, in another process', (t) => {
   t.deepEqual(texts(quick), ['b restarted and is attached to a'])
 })
 
-test('those who vanish are not drawn for ever', (t) => {
+test('a vanished server is eventually removed from the drawing', (t) => {
   const past = told([root, server('b')], ...Array.from({ length: 20 }, () => [root]))
   t.deepEqual(standingAndFallen(past)[1], [])
 })
 
-test('what is wrong with the tree is said in a few words', (t) => {
+test('troubleIn summarises several roots, orphans and a missing root', (t) => {
   const says = (...servers: SampledServer[]) => troubleIn({ atMs: 0, users: 0, online: 0, servers })
   t.is(says(root, server('b')), undefined)
   t.is(says(root, server('b', { role: 'root' })), '2 roots: a, b')
@@ -73,6 +73,6 @@ test('what is wrong with the tree is said in a few words', (t) => {
   t.is(says(server('b')), 'no root')
 })
 
-test('messages a second are what got a place in the log since', (t) => {
+test("the live page's message rate is the growth of the log index per second", (t) => {
   t.is(told([{ ...root, last: 10 }], [{ ...root, last: 35 }]).messagesPerSecond, 25)
 })

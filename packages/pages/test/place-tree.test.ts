@@ -6,12 +6,12 @@ import { placeTree, type TreeNode } from '#dist/tree/place-tree.js'
 const frame = { width: 800, height: 500, margin: { top: 100, side: 20, bottom: 40 } }
 const trees: fc.Arbitrary<readonly TreeNode[]> = fc
   .array(fc.nat(40), { minLength: 1, maxLength: 40 })
-  // Anybody may be below anybody, also in a ring, or below somebody who is not there.
+  // Parents are arbitrary, including cycles and nodes that do not exist.
   .map((parents) =>
     parents.map((parent, i) => ({ id: `n${i}`, parent: parent === i ? undefined : `n${parent}` })),
   )
 
-test('each node has a spot of its own within the frame', (t) => {
+test('each tree node gets a distinct position within the frame', (t) => {
   fc.assert(
     fc.property(trees, (nodes) => {
       const spots = [...placeTree(nodes, frame).values()]
@@ -22,7 +22,7 @@ test('each node has a spot of its own within the frame', (t) => {
   )
 })
 
-test('children stand below their parent, which is in the middle above them', (t) => {
+test('a parent is centred above its children', (t) => {
   const nodes = [
     { id: 'a', parent: undefined },
     { id: 'b', parent: 'a' },
@@ -37,7 +37,7 @@ test('children stand below their parent, which is in the middle above them', (t)
   t.is(c!.x, ann!.x)
 })
 
-test('arrow keys lead to the nearest in their direction', (t) => {
+test('an arrow key selects the nearest node in its direction', (t) => {
   const spots = new Map([
     ['a', { x: 100, y: 0 }],
     ['b', { x: 50, y: 100 }],

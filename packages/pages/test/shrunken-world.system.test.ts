@@ -1,6 +1,5 @@
 /**
- * What the playground loads has been made small: pieces of the servers are left out, names are cut short. It has to
- * show the very same as whole servers do.
+ * The playground's bundle omits parts of the server and mangles names. It must still behave exactly like the full code.
  */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
@@ -25,11 +24,11 @@ for (const scene of [
   { ...usualScene, acts },
   { ...usualScene, seed: 2, servers: 15 },
 ])
-  test(`a world of ${scene.servers} servers in the page is one of whole servers`, async (t) => {
+  test(`the minified playground simulates ${scene.servers} servers exactly as the full code does`, async (t) => {
     const { picture, closer } = await seenInThePage(scene, { atMs: endMs, closer: 'b' })
     const world = new PlayWorld(scene, nodePlatform)
     world.advanceTo(endMs)
-    // What has moved since the last picture depends on when that was taken.
+    // Ignore the fields that depend on when the previous snapshot was taken.
     t.deepEqual({ ...picture, flights: [], news: [] }, { ...world.takePicture(), flights: [], news: [] })
     t.deepEqual(closer, world.lookCloser('b'))
     t.true(picture.delivered > 100)

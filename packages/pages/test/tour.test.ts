@@ -2,7 +2,7 @@ import test from 'ava'
 import { placeOfStep, tour, tourStateOf } from '#dist/play/plan/tour.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
-test('the lamp turns red also for a visitor who acts before the step has reached its moment', async (t) => {
+test("the tour's violation also appears if the user acts while the step is still fast-forwarding", async (t) => {
   const step = tour.find(({ without }) => without !== undefined)!
   const { scene, without, atMs } = placeOfStep(tour.indexOf(step) + 1)
   const { does, to } = step.tasks[0]!

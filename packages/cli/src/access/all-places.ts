@@ -1,4 +1,4 @@
-/** All servers of a network, as their operator can ask them. */
+/** Lists the address and operator credentials of every server in a cluster. */
 import { isLoopbackHost } from '@jwp/protocol'
 import type { ListedServer } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -8,11 +8,14 @@ import { operatorAnswer } from './operator-answer.js'
 
 export interface NamedPlace {
   readonly name: string
-  /** A failure: nobody can ask it from here, and why. */
+  /** How to reach the server, or a failure that explains why this machine cannot. */
   readonly place: OperatorPlace | CliFailure
 }
 
-/** @param first which is asked for the others @throws CliFailure when it does not answer */
+/**
+ * @param first the server to ask for the list
+ * @throws CliFailure if that server does not answer
+ */
 export async function allPlaces(
   first: OperatorPlace,
   asked: AskedPlace,
@@ -28,7 +31,7 @@ export async function allPlaces(
 
 function placeOf(place: string, first: OperatorPlace, asked: AskedPlace): OperatorPlace | CliFailure {
   const { hostname, port } = parseEndpoint(place)
-  // Who calls itself "localhost" means its own machine, not ours.
+  // A loopback address in a remote server's answer refers to that server's machine.
   const host = isLoopbackHost(hostname) && !isLoopbackHost(first.host) ? first.host : hostname
   try {
     return operatorPlace({ ...asked, host, port }, '')

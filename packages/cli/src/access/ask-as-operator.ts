@@ -1,4 +1,4 @@
-/** Asks a server what only its operator may ask: the token is found in the keyring of this machine, or given. */
+/** Sends HTTP requests to a server's operator routes. The token is passed in or read from this machine's keyring. */
 import {
   request as plainRequest,
   type ClientRequest,
@@ -13,12 +13,12 @@ import { listLocalServers, type LocalServer } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
 import { Silence, unanswered } from './unanswered.js'
 
-/** A server waits 10 s for the log before it answers. One that says nothing for longer hangs, or its line is cut. */
+/** Default timeout. A server waits at most 10 s for a commit, so a longer silence means it is hung or unreachable. */
 const usualSilenceMs = 15_000
 
 export interface AskedPlace {
   readonly host: string
-  /** Undefined: the first server of this machine. */
+  /** The server's port, or undefined for the first local server. */
   readonly port: number | undefined
   readonly token: string | undefined
   readonly tls: TlsIdentity | undefined
@@ -30,8 +30,8 @@ export interface OperatorPlace extends AskedPlace {
 }
 
 /**
- * @param elsewhere the command that names a server of another machine
- * @throws CliFailure when no server or no token is known
+ * @param elsewhere example command for a remote server, shown if there is no local one
+ * @throws CliFailure if no server or no token is found
  */
 export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere: string): OperatorPlace {
   const isHere = isLoopbackHost(host)
@@ -49,12 +49,12 @@ export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere:
       'the operator token contains characters that are invalid in an HTTP header',
       'use letters and digits only, for example from: openssl rand -hex 16',
     )
-  // The token goes over no network that it need not: a server of this machine listens here, whatever it is called.
+  // Reach a local server directly, whatever its advertised name, so that the token stays on this machine.
   const reached = server?.bindHost ?? (server === undefined || isHere ? host : 'localhost')
   return { host: reached, port: place, token: shown, tls }
 }
 
-/** The server of this machine that is meant. `localhost` also means one that listens on another of its addresses only. */
+/** Finds the local server at this address. `localhost` also matches a server bound to another local address. */
 export function findLocalServer(host: string, port: number | undefined): LocalServer | undefined {
   const servers = localServers().filter((each) => port === undefined || each.port === port)
   return (
@@ -64,7 +64,7 @@ export function findLocalServer(host: string, port: number | undefined): LocalSe
   )
 }
 
-/** A folder that cannot be used knows none. */
+/** The servers running on this machine, or none if the runtime folder is unusable. */
 export function localServers(): ReturnType<typeof listLocalServers> {
   try {
     return listLocalServers()
@@ -74,11 +74,11 @@ export function localServers(): ReturnType<typeof listLocalServers> {
 }
 
 export interface OperatorRequest {
-  /** Undefined: GET. */
+  /** The JSON body to POST, or undefined for a GET request. */
   readonly value?: object | undefined
-  /** Ends it, at whatever point it is. */
+  /** Aborts the request at any stage. */
   readonly signal?: AbortSignal | undefined
-  /** It fails when the server says nothing for so long, before its answer or within it. */
+  /** Inactivity timeout, which applies both before and during the response. */
   readonly silenceMs?: number
 }
 
@@ -87,7 +87,10 @@ export interface Said {
   readonly text: string
 }
 
-/** @param value undefined: GET @throws CliFailure when no whole answer comes */
+/**
+ * @param value the JSON body to POST, or undefined for GET
+ * @throws CliFailure if no complete response arrives
+ */
 export async function askAsOperator(
   place: OperatorPlace,
   path: string,
@@ -106,7 +109,10 @@ export async function saidIn(response: IncomingMessage): Promise<Said> {
   return { code: response.statusCode ?? 0, text }
 }
 
-/** Resolves when the answer begins. @throws CliFailure when nobody answers */
+/**
+ * Resolves when the response headers arrive.
+ * @throws CliFailure if the server does not answer
+ */
 export function requestAsOperator(
   place: OperatorPlace,
   path: string,
@@ -123,7 +129,8 @@ export function requestAsOperator(
     })
     asked.on('socket', (socket) => {
       const send = (): void => {
-        // The server would refuse it, but by then all on the way have read it. Only the socket knows where a name leads.
+        // Never send the token to another machine unencrypted: the server's refusal would come after the leak. Only the
+        // connected socket shows which address the hostname resolved to.
         if (place.tls === undefined && !isFromThisMachine(socket)) asked.destroy(inTheClear(place))
         else asked.end(value === undefined ? undefined : JSON.stringify(value))
       }
@@ -135,7 +142,7 @@ export function requestAsOperator(
 
 function unsentRequest({ host, port, token, tls }: OperatorPlace, more: RequestOptions): ClientRequest {
   const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
-  // As between servers: it counts that the network's CA has signed, not the name.
+  // As on links between servers, verify the signature of the cluster's CA but not the hostname.
   const secure = tls && { secureContext: contextOf(tls), checkServerIdentity: () => undefined }
   return secure === undefined ? plainRequest(options) : tlsRequest({ ...options, ...secure })
 }

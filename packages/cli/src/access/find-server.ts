@@ -1,4 +1,4 @@
-/** Finds the server that an operator means: by its name, by host and port, or by a port of this machine. */
+/** Resolves a server given on the command line by name, by host and port, or by local port. */
 import type { TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
@@ -17,7 +17,7 @@ const advice = 'give its address as <host:port>'
 export async function findServer({ server, token, tls }: NamedServer): Promise<OperatorPlace> {
   const place = here(server) ?? endpointIn(server)
   if (place !== undefined) return operatorPlace({ ...place, token, tls }, advice)
-  // Servers of this machine know the others of their network.
+  // Look the name up in a local server's list of cluster members.
   const asked = { host: 'localhost', port: undefined, token, tls }
   const found = (await allPlaces(operatorPlace(asked, advice), asked)).find(({ name }) => name === server)
   if (found === undefined)
@@ -34,7 +34,7 @@ interface Place {
   readonly port: number
 }
 
-/** Bound to this machine, whatever host it advertises. */
+/** Finds a local server by name or advertised address, and returns the address that it is bound to. */
 function here(server: string): Place | undefined {
   const found = localServers().find(
     ({ name, hostname, port }) => name === server || `${hostname}:${port}` === server,

@@ -1,10 +1,10 @@
-/** An answer that is lines of JSON, as they come. */
+/** Parses a streamed response of newline-delimited JSON. */
 import type { Readable } from 'node:stream'
 
-/** No server writes a longer one. */
+/** Upper bound on the length of a line from a server. */
 const mostLineChars = 1_000_000
 
-/** Resolves at its end, however it comes to that. A line that is cut off is none. */
+/** Resolves when the stream closes, even after an error. An incomplete last line is dropped. */
 export function readJsonLines<Value>(answer: Readable, onValue: (value: Value) => void): Promise<void> {
   let rest = ''
   answer.setEncoding('utf8')
@@ -17,7 +17,7 @@ export function readJsonLines<Value>(answer: Readable, onValue: (value: Value) =
   return new Promise((resolve) => answer.once('close', resolve))
 }
 
-/** Empty lines only tell that the server is there. */
+/** Parses a line. Invalid JSON, such as an empty keep-alive line, yields no value. */
 function valueIn<Value>(line: string): Value[] {
   try {
     return [JSON.parse(line) as Value]

@@ -1,4 +1,4 @@
-/** What a server answers to its operator, or its refusal as a failure of the command. */
+/** Parses the responses of operator routes, and converts refusals into CLI failures. */
 import type { IncomingMessage } from 'node:http'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -12,7 +12,7 @@ import {
   type Said,
 } from './ask-as-operator.js'
 
-/** The server that a command's flags name. It is looked up at the first request. */
+/** A client for the server that a command's flags select. The server is looked up at the first request. */
 export class OperatorClient {
   readonly #asked: AskedPlace
   readonly #hints: { readonly command: string; readonly advice?: string; readonly shortest?: string }
@@ -36,8 +36,8 @@ export class OperatorClient {
 }
 
 /**
- * @param command which an older server may not know
- * @param advice for a change that was not made
+ * @param command named in the error if the server is too old to support it
+ * @param advice hint to show if the request is rejected
  * @throws CliFailure
  */
 export function operatorAnswer(said: Said, command: string, advice?: string): Record<string, unknown> {
@@ -46,7 +46,10 @@ export function operatorAnswer(said: Said, command: string, advice?: string): Re
   throw refusal(said, command, advice)
 }
 
-/** An answer that is long, or never ends. Resolves when it has begun. @throws CliFailure */
+/**
+ * Requests a long or endless response, and resolves when its headers arrive.
+ * @throws CliFailure
+ */
 export async function operatorStream(
   place: OperatorPlace,
   path: string,
@@ -71,7 +74,7 @@ export class RequestRejected extends CliFailure {
 
 class TokenRefused extends CliFailure {}
 
-/** The server itself has said no: to ask again is of no use. */
+/** Whether the server refused the operator token, in which case retrying is pointless. */
 export const isRefusal = (failure: unknown): failure is CliFailure => failure instanceof TokenRefused
 
 function refusal({ code, text }: Said, command: string, advice = `${command} --help`): CliFailure {

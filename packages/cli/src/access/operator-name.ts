@@ -1,7 +1,7 @@
-/** Who makes a change, if nobody says so: the user of this machine. A container may know no users. */
+/** The author recorded for an operator's change: user@host by default, with the uid if a container has no username. */
 import { hostname, userInfo } from 'node:os'
 
-/** @param given undefined: it was not */
+/** @param given the name from the command line, if any */
 export function operatorName(given: string | undefined): string {
   return given ?? `${usernameHere()}@${hostname()}`
 }

@@ -1,4 +1,4 @@
-/** Why an operator has got no answer, in words, and whether a change may have been made all the same. */
+/** Describes why an operator request got no response, and whether it may still have taken effect. */
 import { tlsFailureInfo } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 

@@ -1,12 +1,11 @@
 /**
- * The source designs wrote their flags with a single dash: `-lp 3781 -rp 3782 -ms bbb`. Every option parser
- * reads `-lp` as the cluster `-l -p`, so the command line is rewritten before oclif sees it.
+ * ActivityStreamer's flags have a single dash: `-lp 3781 -rp 3782 -ms bbb`. Option parsers read `-lp` as `-l -p`, so
+ * the command line is rewritten before oclif sees it.
  *
- * A flag that takes a value is joined with it (`-lp 3781` becomes `--lp=3781`). Joined, a value may begin with a
- * dash (`-s -odd-secret`) without being taken for a flag, by us or by oclif.
+ * A flag is also joined with its value (`-lp 3781` becomes `--lp=3781`), so that a value that starts with a dash (`-s
+ * -odd-secret`) is not mistaken for a flag.
  */
 
-/** What the rewriting must know of a flag. */
 export interface KnownFlag {
   readonly takesValue: boolean
 }
@@ -15,11 +14,11 @@ export type KnownFlags = ReadonlyMap<string, KnownFlag>
 
 interface FlagToken {
   readonly name: string
-  /** The text after `=`; undefined: there was none. */
+  /** The text after `=`, or undefined if the argument has no `=`. */
   readonly joinedValue: string | undefined
 }
 
-/** Rewrites the words after the command's name. Words that are no flag of ours stay as they are. */
+/** Rewrites the arguments after the command name. Anything but a known flag is left unchanged. */
 export function rewriteArgv(words: readonly string[], flags: KnownFlags): string[] {
   const rewritten: string[] = []
   for (let at = 0; at < words.length; at++) {

@@ -1,7 +1,7 @@
-/** The known word that was probably meant. */
+/** Suggests a correction for a mistyped command or flag. */
 import leven from 'leven'
 
-/** Undefined: nothing known is close enough to be a slip of the finger. */
+/** Returns the closest known name, or undefined if none is close enough to suggest a typo. */
 export function didYouMean(typed: string, known: readonly string[]): string | undefined {
   const word = typed.toLowerCase()
   let best: { name: string; distance: number } | undefined
@@ -9,7 +9,7 @@ export function didYouMean(typed: string, known: readonly string[]): string | un
     const distance = leven(word, name.toLowerCase(), { maxDistance: 4 })
     if (distance < (best?.distance ?? Infinity)) best = { name, distance }
   }
-  // A beginning of a word is meant, however short it is.
+  // A prefix of two or more characters also matches, whatever its edit distance.
   const beginning = word.length > 1 ? known.find((name) => name.toLowerCase().startsWith(word)) : undefined
   if (best !== undefined && best.distance <= Math.min(3, Math.max(1, Math.floor(best.name.length / 2))))
     return best.name

@@ -1,9 +1,9 @@
-/** Which flags a command has, in the form the rewriting of its command line needs. */
+/** Lists a command's flags in the form that `rewriteArgv` needs. */
 import type { Command } from '@oclif/core/command'
 import { optionOf } from '../flags/flags-from.js'
 import type { KnownFlag, KnownFlags } from './argv-rewriting.js'
 
-/** Names, aliases and single letters; oclif's `--no-x` too, where the flag allows it. */
+/** Collects flag names and aliases, including `no-x` for negatable flags. */
 export function knownFlagsOf(command: Pick<Command.Class, 'flags'>): KnownFlags {
   const known = new Map<string, KnownFlag>()
   for (const [name, flag] of Object.entries(command.flags ?? {})) {

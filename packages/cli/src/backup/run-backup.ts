@@ -1,6 +1,6 @@
 /**
- * `jwp backup`: writes beside the file, reads that back, and puts it in its place. Whatever goes wrong, there is no file
- * that looks whole and is not.
+ * `jwp backup`: downloads to a temporary file, verifies it and renames it, so that a failure never leaves a partial
+ * backup under the final name.
  */
 import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
@@ -27,7 +27,7 @@ export async function runBackup(
   )
   const draft = `${file}.${process.pid}.part`
   try {
-    // Flushed: a power failure must not leave a name without its bytes.
+    // Flush before the rename, so that a power failure cannot leave an incomplete backup.
     const output = createWriteStream(draft, { mode: 0o600, flags: 'wx', flush: true })
     await withProgress('downloading', () => output.bytesWritten, pipeline(response, output))
     const { about, entries, history } = await withProgress(

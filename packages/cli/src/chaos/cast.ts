@@ -1,4 +1,4 @@
-/** The clients of a chaos run: those that hear everything, those that speak of topics, and devices that come and go. */
+/** All clients of a chaos run: broadcast clients, topic clients, reconnecting devices, SSE readers and MQTT clients. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from '@jwp/client'
 import { Random, type Endpoint } from '@jwp/protocol'
@@ -23,7 +23,7 @@ import { timestampFaults } from './timestamp-promise.js'
 export interface CastOptions {
   readonly seed: number
   readonly clients: number
-  /** Of all clients that hear everything; those that speak of topics add a quarter, and so do MQTT clients. */
+  /** Total message rate of the broadcast clients. Topic clients and MQTT clients each add a quarter. */
   readonly perSecond: number
   readonly extras: readonly Extra[]
   readonly servers: readonly Endpoint[]
@@ -32,18 +32,18 @@ export interface CastOptions {
 
 export interface Verdict {
   readonly audit: AuditResult
-  /** Undefined: there were none. */
+  /** Result for the topic subscribers, or undefined if the run had none. */
   readonly topics: ReadingResult | undefined
   readonly devices: ReadingResult | undefined
   readonly mqtt: MqttResult | undefined
-  /** Logins of devices that were refused. */
+  /** Number of refused device logins. */
   readonly refusedLogins: number
   readonly timestampFaults: readonly string[]
   /** Messages that were reported to clients as no longer kept. */
   readonly missed: number
 }
 
-/** What somebody noted who was there: for whoever looks for the cause of a broken promise. */
+/** One client's connection events and received messages, saved to help debug a violated guarantee. */
 export interface Witness {
   readonly name: string
   readonly story: readonly string[]
@@ -53,9 +53,9 @@ export interface Witness {
 const speakerCount = 3
 const users = ['ann', 'bob']
 const devicesOfEach = ['phone', 'laptop']
-/** Every so many clients one is a page. */
+/** Every nth client connects over WebSocket, as a browser page does. */
 const pageEvery = 3
-/** Between the last message and the verdict that something did not arrive. */
+/** How long to wait for outstanding deliveries before counting them as lost. */
 const drainLimitMs = 30_000
 
 export class Cast {
@@ -67,7 +67,7 @@ export class Cast {
   readonly #streams: readonly EventStreamReader[]
   readonly #mqtt: readonly MqttMember[]
 
-  /** All hear whatever is said after it resolves. */
+  /** Connects all clients. Resolves once they are ready to receive messages. */
   static async join(options: CastOptions): Promise<Cast> {
     const { extras } = options
     const pages = extras.includes('web') ? new PageClients() : undefined
@@ -98,7 +98,7 @@ export class Cast {
     this.#pages = pages
   }
 
-  /** Of the clients and event streams that get every broadcast. */
+  /** Number of clients and SSE readers that receive every broadcast. */
   get receiverCount(): number {
     return this.audience.length + this.#streams.length
   }
@@ -113,21 +113,21 @@ export class Cast {
     for (const device of this.#devices) device.start()
   }
 
-  /**
-   * Nobody says anything more. Resolves when everything is acknowledged and has arrived, or when it is too late for
-   * that.
-   */
+  /** Stops publishing, then waits until all messages are acknowledged and delivered, or until the timeout. */
   async settle(): Promise<void> {
     for (const publisher of this.publishers) publisher.stop()
     const allAreBack = Promise.all(this.#devices.map((device) => device.stay()))
     await Promise.race([allAreBack, sleep(drainLimitMs, undefined, { ref: false })])
     await waitUntil(() => this.#isComplete(), { everyMs: 20, limitMs: drainLimitMs })
     await waitUntil(() => this.#haveReadAll(), { everyMs: 200, limitMs: drainLimitMs })
-    // Duplicates would come after: give them the chance.
+    // Wait for late duplicates.
     await sleep(500)
   }
 
-  /** `troubles`: when faults struck. */
+  /**
+   * Checks all deliveries against the guarantees.
+   * @param troubles the periods during which faults were active
+   */
   judge(hasOneOrder: (receipt: Receipt) => boolean, troubles: readonly Span[]): Verdict {
     const receivers = this.audience.map((member) => member.notes())
     const mayRepeat = !receivers.every(({ received }) => received.every(hasOneOrder))
@@ -201,7 +201,7 @@ export class Cast {
 
 const isPage = (at: number): boolean => at % pageEvery === 1
 
-/** With `users`, half of those that are no pages. */
+/** With the `users` extra, half of the non-WebSocket clients log in as named users. */
 const isNamed = (at: number): boolean => at % pageEvery === 0
 
 const atOneOf = (servers: readonly Endpoint[], at: number): Endpoint => servers[at % servers.length]!
@@ -223,7 +223,7 @@ function joinAudience(
   )
 }
 
-/** One of them reads every topic: the order of all others is compared with its order. */
+/** Connects the topic clients. The first subscribes to every topic, and provides the reference order. */
 function joinSpeakers({ seed, perSecond, servers, extras }: CastOptions): Promise<TopicSpeaker[]> {
   // The topics of MQTT clients are judged separately.
   const all = extras.includes('mqtt') ? topics : [everyTopic]

@@ -1,4 +1,4 @@
-/** What a chaos run has found, and which promises it broke. */
+/** The results of a chaos run, and the guarantees that were violated. */
 import { isFlawless } from '../demo/delivery-audit.js'
 import { grouped } from '../terminal/readable-numbers.js'
 import type { Verdict } from './cast.js'
@@ -9,25 +9,25 @@ import type { Standstill } from './machine-watch.js'
 import type { Region } from './regions.js'
 
 export interface RoundReport {
-  /** When it began, counted from the first message. */
+  /** Start of the round, relative to the run's first message. */
   readonly atMs: number
   readonly faults: readonly string[]
-  /** Of those that struck, for figures. */
+  /** Kinds of the injected faults, for grouping the statistics. */
   readonly kinds: readonly string[]
-  /** Did not strike, and why. */
+  /** Faults that were skipped, each with its reason. */
   readonly spared: readonly string[]
   /**
-   * From the first fault until, after the last, one whole tree was seen whose root has the time of a clock; undefined:
-   * not within the limit.
+   * Time from the round's first fault until the servers formed one tree again with the root connected to a clock.
+   * Undefined if recovery timed out.
    */
   readonly wholeAfterMs: number | undefined
   /**
-   * Longest time without a message that a client saw; clients of a server that was struck are counted separately.
-   * Undefined: there was no such client.
+   * Longest delivery gap among clients of unaffected servers, or undefined if there were none. The next field covers
+   * clients of faulted servers.
    */
   readonly longestSilenceMs: number | undefined
   readonly longestSilenceOfStruckMs: number | undefined
-  /** Why one order was not promised; undefined: it was. */
+  /** Why total order was not guaranteed in this round, or undefined if it was. */
   readonly orderFreeSince: string | undefined
   readonly drill?: DrillReport | undefined
 }
@@ -42,10 +42,10 @@ export interface DrillReport extends Drill {
 }
 
 export interface PauseFigures {
-  /** Pauses too short to be noticed, struck alone; and other servers that moved in spite of that. */
+  /** Rounds whose only fault was a pause too short to detect. `movesInShort` counts servers that moved anyway. */
   readonly short: number
   readonly movesInShort: number
-  /** Longer, struck alone; and other servers that lost their parent after the paused one had woken up. */
+  /** Rounds whose only fault was a long pause. `movesAfterLong` counts servers orphaned after the pause ended. */
   readonly long: number
   readonly movesAfterLong: number
 }
@@ -53,36 +53,36 @@ export interface PauseFigures {
 export interface ChaosReport extends ChosenExtras, Verdict {
   readonly seed: number
   readonly servers: number
-  /** They hear everything; so many of them speak over a WebSocket, as pages do. */
+  /** Number of clients that receive every broadcast, of which `pages` connect over WebSocket. */
   readonly clients: number
   readonly pages: number
   readonly perSecond: number
   readonly data: boolean
-  /** Where lines are far. */
+  /** The simulated regions, if the run has high-latency links. */
   readonly regions: readonly Region[]
-  /** False: all processes share one address, and a cut stops only what others have opened to a server. */
+  /** False if all processes share one address, so that a partition blocks only a server's inbound connections. */
   readonly cutsKnowSpeakers: boolean
-  /** From the first message to the end of the last round. */
+  /** Time from the first message to the end of the last round. */
   readonly faultsMs: number
   readonly struck: number
   readonly rounds: readonly RoundReport[]
-  /** Messages without a promised order: sent while parts of the network were partitioned for too long. */
+  /** Number of messages exempt from the total-order check, because they were sent during a long partition. */
   readonly withoutOrder: number
-  /** Asked all the time beside the servers; undefined: there was one clock. */
+  /** Result of polling the replicated clocks throughout the run, or undefined with a single clock. */
   readonly clocks: { readonly asked: number; readonly faults: readonly string[] } | undefined
   readonly healing: readonly HealingFigure[]
   readonly pauses: PauseFigures
   /** Processes that ended unexpectedly. */
   readonly unexpectedEnds: readonly string[]
-  /** Servers that found that they had stood still, although they were not paused: a busy machine. */
+  /** Stalls reported by servers that were not paused, which indicate an overloaded machine. */
   readonly stalls: { readonly count: number; readonly longestMs: number }
-  /** The longest time for which a process got no processor; undefined: each had one when it needed it. */
+  /** The longest period for which a process was starved of CPU, if any was. */
   readonly longestStandstill: Standstill | undefined
-  /** Where logs and deliveries are kept after a broken promise, relative to the current folder. */
+  /** Folder with logs and deliveries, saved after a violated guarantee. Relative to the working directory. */
   readonly keptIn?: string
 }
 
-/** In words; empty: every promise held. */
+/** Describes each violated guarantee. The list is empty if all held. */
 export function brokenPromises(report: ChaosReport): string[] {
   const { audit, topics, devices, mqtt, rounds, pauses } = report
   const broken: string[] = []

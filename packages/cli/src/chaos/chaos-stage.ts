@@ -11,7 +11,7 @@ import { regionsInWords, type Region } from './regions.js'
 
 export interface ChaosStage extends Stage {
   schedule(schedule: Schedule, seed: number, chosen: ChosenExtras, regions: readonly Region[]): void
-  /** `left`: so many rounds are still to come. */
+  /** Prints a round's result. `left` is the number of rounds remaining. */
   round(report: RoundReport, left: number): void
   report(report: ChaosReport): void
 }
@@ -56,7 +56,7 @@ export async function openChaosStage(json: boolean): Promise<ChaosStage> {
   }
 }
 
-/** What there is besides servers, a clock and clients, and what there is not. */
+/** Describes which optional features the run includes, omits or had to skip. */
 function surroundings({ extras: here, leftOut }: ChosenExtras, regions: readonly Region[]): string[] {
   const words = (list: readonly Extra[]): string => list.map((extra) => extraInWords[extra]).join(', ')
   const others = extras.filter(

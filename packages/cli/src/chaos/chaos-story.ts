@@ -1,4 +1,4 @@
-/** What happens in a chaos run, from the first process to the verdict. */
+/** The sequence of a chaos run: start the processes, play the rounds of faults, and check the results. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { waitUntil } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -37,14 +37,14 @@ export interface ChaosRun {
   readonly stage: ChaosStage
   readonly book: EventBook
   readonly unexpectedEnds: readonly string[]
-  /** The round that goes on. */
+  /** State of the current round. */
   scene: Scene | undefined
 }
 
 const startLimitMs = 30_000
 const askClocksEveryMs = 20
 
-/** @throws CliFailure when nothing could begin. */
+/** @throws CliFailure if the cluster does not start */
 export async function tellStory(run: ChaosRun): Promise<ChaosReport> {
   const { settings, chosen, fleet, stage } = run
   await startAll(run)
@@ -116,10 +116,10 @@ interface Played {
   readonly rounds: readonly RoundReport[]
   readonly freeOrder: FreeOrder
   readonly pauses: PauseMoves
-  /** When faults struck and the network healed, and when the machine left somebody without a processor. */
+  /** Periods of faults and recovery, and periods in which a process was starved of CPU. */
   readonly troubles: readonly Span[]
   readonly faultsMs: number
-  /** What was said since the last round is judged as well. */
+  /** Accounts for CPU starvation since the last round. Call it before checking deliveries. */
   readonly judgeQuiet: () => void
 }
 
@@ -133,7 +133,7 @@ async function playAll(run: ChaosRun, cast: Cast): Promise<Played> {
   cast.start()
   let quietSinceMs = startedMs
   let quietBegin = freeOrder.begin()
-  /** Between rounds nothing strikes, but the machine may have too much to do all the same. */
+  /** No faults are injected between rounds, but CPU starvation can still suspend the total-order guarantee. */
   const judgeQuiet = (): void => {
     const standstills = machine.during({ fromMs: quietSinceMs, toMs: performance.now() })
     troubles.push(...standstills)

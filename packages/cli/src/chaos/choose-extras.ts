@@ -1,4 +1,4 @@
-/** What this run has besides servers, a clock and clients: as far as this machine has what it takes. */
+/** Chooses the optional features of a chaos run from those that this machine supports. */
 import { CliFailure } from '../failure/cli-failure.js'
 import { EtcdProcess } from './etcd-process.js'
 import { drawExtras, withNeeds, type Extra } from './extra.js'
@@ -6,13 +6,13 @@ import { loopbackAddresses } from './loopback-addresses.js'
 
 export interface ChosenExtras {
   readonly extras: readonly Extra[]
-  /** Drawn, and not possible here. */
+  /** Features that the seed selected but this machine does not support. */
   readonly leftOut: readonly { readonly extra: Extra; readonly why: string }[]
 }
 
 /**
- * @param asked undefined: the seed chooses
- * @throws CliFailure when something was asked for that is not possible here
+ * @param asked the value of `--with`, or undefined to choose from the seed
+ * @throws CliFailure if this machine does not support a requested feature
  */
 export async function chooseExtras(seed: number, asked?: readonly Extra[]): Promise<ChosenExtras> {
   const wanted = asked === undefined ? drawExtras(seed) : withNeeds(asked)

@@ -1,6 +1,6 @@
 /**
- * Clients that lose their server go to the nearest one and stay there, so that after many faults all sit at one. Then
- * messages would come from one server only: before each round a crowd is scattered.
+ * Redistributes clients before each round. They stay wherever they fail over to, so after many faults all messages
+ * would otherwise enter at one server.
  */
 import type { AudienceMember } from '../demo/audience-member.js'
 import { waitUntil } from '@jwp/transport'
@@ -8,7 +8,7 @@ import type { Fleet } from './fleet.js'
 
 const limitMs = 5_000
 
-/** Resolves when every client is connected again, or when that takes too long. */
+/** Disconnects some clients of a server that has more than half of them, and waits for its count to drop. */
 export async function spreadClients(fleet: Fleet, audience: readonly AudienceMember[]): Promise<void> {
   const overloaded = fleet.names.find((name) => clientsAt(fleet, audience, name) > audience.length / 2)
   if (overloaded === undefined) return

@@ -1,13 +1,13 @@
 /**
- * Which silences hold at the moment, and what that means for each relay. The address of a connection tells its
- * process: every server has an address of its own, and one without is a client.
+ * Tracks the active partitions and configures the relays to match. A connection's source address identifies its
+ * process: each server has its own, and any other address is a client.
  */
 import type { Relay } from '@jwp/transport'
 
 /** A server's name, `clock` or `client`. */
 export type Party = string
 
-/** True: what `speaker` says does not reach `listener`. */
+/** A partition, as a predicate that is true if traffic from the first party to the second is blocked. */
 export type Cut = (speaker: Party, listener: Party) => boolean
 
 export class CutBoard {
@@ -16,23 +16,23 @@ export class CutBoard {
   readonly #cuts = new Set<Cut>()
   readonly #oneWayMs: (one: Party, other: Party) => number
 
-  /** @param oneWayMs how far two parties are from each other */
+  /** @param oneWayMs returns the one-way latency between two parties */
   constructor(oneWayMs: (one: Party, other: Party) => number = () => 0) {
     this.#oneWayMs = oneWayMs
   }
 
-  /** @param source address that its own connections come from, if it has one of its own */
+  /** @param source the source address of the party's outbound connections, if it is unique to the party */
   add(party: Party, relay: Relay, source: string | undefined): void {
     this.#relays.set(party, relay)
     if (source !== undefined) this.#partyAt.set(source, party)
   }
 
-  /** No server's address: a client connects from there. */
+  /** Whether a source address belongs to a client rather than a server or clock. */
   isClient(from: string): boolean {
     return this.#partyAt.size > 0 && !this.#partyAt.has(from)
   }
 
-  /** From now on, until the function that is returned is called. */
+  /** Applies a partition until the returned function is called. */
   cut(cut: Cut): () => void {
     this.#cuts.add(cut)
     this.#apply()
@@ -42,7 +42,7 @@ export class CutBoard {
     }
   }
 
-  /** All processes hear each other. */
+  /** Removes all partitions. */
   clear(): void {
     this.#cuts.clear()
     this.#apply()

@@ -1,8 +1,8 @@
-/** The shapes of silence, as predicates of the speaker and the hearer. */
+/** The kinds of partition, as predicates over sender and receiver. */
 import type { Cut, Party } from './cut-board.js'
 import type { Way } from './fault.js'
 
-/** Between two groups; `way` is seen from the first. */
+/** Partitions two groups. The blocked direction is relative to the first group. */
 function between(isInside: (party: Party) => boolean, isOutside: (party: Party) => boolean, way: Way): Cut {
   return (speaker, listener) => {
     const isSaid = isInside(speaker) && isOutside(listener)
@@ -11,7 +11,7 @@ function between(isInside: (party: Party) => boolean, isOutside: (party: Party) 
   }
 }
 
-/** This one from all others. */
+/** Isolates one party from all others. */
 export const cutOff = (name: Party, way: Way): Cut =>
   between(
     (party) => party === name,
@@ -26,7 +26,7 @@ export const cutPair = (name: Party, other: Party, way: Way): Cut =>
     way,
   )
 
-/** These servers from all other servers; clock and clients reach both. */
+/** Partitions `side` from the other servers. Clocks and clients still reach both sides. */
 export const cutApart = (side: readonly Party[], servers: readonly Party[]): Cut =>
   between(
     (party) => side.includes(party),

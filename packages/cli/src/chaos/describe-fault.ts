@@ -1,7 +1,7 @@
-/** A fault in words, for the schedule and for the report while it strikes. */
+/** Formats faults for the printed schedule and the progress output. */
 import type { ClockTarget, Fault, Target, Way } from './fault.js'
 
-/** `who`: what the target turned out to be, when it is known. */
+/** @param who name of the server that the fault's target resolved to, if known */
 export function describeFault(fault: Fault, who?: string): string {
   switch (fault.kind) {
     case 'kill':
@@ -33,7 +33,7 @@ export function describeFault(fault: Fault, who?: string): string {
   }
 }
 
-/** Kinds of faults with healing times of their own: the root is a special case. */
+/** The label under which a fault's healing times are grouped. Faults at the root get separate labels. */
 export function kindOf(fault: Fault, isRoot: boolean): string {
   switch (fault.kind) {
     case 'kill':

@@ -13,7 +13,7 @@ function delayMs(): number {
   try {
     return fs.existsSync(file) ? Number(fs.readFileSync(file, 'utf8')) : 0
   } catch {
-    // It was removed between the two calls.
+    // The file was removed between the two calls.
     return 0
   }
 }

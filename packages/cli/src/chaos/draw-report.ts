@@ -1,4 +1,4 @@
-/** A chaos run's report as people read it. */
+/** Formats a chaos run's report for the terminal. */
 import { visibleText } from '@jwp/protocol'
 import type { Palette } from '../terminal/palette.js'
 import { counted, grouped, milliseconds } from '../terminal/readable-numbers.js'

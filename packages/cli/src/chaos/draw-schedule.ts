@@ -1,6 +1,6 @@
 /**
- * Draws everything that will happen from one number: the tree to begin with, and which faults strike when. The same
- * seed and options always give the same schedule; what the processes make of it is their own affair.
+ * Generates the initial tree and the fault schedule from a seed. The same seed and options always give the same
+ * schedule, although the processes' reactions are not deterministic.
  */
 import { Random } from '@jwp/protocol'
 import { drawDrills } from './drills.js'
@@ -24,22 +24,22 @@ export interface ScheduleOptions {
   readonly seconds: number
   readonly servers: number
   readonly families: readonly (DrillFamily | FaultFamily)[]
-  /** Servers have disks: they may all be killed at once. */
+  /** Whether servers persist their data, which allows killing all of them at once. */
   readonly data: boolean
-  /** Any faults may strike together. */
+  /** Whether the cluster runs in strict mode, where any faults may be combined. */
   readonly strict?: boolean
-  /** Three clocks share an etcd. */
+  /** Whether the run has three clocks replicated through etcd. */
   readonly hasSeveralClocks: boolean
 }
 
 export interface Schedule {
   readonly names: readonly string[]
-  /** Place of each server's parent at the start; undefined: founds the tree. */
+  /** Index of each server's initial parent, or undefined for the root. */
   readonly parents: readonly (number | undefined)[]
   readonly rounds: readonly Round[]
 }
 
-/** A pause or cut up to this is never noticed: below the silence limit (1 s) by more than one heartbeat (0.25 s). */
+/** Longest pause or partition that is never detected: over one heartbeat (0.25 s) below the heartbeat timeout (1 s). */
 export const unnoticedMs = 700
 
 const mostChildrenAtStart = 3
@@ -67,7 +67,7 @@ export function drawSchedule(options: ScheduleOptions): Schedule {
 
 const isDrill = (family: string): family is DrillFamily => drillFamilies.some((each) => each === family)
 
-/** a to z, then a1 … z1. */
+/** Server names run from a to z, then a1 to z1, and so on. */
 const nameOf = (at: number): string =>
   String.fromCharCode(97 + (at % 26)) + (at < 26 ? '' : String(Math.floor(at / 26)))
 
@@ -103,8 +103,9 @@ function drawStrikes(
 }
 
 /**
- * A server that is cut off from all others for long founds a tree of its own, and what it logs there lives nowhere
- * else. If it is killed as well, that may be lost, as documented: so no server ends in a round with a long partition.
+ * Whether these faults may share a round. A server isolated for long becomes root of its own tree and holds the only
+ * copy of its new entries. Killing it may lose them, as documented, so no server is stopped in a round with a long
+ * partition.
  */
 function isFair(faults: readonly Fault[]): boolean {
   const partitions = faults.filter(isPartition)
@@ -138,7 +139,7 @@ function drawFault(
   }
 }
 
-/** The others matter less: nobody asks them for the time. */
+/** Picks a clock to fault. It favours the leader, because followers issue no timestamps. */
 function drawClock(random: Random): ClockTarget {
   if (random.chance(0.5)) return 'leader'
   return random.chance(0.5) ? 'etcd' : random.below(severalClocks)
@@ -153,14 +154,17 @@ function drawCut(random: Random, names: readonly string[], target: Target): Faul
     return { kind: 'cut-pair', target, other: random.pick(othersOf(target, names)), way, forMs }
   if (shape < 0.75 && names.length > 1) {
     const side = names.filter(() => random.chance(0.5))
-    // All or none on one side is no cut.
+    // A partition needs at least one server on each side.
     const fair = side.length > 0 && side.length < names.length ? side : [random.pick(names)]
     return { kind: 'cut-apart', side: fair, forMs }
   }
   return shape < 0.9 ? { kind: 'cut-clients', target, forMs } : { kind: 'hang-up', target }
 }
 
-/** Unnoticed, noticed but within what leaves one order, or long enough for trees of their own. */
+/**
+ * Picks a fault duration: too short to detect, detected but near the total-order bound, or long enough to split the
+ * tree.
+ */
 function drawLengthMs(random: Random): number {
   const draw = random.next()
   if (draw < 0.4) return whole(random, 100, unnoticedMs)

@@ -10,7 +10,7 @@ const heir = { role: 'heir' } as const
 /** See "Liveness" in docs/reference/guarantees.md. */
 const failoverMs = 3_000
 const hangMs = serverOptions.diskTimeoutMs.default + failoverMs
-/** Between the end of a first fault and the second. */
+/** Delay between the end of a drill's first fault and the start of its second. */
 const calmMs = 1_000
 
 /** One round of each drill in the family. */

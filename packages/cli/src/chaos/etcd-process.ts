@@ -1,4 +1,4 @@
-/** An etcd of one's own: the real one, on free ports of this machine, in a folder that goes with it. */
+/** Runs a private etcd process on free local ports, with a temporary data folder. */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +16,7 @@ export class EtcdProcess {
     return spawnSync('etcd', ['--version']).error === undefined
   }
 
-  /** @throws Error when it is not installed, which fails a test: without an etcd nothing there is shown. */
+  /** @throws Error if etcd is not installed, so that tests which need it fail instead of passing vacuously */
   static async start(flags: readonly string[] = []): Promise<EtcdProcess> {
     if (!EtcdProcess.isInstalled())
       throw new Error('etcd is not installed: apt-get install etcd-server (see CONTRIBUTING.md)')
@@ -49,7 +49,7 @@ export class EtcdProcess {
     return this.#child !== undefined
   }
 
-  /** Resolves when it answers. After `kill` it goes on with its data. `flags` override the usual ones. */
+  /** Resolves once etcd is healthy. A restart after `kill` reuses its data. `flags` override the defaults. */
   async start(flags: readonly string[] = []): Promise<void> {
     const child = new Subprocess(['etcd', ...this.#argv, ...flags])
     this.#child = child
@@ -59,7 +59,7 @@ export class EtcdProcess {
     )
   }
 
-  /** SIGKILL; its data stays. */
+  /** Sends SIGKILL, and keeps the data folder. */
   async kill(): Promise<void> {
     const child = this.#child
     this.#child = undefined
@@ -80,7 +80,7 @@ export class EtcdProcess {
     this.#removeData()
   }
 
-  /** Without waiting: when this program ends. */
+  /** Kills etcd and removes its data synchronously, for use at process exit. */
   endAtOnce(): void {
     this.#child?.kill()
     this.#removeData()

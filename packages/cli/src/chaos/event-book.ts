@@ -1,25 +1,25 @@
-/** What the servers of a fleet report of themselves, by their JSON logs. */
+/** Collects topology changes and stalls from the servers' JSON logs. */
 
-/** Events that mean: this server changed its place in the tree, or lost it. */
+/** Events that show that a server changed or lost its position in the tree. */
 const moves = new Set(['orphaned', 'became-root', 'became-child', 'disk-stalled'])
 
 interface Noted {
   readonly server: string
   readonly event: string
-  /** By the clock of this process. */
+  /** When the log line was read, on this process's monotonic clock. */
   readonly atMs: number
 }
 
 export class EventBook {
   readonly #noted: Noted[] = []
-  /** How often a server found that it had stood still, although it was not paused, and for how long at most. */
+  /** Number of stalls reported by servers that were not deliberately paused. */
   #stalls = 0
   #longestStallMs = 0
 
-  /** A line of a server's log; what is no event is passed over. `isPaused`: it was stopped on purpose. */
+  /** Records the event in a log line, if it has one. `isPaused` is true if the server was deliberately paused. */
   read(server: string, line: string, isPaused: boolean): void {
     const { event, lateMs } = eventOf(line)
-    // A strict server that moves up to become a member has not lost its parent.
+    // In strict mode, a server that moves up to join the in-sync set has not lost its parent.
     if (event === undefined || (event === 'orphaned' && line.includes('to fill its in-sync set'))) return
     if (moves.has(event)) this.#noted.push({ server, event, atMs: performance.now() })
     if (event === 'late-timers' && !isPaused) {
@@ -28,7 +28,7 @@ export class EventBook {
     }
   }
 
-  /** Servers other than `except` that moved or lost their place in this time. */
+  /** Servers other than `except` that changed or lost their position in the tree during this period. */
   movedBetween(fromMs: number, toMs: number, except = ''): string[] {
     return this.#told(fromMs, toMs, except, () => true)
   }

@@ -1,7 +1,4 @@
-/**
- * What a network may have besides servers, a clock and clients that hear everything. The seed chooses, unless `--with`
- * does.
- */
+/** The optional features of a chaos run. `--with` selects them; otherwise they are chosen from the seed. */
 import { Random } from '@jwp/protocol'
 
 export const extras = ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens', 'mqtt'] as const
@@ -18,7 +15,7 @@ export const extraInWords: Readonly<Record<Extra, string>> = {
   mqtt: 'MQTT clients',
 }
 
-/** Any number that the faults are not drawn from: a seed keeps its faults, whatever else is there. */
+/** An arbitrary salt that makes the choice of features independent of the same seed's fault schedule. */
 const apart = 0x5eed
 
 export function drawExtras(seed: number): Extra[] {
@@ -26,7 +23,7 @@ export function drawExtras(seed: number): Extra[] {
   return withNeeds(extras.filter(() => random.chance(0.5)))
 }
 
-/** Devices read topics, and tokens are for named users. */
+/** Dependencies between features: devices need topics, and tokens need named users. */
 const neededBy: Readonly<Partial<Record<Extra, Extra>>> = { topics: 'devices', users: 'tokens' }
 
 export const withNeeds = (chosen: readonly Extra[]): Extra[] =>

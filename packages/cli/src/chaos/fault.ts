@@ -1,29 +1,27 @@
-/** What chaos does to a network. Plain data, drawn from a seed before anything has begun. */
+/** The faults that `jwp chaos` injects, as plain data generated from a seed before the run. */
 
-/**
- * One server by its name, or the one that has this role when the fault strikes: the root, or the first of its heirs.
- */
+/** A server selected by name, or by its role at the time of the fault: the root or its first heir. */
 export type Target = { readonly server: string } | { readonly role: 'root' | 'heir' }
 
-/** Which way is silent, seen from the first side: both, what it hears, or what it says. */
+/** The blocked direction, relative to the target: both, inbound (`deaf`) or outbound (`mute`). */
 export type Way = 'both' | 'deaf' | 'mute'
 
-/** So many, where there is more than one. */
+/** Number of clocks when the clock is replicated. */
 export const severalClocks = 3
 
-/** Of several clocks: the one that leads at that time, one by its place, or the etcd that they share. */
+/** The part of a replicated clock to fault: the current leader, etcd, or a clock by index. */
 export type ClockTarget = 'leader' | 'etcd' | number
 
 export type Fault =
-  /** SIGKILL; a new process takes its place afterwards (with `--data`: on the same disk). */
+  /** SIGKILL, then a restart. With `--data`, the new process reuses the data folder. */
   | { readonly kind: 'kill'; readonly target: Target; readonly backAfterMs: number }
-  /** SIGTERM, and a new process when the old one has left in order. */
+  /** SIGTERM, then a restart once the process has exited gracefully. */
   | { readonly kind: 'restart'; readonly target: Target }
-  /** SIGSTOP, and SIGCONT. */
+  /** SIGSTOP, followed by SIGCONT after `forMs`. */
   | { readonly kind: 'pause'; readonly target: Target; readonly forMs: number }
-  /** Silence between one server and all others, its clients and the clock included. */
+  /** Isolates a server from everything, including its clients and the clock. */
   | { readonly kind: 'cut-off'; readonly target: Target; readonly way: Way; readonly forMs: number }
-  /** Silence between two servers that both reach all others. */
+  /** Blocks traffic between two servers, both of which still reach all others. */
   | {
       readonly kind: 'cut-pair'
       readonly target: Target
@@ -31,7 +29,7 @@ export type Fault =
       readonly way: Way
       readonly forMs: number
     }
-  /** Silence between a server and the root's first heir, and optionally between that server and the clocks. */
+  /** Blocks traffic between a server and the root's first heir, and optionally between that server and the clocks. */
   | {
       readonly kind: 'cut-heir'
       readonly target: Target
@@ -40,20 +38,20 @@ export type Fault =
     }
   /** Each journal write takes `delayMs` longer. Without it, none completes. */
   | { readonly kind: 'disk'; readonly target: Target; readonly delayMs?: number; readonly forMs: number }
-  /** Silence between these servers and all others. Clients reach both sides. */
+  /** Partitions the servers in `side` from the rest. Clients reach both sides. */
   | { readonly kind: 'cut-apart'; readonly side: readonly string[]; readonly forMs: number }
-  /** Silence between a server and its clients. */
+  /** Blocks traffic between a server and its clients. */
   | { readonly kind: 'cut-clients'; readonly target: Target; readonly forMs: number }
-  /** Every connection that others have opened to this server breaks, loudly. */
+  /** Resets all inbound connections of a server. */
   | { readonly kind: 'hang-up'; readonly target: Target }
   | ClockFault
-  /** SIGKILL to all servers and clocks at once; all are started again. Only with disks. */
+  /** Sends SIGKILL to all servers and clocks at once, then restarts them. Requires `--data`. */
   | { readonly kind: 'blackout'; readonly backAfterMs: number }
 
 export interface ClockFault {
   readonly kind: 'clock'
   readonly how: 'kill' | 'pause' | 'cut'
-  /** Undefined: there is one clock. */
+  /** The clock to fault, or undefined if there is only one. */
   readonly whom?: ClockTarget
   readonly forMs: number
 }
@@ -72,16 +70,16 @@ export interface Drill {
   readonly limitMs: number
 }
 
-/** Faults that strike together; the next round begins when the network is whole again. */
+/** Faults that are injected together. The next round starts after the cluster has healed. */
 export interface Round {
-  /** Earliest beginning, counted from the first message. */
+  /** Earliest start of the round, relative to the run's first message. */
   readonly atMs: number
   readonly strikes: readonly Strike[]
   readonly drill?: Drill
 }
 
 export interface Strike {
-  /** Counted from the beginning of its round. */
+  /** Delay from the start of the round. */
   readonly afterMs: number
   readonly fault: Fault
 }
@@ -100,10 +98,10 @@ export function durationOf(fault: Fault): number {
   }
 }
 
-/** It parts living servers from each other: they cannot hear, or sleep. */
+/** Whether the fault separates running servers, by blocking traffic or pausing a process. */
 export const isPartition = ({ kind }: Fault): boolean =>
   kind === 'pause' || kind === 'cut-off' || kind === 'cut-pair' || kind === 'cut-heir' || kind === 'cut-apart'
 
-/** It ends a process that is a server. */
+/** Whether the fault terminates a server process. */
 export const endsServers = ({ kind }: Fault): boolean =>
   kind === 'kill' || kind === 'restart' || kind === 'blackout'

@@ -1,4 +1,4 @@
-/** Looks at a fleet past all its cuts, through what its servers say of themselves. */
+/** Polls the status of a chaos run's servers directly, bypassing the relays and their partitions. */
 import type { ServerStatus } from '@jwp/protocol'
 import { isWhole, type NetworkView, type SilentServer, StatusLines } from '@jwp/server'
 import { serverOptions } from '@jwp/server/options'
@@ -12,7 +12,7 @@ export class FleetWatch {
     this.#fleet = fleet
   }
 
-  /** Never rejects; a paused server is silent after a while. */
+  /** Never rejects. A paused server times out and is listed as silent. */
   async look(names: readonly string[] = this.#fleet.runningServers): Promise<NetworkView> {
     const servers: ServerStatus[] = []
     const silent: SilentServer[] = []
@@ -33,13 +33,13 @@ export class FleetWatch {
     return { servers, silent }
   }
 
-  /** All servers of the fleet run and are one tree. */
+  /** Whether all servers are running and form one tree. */
   async isWhole(): Promise<boolean> {
     const { names, runningServers } = this.#fleet
     return runningServers.length === names.length && isComplete(await this.look(), names.length)
   }
 
-  /** They are one tree that commits, and its root has the time of a clock. */
+  /** Whether all servers form one tree that can commit, and its root gets timestamps from a clock. */
   async isHealed(): Promise<boolean> {
     const { names, runningServers } = this.#fleet
     if (runningServers.length < names.length) return false
@@ -58,7 +58,7 @@ export class FleetWatch {
   }
 }
 
-/** They are one tree, and in strict mode its in-sync set is as large as it can be. */
+/** Whether the servers form one tree, with a full in-sync set in strict mode. */
 function isComplete(view: NetworkView, count: number): boolean {
   const members = Math.min(count, serverOptions.maxChildren.default + 1)
   return (

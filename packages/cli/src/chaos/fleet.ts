@@ -1,6 +1,6 @@
 /**
- * The processes of a chaos run: clocks and servers, each behind a relay of its own, whose address is the only one
- * that others know.
+ * The clock and server processes of a chaos run. Each sits behind its own relay and advertises only the relay's
+ * address.
  */
 import { randomBytes } from 'node:crypto'
 import { createWriteStream, mkdirSync, rmSync, writeFileSync, type WriteStream } from 'node:fs'
@@ -23,22 +23,22 @@ import { RelayedProcess } from './relayed-process.js'
 export interface FleetOptions {
   readonly names: readonly string[]
   readonly parents: readonly (number | undefined)[]
-  /** Logs, and what the processes keep. */
+  /** Folder for the processes' logs and data. */
   readonly folder: string
   /** Every server and the clock keep their state on disk. */
   readonly data: boolean
   readonly strict?: boolean
-  /** Servers are started so that `delayDisk` works. */
+  /** Whether to preload the module that `delayDisk` needs into the servers. */
   readonly hasDiskFaults?: boolean
-  /** Servers move clients to those that have fewer. */
+  /** Whether servers rebalance their clients. */
   readonly balance: boolean
   /** Servers accept tokens signed with this key, and no registrations. */
   readonly authJwtKey?: string | undefined
-  /** They share an etcd of their own. Default: one clock. */
+  /** Whether to run several clocks over a private etcd. The default is one clock. */
   readonly hasSeveralClocks?: boolean
-  /** How far two of them are from each other (default: nobody is far). */
+  /** Returns the one-way latency to add between two parties. The default is none. */
   readonly oneWayMs?: ((one: Party, other: Party) => number) | undefined
-  /** A line of a server's JSON log. */
+  /** Called with each line of a process's JSON log. */
   readonly onLine: (name: string, line: string) => void
   readonly onUnexpectedEnd: (name: string) => void
 }
@@ -46,29 +46,29 @@ export interface FleetOptions {
 interface Member {
   readonly process: RelayedProcess
   readonly secret: string
-  /** Where it listens. */
+  /** The address that the process itself listens on. */
   readonly listens: Endpoint
-  /** Where its relay does: the address that others know. */
+  /** The address of the process's relay, which servers and clients connect to. */
   readonly advertised: Endpoint
   readonly log: WriteStream
 }
 
 const clockNamesOf = ({ hasSeveralClocks = false }: FleetOptions): readonly string[] =>
   hasSeveralClocks ? Array.from({ length: severalClocks }, (_, at) => `clock${at + 1}`) : ['clock']
-/** How a cut calls it. */
+/** The name that identifies etcd in partitions. */
 export const etcdName = 'etcd'
-/** A clock that was stopped does not answer. */
+/** Timeout for a clock's status request, because a paused clock never answers. */
 const statusLimitMs = 500
 
 export class Fleet {
   readonly names: readonly string[]
   readonly clockNames: readonly string[]
-  /** Every server has an address of its own, so that a cut can tell which one speaks. */
+  /** Whether every server has its own address, so that relays can identify the source of a connection. */
   readonly cutsKnowSpeakers: boolean
   readonly #options: FleetOptions
   readonly #members: ReadonlyMap<string, Member>
   readonly #board: CutBoard
-  /** Of several clocks. */
+  /** The etcd process, if the clock is replicated. */
   readonly etcd: EtcdProcess | undefined
   readonly #etcdRelay: Relay | undefined
 
@@ -99,7 +99,7 @@ export class Fleet {
     const etcd = options.hasSeveralClocks === true ? await EtcdProcess.start() : undefined
     const etcdRelay = etcd && (await Relay.listen({ target: { host: '127.0.0.1', port: etcd.port } }))
     if (etcdRelay !== undefined) board.add(etcdName, etcdRelay, undefined)
-    // Far lines are far from the beginning.
+    // Apply the configured latencies before any process starts.
     board.clear()
     return new Fleet(options, members, board, addresses.areOwn, etcd, etcdRelay)
   }
@@ -134,31 +134,31 @@ export class Fleet {
     return this.#member(name).process
   }
 
-  /** Of several clocks the one that says so of itself; undefined: none does at the moment. */
+  /** Name of the clock that reports being the leader, or undefined if none does. */
   async leadingClock(): Promise<string | undefined> {
     const answers = await Promise.all(this.clockNames.map((name) => this.#doesLead(name)))
     return this.clockNames.find((_name, at) => answers[at])
   }
 
-  /** Where clients and servers reach it. */
+  /** The relay address through which clients and servers reach this process. */
   endpoint(name: string): Endpoint {
     return this.#member(name).advertised
   }
 
-  /** For looking at it past all cuts. */
+  /** The server's direct address and secret, for status requests that bypass partitions. */
   statusTarget(name: string): StatusTarget {
     const { listens, secret } = this.#member(name)
     return { host: listens.hostname, port: listens.port, secret }
   }
 
-  /** The server that lives behind this endpoint. */
+  /** Name of the server behind this relay address. */
   nameAt(endpoint: Endpoint | undefined): string | undefined {
     return this.names.find((name) => this.endpoint(name).port === endpoint?.port)
   }
 
   /**
-   * Starts all, as at the beginning: the first founds a tree (or, with disks, finds its own again). Returns the time
-   * between the first server that listens and the last, in milliseconds.
+   * Starts all processes with their initial arguments. The first server becomes root, or recovers its tree from disk.
+   * Returns the milliseconds between the first and the last server starting to listen.
    */
   async startAll(): Promise<number> {
     const listeningMs: number[] = []
@@ -185,7 +185,7 @@ export class Fleet {
     )
   }
 
-  /** Joins by a running server: an operator who starts a server again names one that lives. */
+  /** Restarts a server and points it at a running one, as an operator would. */
   startAgain(name: string): Promise<void> {
     const via = this.names.findIndex((other) => other !== name && this.process(other).isRunning)
     return this.#startServer(name, via === -1 ? undefined : via)
@@ -201,13 +201,13 @@ export class Fleet {
     return () => rmSync(this.#delayFile(name), { force: true })
   }
 
-  /** Every second client of this server loses its connection, and goes elsewhere. */
+  /** Drops every second client connection of this server, so that those clients fail over. */
   scatterClients(name: string): void {
     let seen = 0
     this.process(name).dropConnections((from) => this.#board.isClient(from) && seen++ % 2 === 0)
   }
 
-  /** All leave in order. */
+  /** Shuts all processes down gracefully. */
   async end(): Promise<void> {
     this.#board.clear()
     this.etcd?.resume()

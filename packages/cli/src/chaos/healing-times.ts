@@ -1,12 +1,12 @@
-/** How often each kind of fault struck, and how long healing took where it struck alone. */
+/** Statistics per kind of fault: how often it was injected, and the healing time when it was a round's only fault. */
 export interface HealingFigure {
   readonly fault: string
   readonly times: number
-  /** So often nothing else struck in its round: these were measured. */
+  /** Number of rounds with no other fault. Only these contribute to the times. */
   readonly alone: number
-  /** Longest time without a message at a client whose server was not struck itself. */
+  /** Longest delivery gap among clients of unaffected servers. */
   readonly silenceMs: MedianAndP99
-  /** From the fault until the network was seen whole, the fault's own length included. */
+  /** Time from the start of the fault until the cluster had healed. */
   readonly wholeMs: MedianAndP99
 }
 
@@ -15,11 +15,11 @@ export interface MedianAndP99 {
   readonly p99: number
 }
 
-/** What is told of a round; undefined: there was nothing to measure. */
+/** The part of a round's report that the statistics need. A time is undefined if it could not be measured. */
 export interface TimedRound {
-  /** Of the faults that struck. */
+  /** Kinds of the faults that were injected. */
   readonly kinds: readonly string[]
-  /** Those that were spared included: where one was, the round is no measure. */
+  /** All scheduled faults, including skipped ones. A round with a skipped fault is not measured. */
   readonly faults: readonly string[]
   readonly wholeAfterMs: number | undefined
   readonly longestSilenceMs: number | undefined
@@ -39,7 +39,7 @@ export function healingFigures(rounds: readonly TimedRound[]): HealingFigure[] {
   })
 }
 
-/** Of few values the 99th percentile is the largest. 0 of none. */
+/** For small samples the 99th percentile is the maximum. Both results are 0 for an empty sample. */
 export function medianAndP99(values: readonly number[]): MedianAndP99 {
   const sorted = [...values].sort((one, other) => one - other)
   const at = (part: number): number => sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? 0

@@ -1,10 +1,13 @@
-/** After a broken promise: everything that helps to find the cause, in a folder of the current one. */
+/** Saves logs, deliveries and the report under the working directory after a guarantee was violated. */
 import { cp, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Witness } from './cast.js'
 import type { ChaosReport } from './chaos-report.js'
 
-/** @param folder where the servers' logs are. Returns the new folder, relative to the current one. */
+/**
+ * @param folder the run's folder, which contains the logs
+ * @returns the new folder, relative to the working directory
+ */
 export async function keepEvidence(
   folder: string,
   report: ChaosReport,
@@ -24,7 +27,7 @@ export async function keepEvidence(
   return kept
 }
 
-/** All that there is of a network that did not come up. Returns the same folder. */
+/** Saves only the logs, as when the cluster failed to start. Returns the folder that they were saved in. */
 export async function keepLogs(folder: string, seed: number): Promise<string> {
   const kept = `jwp-chaos-${seed}`
   await cp(join(folder, 'logs'), join(kept, 'logs'), { recursive: true })

@@ -1,7 +1,7 @@
 /**
- * Addresses of this machine for the processes of one run. Where all of 127.0.0.0/8 is this machine (Linux, Windows),
- * every process gets one of its own, and a relay can tell who has dialled. Elsewhere (macOS) all share 127.0.0.1, and a
- * cut stops only what others have opened to a server, not what it has opened to them.
+ * Assigns loopback addresses to a run's processes. Where all of 127.0.0.0/8 is local (Linux, Windows), each process
+ * gets its own, so that a relay can identify the source of a connection. Elsewhere (macOS) all share 127.0.0.1, and a
+ * partition blocks only a server's inbound connections.
  */
 import { once } from 'node:events'
 import { createServer } from 'node:net'
@@ -9,9 +9,9 @@ import { createServer } from 'node:net'
 export interface LoopbackAddresses {
   /** Every process has its own address. */
   readonly areOwn: boolean
-  /** Where the process with this number listens, and connects from. */
+  /** The address that the process with this index listens on and connects from. */
   process(at: number): string
-  /** Where its relay listens: no connection comes from there, so its port is free when it comes back. */
+  /** The address of that process's relay. No connection originates there, so its port stays free while it is closed. */
   relay(at: number): string
 }
 

@@ -1,17 +1,17 @@
 /**
- * Has every process had a processor? One that gets none is as silent as one that is stopped, and the promises are those
- * for a pause then. The system is asked (Linux only), never the servers: no mistake of theirs can excuse itself.
+ * Detects processes that are starved of CPU. Starvation looks like a pause to other servers, so the guarantees for
+ * pauses apply. The data comes from the kernel (Linux only), so that a server bug cannot pass as overload.
  */
 import { readFileSync } from 'node:fs'
 import { lengthOf, overlap, type Span } from './span.js'
 
 export interface Standstill extends Span {
-  /** A server, or `the relays`: all that is said passes this program. */
+  /** A server's name, or `the relays` for this process, through which all traffic passes. */
   readonly who: string
 }
 
 const lookEveryMs = 200
-/** A heartbeat: what is shorter shows nowhere. */
+/** Starvation shorter than one heartbeat interval has no visible effect, and is ignored. */
 const shortestMs = 250
 export const relaysName = 'the relays'
 
@@ -34,7 +34,7 @@ export class MachineWatch {
     }, lookEveryMs)
   }
 
-  /** Those that reach into this time. */
+  /** The periods of starvation that overlap this span. */
   during(span: Span): Standstill[] {
     return this.#standstills.filter((each) => overlap(each, span))
   }
@@ -67,7 +67,7 @@ export class MachineWatch {
   }
 }
 
-/** How long a process has been ready to run and had no processor; undefined: the system does not tell. */
+/** Total time that a process has waited in the run queue, or undefined if the system does not report it. */
 function waitedMs(pid: number): number | undefined {
   try {
     const [, waitedNs] = readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')

@@ -15,7 +15,7 @@ export const createPasswordUser: CreateUser = async (username, servers) => {
 }
 
 const tokenSeconds = 3
-/** Every so many tokens of a user, one has expired already. The first one is among them. */
+/** Every nth token of a user, starting with the first, is issued already expired. */
 const expiredEvery = 4
 
 /** Servers are given `keyFile` as `--auth-jwt-key`. */

@@ -1,8 +1,7 @@
 /**
- * Which messages have one order at all clients (docs/reference/guarantees.md). When living servers were partitioned for
- * longer than the limit, each side may have continued with an order of its own: what was sent then is judged for
- * loss, doubles and its sender's order only. Computed from the schedule as it happened, so that no mistake of a
- * server can excuse itself.
+ * Decides which messages the total-order guarantee covers (docs/reference/guarantees.md). After a partition longer than
+ * the bound, each side may have its own order, so messages sent during it are checked only for loss, duplicates and
+ * per-publisher order. The decision uses only the faults' actual timing, so that a server bug cannot exempt itself.
  */
 import type { Receipt } from '../demo/delivery-audit.js'
 import type { SteadyPublisher } from '../demo/steady-publisher.js'
@@ -11,25 +10,34 @@ import { lengthOf, longestCovered, type Span } from './span.js'
 import type { StruckFault } from './strike.js'
 
 /**
- * Silence limit, less the heartbeat that had just been due, and two polls: a stopped process still takes connections.
+ * Longest pause that preserves total order: the heartbeat timeout, minus one heartbeat interval, plus two election
+ * polls, because a stopped process still accepts connections.
  */
 const longestPauseMs = 1_550
-/** The same with one poll: a connection attempt into a cut is not repeated in time. */
+/**
+ * Longest partition that preserves total order. It allows only one poll, because a blocked connection attempt is not
+ * retried in time.
+ */
 const longestCutMs = 1_150
-/** A server that comes back with its disk founds a tree without the rest after the grace (2 s), and some margin. */
+/**
+ * Largest safe gap between restarts: the grace period (2 s), after which a restarted server becomes root alone, less a
+ * margin.
+ */
 const longestReturnMs = 1_800
 
 /** How long servers that elect a root wait for one that does not answer. */
 const pollMs = 400
-/** Two silences so close to each other are one for those who wait: no heartbeat surely came between them. */
+/**
+ * Outages closer together than one heartbeat interval count as one, because no heartbeat may have passed between them.
+ */
 const heartbeatMs = 250
 
-/** What a machine does that has too much to do: it belongs to no fault. */
+/** The reason reported when CPU starvation, rather than an injected fault, suspends a guarantee. */
 export const busyMachine = 'the machine was too busy'
 
 /**
- * Why one order is not promised for a round; undefined: it is. `standstills`: when a process got no processor, which is
- * to others as if it had been stopped.
+ * Returns why total order is not guaranteed for a round, or undefined if it is.
+ * @param standstills periods of CPU starvation, which count as pauses
  */
 export function whyOrderIsFree(
   struck: readonly StruckFault[],
@@ -65,7 +73,7 @@ function whyFaultsFreeIt(struck: readonly StruckFault[]): string | undefined {
     : undefined
 }
 
-/** Messages that were sent while a round went on, by the numbers of their publishers. */
+/** Tracks the ranges of each publisher's message numbers that are exempt from the total-order check. */
 export class FreeOrder {
   readonly #publishers: readonly SteadyPublisher[]
   readonly #ranges = new Map<string, { from: number; to: number }[]>()
@@ -74,18 +82,18 @@ export class FreeOrder {
     this.#publishers = publishers
   }
 
-  /** The next number of each publisher, less what may not have its place yet: where a round begins. */
+  /** Marks the start of a round: for each publisher, the first message number that may not be ordered yet. */
   begin(): ReadonlyMap<string, number> {
     return new Map(
       this.#publishers.map((publisher) => {
         const { sent } = publisher.notes()
-        // What was acknowledged a moment ago may still be on its way to others.
+        // Go back one more second, because recently acknowledged messages may still be in flight to other servers.
         return [publisher.name, sent - publisher.unacknowledged - Math.ceil(publisher.perSecond)]
       }),
     )
   }
 
-  /** All from there until now have no promised order. */
+  /** Exempts all messages sent since the `begin` mark. */
   end(begin: ReadonlyMap<string, number>): void {
     for (const publisher of this.#publishers) {
       const ranges = this.#ranges.get(publisher.name) ?? []
@@ -94,7 +102,7 @@ export class FreeOrder {
     }
   }
 
-  /** Messages without a promised order. */
+  /** Number of messages exempt from the total-order check. */
   get count(): number {
     let count = 0
     for (const publisher of this.#publishers) {

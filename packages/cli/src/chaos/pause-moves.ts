@@ -1,6 +1,6 @@
 /**
- * What pauses that struck alone have moved: short ones move no server, long ones move none any more once the paused
- * one wakes.
+ * Counts needless topology changes in rounds whose only fault is a pause. A short pause must move no server, and a long
+ * one must orphan none after it ends.
  */
 import type { PauseFigures } from './chaos-report.js'
 import { unnoticedMs } from './draw-schedule.js'
@@ -8,13 +8,13 @@ import type { EventBook } from './event-book.js'
 import type { StruckFault } from './strike.js'
 
 /**
- * Beyond the silence limit and one heartbeat (0.25 s) all neighbours have given the paused one up before it wakes.
- * Between the two it is a race, and neither outcome proves anything.
+ * Margin over the heartbeat timeout, above one heartbeat (0.25 s), after which all neighbours have detected a pause.
+ * Within the margin, detection is a race and is not checked.
  */
 const surelyNoticedAfterMs = 400
 const [heartbeatMs, shortestSilenceLimitMs] = [250, 1_000]
 
-/** A pause that was drawn too short to be noticed may last longer on a busy machine. */
+/** Allows for a short pause lasting slightly longer than scheduled on a busy machine. */
 const stillUnnoticedMs = unnoticedMs + 50
 
 export class PauseMoves {
@@ -25,14 +25,14 @@ export class PauseMoves {
   #movesInShort = 0
   #movesAfterLong = 0
 
-  /** `longestRoundTripMs`: between two servers; far ones have more patience with each other. */
+  /** @param longestRoundTripMs the highest latency between two servers, which lengthens their heartbeat timeout */
   constructor(book: EventBook, longestRoundTripMs = 0) {
     this.#book = book
     const silenceLimitMs = Math.max(shortestSilenceLimitMs, 4 * longestRoundTripMs + heartbeatMs)
     this.#surelyNoticedMs = silenceLimitMs + surelyNoticedAfterMs + longestRoundTripMs
   }
 
-  /** A round is over. `wasCalm`: no other process stood still, so that whatever moved did so for the pause. */
+  /** Records a finished round. `wasCalm` means that no process was starved of CPU, so any move was due to the pause. */
   count(struck: readonly StruckFault[], wasCalm = true): void {
     const [pause] = struck
     if (!wasCalm || struck.length !== 1 || pause?.fault.kind !== 'pause') return

@@ -1,4 +1,4 @@
-/** One round: its faults strike, they end, and the network gets time to become whole. */
+/** Plays one round: injects its faults, ends them, and waits for the cluster to heal. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { AudienceMember } from '../demo/audience-member.js'
 import { waitUntil } from '@jwp/transport'
@@ -12,10 +12,10 @@ import type { MachineWatch } from './machine-watch.js'
 import { busyMachine, whyOrderIsFree } from './order-promise.js'
 import { Scene, strike, type StruckFault } from './strike.js'
 
-/** A tree that is apart, or without a clock, for so long after its last fault has failed to heal. */
+/** Healing has failed if the tree is still split, or has no clock, this long after the last fault. */
 const wholeLimitMs = 30_000
 const lookEveryMs = 20
-/** Messages flow for this long after the tree is whole, so that a late hiccup is still measured. */
+/** How long to keep measuring after the cluster has healed, to catch a late delivery gap. */
 const settleMs = 300
 
 export interface PlayedRound {
@@ -33,7 +33,7 @@ export interface RoundCompany {
   readonly onStruck: (words: string) => void
 }
 
-/** `atMs`: since the first message. */
+/** @param atMs start of the round, relative to the run's first message */
 export async function playRound(
   round: Round,
   scene: Scene,
@@ -53,7 +53,7 @@ export async function playRound(
     drill = measured.report
     return measured.struck
   })
-  // If one fails the run ends, and what another one started later would outlive it.
+  // Wait for all faults even if one throws. Otherwise a process restarted later would outlive the run.
   await Promise.allSettled(strikes)
   const struck = await Promise.all(strikes)
   const healed = await waitUntil(() => watch.isHealed(), { everyMs: lookEveryMs, limitMs: wholeLimitMs })
@@ -97,7 +97,7 @@ async function strikeAndMeasure(
   return { struck, report: { ...drill, commitGapMs, flapped, excuse: whyUnbounded(struck, company) } }
 }
 
-/** Why the documented bounds do not apply; undefined: they do. */
+/** Returns why the documented time bounds do not apply, or undefined if they do. */
 function whyUnbounded(
   struck: StruckFault,
   { fleet, machine, hasFarLinks }: RoundCompany,

@@ -1,18 +1,18 @@
-/** Servers that are far from each other: each stands in a region, and between regions the lines are long. */
+/** Assigns servers to simulated regions, with high latency between regions. */
 import { Random } from '@jwp/protocol'
 import type { Party } from './cut-board.js'
 
 export interface Region {
   readonly servers: readonly Party[]
-  /** From any of them to the middle of the world, where all ways meet. */
+  /** One-way latency from this region to a central hub that all traffic between regions crosses. */
   readonly awayMs: number
 }
 
 const [nearestMs, farthestMs] = [5, 100]
-/** Any number that nothing else is drawn from. */
+/** An arbitrary salt that makes the regions independent of other choices from the same seed. */
 const apart = 0xfa4
 
-/** Two or three, none of them empty. */
+/** Splits the servers into two or three non-empty regions. */
 export function drawRegions(seed: number, names: readonly string[]): Region[] {
   const random = new Random(seed ^ apart)
   const count = names.length > 2 && random.chance(0.5) ? 3 : 2
@@ -23,7 +23,7 @@ export function drawRegions(seed: number, names: readonly string[]): Region[] {
   }))
 }
 
-/** Clients and clocks stand beside whoever they speak to. */
+/** One-way latency between two parties. Clients and clocks belong to no region and get none. */
 export function oneWayMs(regions: readonly Region[], one: Party, other: Party): number {
   const [here, there] = [one, other].map((party) => regions.find(({ servers }) => servers.includes(party)))
   return here === undefined || there === undefined || here === there ? 0 : here.awayMs + there.awayMs

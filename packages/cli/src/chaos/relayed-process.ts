@@ -1,11 +1,11 @@
-/** One server, or the clock: a process that comes and goes, behind a relay that stays. */
+/** A server or clock process that can be killed and restarted behind the same relay. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Relay } from '@jwp/transport'
 import { JwpProcess, type JwpProcessOptions } from '../network/jwp-process.js'
 
-/** More than a server allows itself for leaving. */
+/** Timeout for a graceful exit. It exceeds the server's own shutdown timeout. */
 const leaveLimitMs = 6_000
-/** A port that was just left may be taken for a moment by another connection. */
+/** Attempts to reopen the relay's port, which another connection may occupy briefly. */
 const portTries = 100
 
 export class RelayedProcess {
@@ -13,7 +13,7 @@ export class RelayedProcess {
   readonly #relay: Relay
   #process: JwpProcess | undefined
   #isMeantToRun = false
-  /** It was to end: that it never listened is no failure. */
+  /** The process that was last stopped on purpose. Its failure to start listening is not an error. */
   #ended: JwpProcess | undefined
   readonly #onUnexpectedEnd: (name: string) => void
 
@@ -31,7 +31,7 @@ export class RelayedProcess {
     return this.#process?.pid
   }
 
-  /** Resolves when it listens, or when it was killed while it started. */
+  /** Resolves when the process is listening, or has been killed during start-up. */
   async start(options: JwpProcessOptions): Promise<void> {
     const child = new JwpProcess(options)
     this.#process = child
@@ -47,11 +47,11 @@ export class RelayedProcess {
     } catch (error) {
       if (this.#ended !== child) throw error
     }
-    // Killed while it started: nothing listens.
+    // Keep the relay closed if the process was killed during start-up.
     if (this.#process === child && this.#isMeantToRun) await this.#acceptAgain()
   }
 
-  /** SIGKILL. From this moment on a dial is refused, as the system does for a dead process's port. */
+  /** Sends SIGKILL. The relay then refuses connections, as a dead process's port would. */
   async kill(): Promise<void> {
     this.#end()
     this.#relay.refuse()
@@ -59,7 +59,7 @@ export class RelayedProcess {
     await this.#process?.ended
   }
 
-  /** SIGTERM, and wait until it is gone. */
+  /** Sends SIGTERM and waits for the process to exit. */
   async leave(): Promise<void> {
     this.#end()
     await this.#process?.leave(leaveLimitMs)
@@ -78,7 +78,7 @@ export class RelayedProcess {
     this.#relay.dropConnections(isChosen)
   }
 
-  /** Ends it without waiting. */
+  /** Kills the process and closes its relay, without waiting. */
   endAtOnce(): void {
     this.#end()
     this.#process?.kill()

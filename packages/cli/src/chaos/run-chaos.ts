@@ -1,8 +1,8 @@
 /**
- * `jwp chaos`: a network of real processes, faults drawn from a seed, and an account of every message.
+ * `jwp chaos`: injects seeded faults into a cluster of real processes, and accounts for every message.
  *
- * Like the demo it knows nothing of how the network heals: it starts processes behind relays, uses the client library
- * as any program would, breaks things, looks at what the servers report, and compares the clients' notes.
+ * Like the demo, it is a black-box test. It uses only the public client library, the servers' status reports and the
+ * clients' own records.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -24,7 +24,10 @@ import { MachineWatch } from './machine-watch.js'
 import { createPasswordUser, tokenIssuerIn } from './named-users.js'
 import { drawRegions, oneWayMs } from './regions.js'
 
-/** Sets the exit code of the process to 1 when a promise was broken. @throws CliFailure when nothing could begin. */
+/**
+ * Sets the exit code to 1 if a guarantee was violated.
+ * @throws CliFailure if the run cannot start
+ */
 export async function runChaos(settings: ChaosSettings): Promise<void> {
   if (!canPause)
     throw CliFailure.usage('jwp chaos needs signals that Windows lacks', 'run it in WSL, or use jwp sim')
@@ -82,6 +85,6 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
     await rm(folder, { recursive: true, force: true, maxRetries: 5 })
     requests.ignore()
   }
-  // The run continues without its servers, and would wait for them.
+  // The interrupted scenario is still running, and would keep waiting for the killed servers.
   if (isInterrupted) process.exit(exitCodes.interrupted)
 }

@@ -1,4 +1,4 @@
-/** A time from one moment to another, by the clock of this process. */
+/** A time interval on this process's monotonic clock. */
 export interface Span {
   readonly fromMs: number
   readonly toMs: number
@@ -9,7 +9,7 @@ export const overlap = (one: Span, other: Span): boolean =>
 
 export const lengthOf = ({ fromMs, toMs }: Span): number => toMs - fromMs
 
-/** The longest time that these cover together, short gaps included. */
+/** Length of the longest interval that the spans cover, bridging gaps of up to `mostGapMs`. */
 export function longestCovered(spans: readonly Span[], mostGapMs: number): number {
   let longestMs = 0
   let current: Span | undefined

@@ -1,10 +1,10 @@
-/** Carries out a fault of the clocks: of the only one, of one of several, or of the etcd that they share. */
+/** Injects a fault into a clock, or into the etcd behind replicated clocks. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { cutOff } from './cuts.js'
 import type { ClockFault } from './fault.js'
 import { etcdName, type Fleet } from './fleet.js'
 
-/** What a clock and an etcd have in common. */
+/** The operations common to a clock process and an etcd process. */
 interface Victim {
   readonly isRunning: boolean
   kill(): Promise<void>
@@ -16,7 +16,7 @@ interface Victim {
 export async function strikeClock({ how, whom, forMs }: ClockFault, fleet: Fleet): Promise<void> {
   const name = await nameOf(whom, fleet)
   const victim = name === etcdName ? etcdOf(fleet) : clockOf(fleet, name)
-  // Another fault of this round may have it already.
+  // Another fault in this round may already have killed the process.
   if (!victim.isRunning) return
   if (how === 'cut') {
     const end = fleet.cut(cutOff(name, 'both'))

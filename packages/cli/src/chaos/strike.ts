@@ -1,4 +1,4 @@
-/** Carries one fault out on a fleet, from the first signal until it is over. */
+/** Injects one fault into the cluster, and resolves when the fault has ended. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { NetworkView } from '@jwp/server'
 import { cutApart, cutFrom, cutFromClients, cutOff, cutPair } from './cuts.js'
@@ -7,38 +7,38 @@ import type { Fault, Target } from './fault.js'
 import type { Fleet } from './fleet.js'
 import { strikeClock } from './strike-clock.js'
 
-/** What became of a fault. Times by the clock of this process. */
+/** The outcome of a fault. Times are on this process's monotonic clock. */
 export interface StruckFault {
   readonly fault: Fault
   readonly words: string
-  /** For figures. */
+  /** The label under which the fault is counted in statistics. */
   readonly kind: string
-  /** The server that it struck, if it was one. */
+  /** The affected server, if the fault targets one. */
   readonly server: string | undefined
   readonly fromMs: number
   readonly toMs: number
-  /** Between the first server that came back from a blackout and the last. */
+  /** Time between the first and the last server coming back after a blackout. */
   readonly returnSpreadMs?: number
-  /** Why it did not strike. */
+  /** Why the fault was skipped, if it was. */
   readonly sparedSince?: string
 }
 
-/** How the network was when a round began: parts are given out once, for all of its faults. */
+/** The cluster's state during a round. Roles are resolved once at the start, for all of the round's faults. */
 export class Scene {
   #root: string | undefined
   #heir: string | undefined
-  /** Root and in-sync children: while one of them lives, nothing is lost and one order continues. */
+  /** The root and its in-sync children. While one of them survives, no message is lost and total order holds. */
   #electors: ReadonlySet<string> = new Set()
   readonly #ended = new Set<string>()
   readonly paused = new Set<string>()
-  /** They tell of it when they wake, a little later. */
+  /** Servers paused at any time in this round. They report the stall only after they resume. */
   readonly wasPaused = new Set<string>()
 
   constructor(view: NetworkView) {
     this.update(view)
   }
 
-  /** A drill's second fault strikes the root that the first has left: of several, the one with most children. */
+  /** Resolves the roles, again before a drill's last fault. Of several roots, the one with the most children counts. */
   update(view: NetworkView): void {
     const roots = view.servers.filter(({ role }) => role === 'root')
     const [root] = roots.sort((a, b) => b.children.length - a.children.length)
@@ -57,7 +57,7 @@ export class Scene {
     return target.role === 'root' ? this.#root : (this.#heir ?? this.#root)
   }
 
-  /** Would this end the last of {root, core}? Order and acknowledged messages are promised only while one lives. */
+  /** Whether this server is the last survivor of the root and its in-sync children, which the guarantees require. */
   wouldEndCore(server: string): boolean {
     const left = [...this.#electors].filter((name) => name !== server && !this.#ended.has(name))
     return this.#electors.has(server) && left.length === 0
@@ -90,7 +90,7 @@ export async function strike(
   return { ...told, toMs: performance.now() }
 }
 
-/** The root may be the very server that it was to be cut from. */
+/** Picks a different peer if the target's role resolved to the server that it is to be partitioned from. */
 function withAnother(fault: Fault, server: string | undefined, names: readonly string[]): Fault {
   if (fault.kind !== 'cut-pair' || fault.other !== server) return fault
   return { ...fault, other: names.find((name) => name !== server) ?? fault.other }

@@ -1,6 +1,6 @@
 /**
- * Asks every clock of a group all the time, without saying what it has already, and keeps account: no timestamp may
- * come twice, and a question after an answer must get more than was in it.
+ * Continuously requests timestamps from every replicated clock, without passing the highest one seen. Checks that none
+ * is issued twice, and that each exceeds all those received before it was requested.
  */
 import { timestampAtUnixMs, type ClockMessage, type Endpoint } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
@@ -8,15 +8,14 @@ import { dialLink, type Link } from '@jwp/transport'
 export interface HunterOptions {
   readonly askEveryMs: number
   /**
-   * The first question may ask for numbers that are so far ahead: from then on the clocks count from there. With
-   * numbers of the time the ceiling alone would stop a leader whose lease is over, and nobody saw whether it minds its
-   * lease.
+   * How far ahead of the wall clock the first request pushes the timestamps. At wall-clock values the ceiling alone
+   * stops a leader whose lease has expired, which would hide a broken lease check.
    */
   readonly aheadMs: number
 }
 
 const count = 16
-/** A clock that hangs is not asked ever more. */
+/** Limit on unanswered requests per clock, in case a clock hangs. */
 const maxOpen = 50
 const mostFaults = 20
 
@@ -37,7 +36,7 @@ export class TimestampHunter {
     for (const stop of this.#stops.splice(0)) stop()
   }
 
-  /** Stops, and tells what is wrong with all that came. */
+  /** Stops polling and returns the violations found. */
   judge(): string[] {
     this.stop()
     const sorted = [...this.grants].sort((a, b) => a.start - b.start)
@@ -51,7 +50,7 @@ export class TimestampHunter {
     let link: Link | undefined
     let isDialling = false
     let cancel = (): void => undefined
-    /** The highest timestamp known when each question left. */
+    /** By nonce, the highest timestamp known when each pending request was sent. */
     const open = new Map<number, number>()
     const dial = (): void => {
       isDialling = true

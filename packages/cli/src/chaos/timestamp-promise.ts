@@ -1,12 +1,12 @@
 /**
- * Timestamps rise along the one order, and a message has the same at every client (docs/reference/guarantees.md).
- * Judged from what the clients were told, where one order is promised.
+ * Checks that timestamps increase in delivery order, and that all clients see the same timestamp for a message
+ * (docs/reference/guarantees.md). It applies only where total order is guaranteed.
  */
 import { keyOf, type Receipt, type ReceiverNotes } from '../demo/delivery-audit.js'
 
 const mostExamples = 20
 
-/** In words; empty: none. */
+/** Returns a description of each violation, up to `mostExamples`. */
 export function timestampFaults(
   receivers: readonly ReceiverNotes[],
   hasOneOrder: (receipt: Receipt) => boolean,

@@ -1,6 +1,6 @@
 /**
- * The client on a terminal. What is typed stays in the last line while broadcasts scroll by above it. A line that was
- * sent vanishes and comes back as a broadcast: then it has its position in the one order that every client sees.
+ * The interactive client. The input line stays at the bottom while messages scroll above it. A sent line is shown only
+ * when the cluster delivers it back, so it appears in the same order as at every other client.
  */
 import { inboxOf, type Broadcast, type Connection } from '@jwp/client'
 import { anonymous, visibleText } from '@jwp/protocol'
@@ -18,11 +18,11 @@ import { sendExactly } from './publish-input.js'
 import { readTypedLine } from './typed-line.js'
 
 export interface Conversation {
-  /** Show which users come and go. The connection knows it in any case, for `/who`. */
+  /** Whether to show users going online and offline. `/who` works either way. */
   readonly tellsPresence: boolean
-  /** Joined at once; undefined: everybody is spoken to. */
+  /** The topic to join at the start, or undefined to broadcast. */
   readonly topic: string | undefined
-  /** With it, topics stay joined until they are left, also while this program does not run. */
+  /** A device name makes subscriptions durable, so that joined topics persist between runs. */
   readonly device: string | undefined
 }
 
@@ -34,7 +34,7 @@ export async function converse(
   const palette = paletteFor(screen, process.env)
   let onTheirWay = 0
   let isOnline = true
-  /** Typed, and not published before its author has said yes. */
+  /** Malformed JSON that awaits the user's confirmation before it is published as text. */
   let asked: string | undefined
   let secrets: SecretDialogue | undefined
   let wantsToEnd: () => void = () => undefined
@@ -52,7 +52,7 @@ export async function converse(
     region.say(drawActivity(activity, time.getTime(), palette, topic))
   const isKept = device !== undefined
   const rooms = new Rooms(connection, hear, isKept)
-  /** Most of it is what others have said: names, hosts, reasons. */
+  /** Prints a status line. It is escaped, because names, hosts and reasons are untrusted. */
   const note = (text: string, style: Style = 'dim'): void =>
     region.say(palette(style, `· ${visibleText(text)}`))
 
@@ -69,7 +69,7 @@ export async function converse(
     }
   }
 
-  /** Anything but a clear answer publishes nothing: it may be the next line of something that was pasted. */
+  /** Handles the confirmation. Only yes or no counts, because any other line may be the rest of a paste. */
   function answered(line: string, text: string): void {
     const answer = line.trim().toLowerCase()
     const isYes = answer === 'y' || answer === 'yes'
@@ -118,7 +118,7 @@ export async function converse(
     const message = messageIn(rest, connection)
     if ('info' in message) return note(message.info)
     const { to, text, isAway } = message
-    // It does not come back, as a broadcast does.
+    // Echo the message locally, because it is not delivered to its sender.
     publish({ text }, text, inboxOf(to), () => {
       note(`to ${to}: ${text}`)
       if (isAway)
@@ -158,7 +158,7 @@ export async function converse(
   connection.on('gap', ({ missed }) => note(`missed ${missed} messages: they are past log retention`))
 
   if (connection.username !== anonymous)
-    // Without a permission there are none; the end of the connection is noticed elsewhere.
+    // Ignore failures: the ACLs may deny the inbox, and a closed connection is handled elsewhere.
     hearDirectMessages(connection, hear, isKept).catch(() => undefined)
   for (const topic of rooms.joinAgain()) note(`rejoined ${topic}`)
   if (firstTopic !== undefined) rooms.join(firstTopic)
@@ -174,7 +174,7 @@ export async function converse(
   })
 }
 
-/** On a line or two: a program can get all of them. */
+/** Limits the output of `/who` to a line or two. */
 const mostNames = 40
 
 function whoIsHere({ online, onlineMore }: Connection): string {
@@ -183,7 +183,9 @@ function whoIsHere({ online, onlineMore }: Connection): string {
   return `online: ${all === '' ? 'no named users' : all}`
 }
 
-/** Ctrl-D, Ctrl-C, `/quit`, a signal, or the end of the connection. A further Ctrl-C ends at once. */
+/**
+ * Waits for Ctrl-D, Ctrl-C, `/quit`, a signal or the connection's end, then closes. A second Ctrl-C exits immediately.
+ */
 async function ended(connection: Connection, wanted: Promise<void>, onEnding: () => void): Promise<void> {
   const requests = endRequests()
   await new Promise<void>((resolve) => {

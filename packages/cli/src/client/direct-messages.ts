@@ -1,15 +1,16 @@
-/** `/msg` on a terminal: what is said to one user alone. */
+/** Direct messages between users in the interactive client (`/msg`). */
 import { inboxOf, type Broadcast, type Connection } from '@jwp/client'
 
 export interface DirectMessage {
   readonly to: string
   readonly text: string
-  /** Or nobody has this name. */
+  /** Whether the recipient is offline or does not exist. */
   readonly isAway: boolean
 }
 
 /**
- * Who is meant, and what is said; or what to say instead. A name may have spaces: it is found among the connected ones.
+ * Splits the argument of `/msg` into recipient and text, or returns a usage hint. Names may contain spaces, so they are
+ * matched against the online users.
  */
 export function messageIn(
   rest: string,
@@ -24,8 +25,8 @@ export function messageIn(
 }
 
 /**
- * Calls `hear` with what comes to this user alone; if it is kept, also with what came while its device was away.
- * Anonymous ones have no name that others could write to.
+ * Subscribes to the user's inbox. A durable subscription includes messages sent while the device was offline. Anonymous
+ * clients have no inbox.
  */
 export async function hearDirectMessages(
   connection: Connection,

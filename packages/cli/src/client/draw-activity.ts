@@ -1,9 +1,12 @@
-/** A broadcast as one line for people: time, user, what was said. */
+/** Formats a message as one human-readable line: time, topic, user and content. */
 import { visibleText, type Activity } from '@jwp/protocol'
 import { exactJsonOf } from './exact-json.js'
 import type { Palette } from '../terminal/palette.js'
 
-/** `unixMs`: when the network gave the activity its place. `topic` undefined: it is for everybody. */
+/**
+ * @param unixMs when the message was ordered
+ * @param topic undefined for a broadcast
+ */
 export function drawActivity(
   activity: Activity,
   unixMs: number,
@@ -16,7 +19,7 @@ export function drawActivity(
   return `${palette('dim', time)} ${about}${palette('cyan', visibleText(typeof user === 'string' ? user : '?'))} ${visibleText(textOf(activity))}`
 }
 
-/** What `jwp client` itself makes of typed text is shown as text; everything else as JSON. */
+/** Shows a message whose only field is `text` as plain text, and any other as JSON. */
 function textOf(activity: Activity): string {
   const keys = Object.keys(activity).filter((key) => key !== 'authenticated_user')
   const { text } = activity

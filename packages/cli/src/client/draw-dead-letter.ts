@@ -1,8 +1,8 @@
-/** Why a dead letter has failed, to follow its line on a terminal. */
+/** Formats a dead letter's failure reason, as a suffix for its line on a terminal. */
 import type { Broadcast } from '@jwp/client'
 import { unixMsOfTimestamp, visibleText } from '@jwp/protocol'
 
-/** Empty for any other message. */
+/** Returns an empty string if the message is not a dead letter. */
 export function drawDeadLetter({ deadLetter }: Broadcast): string {
   if (deadLetter === undefined) return ''
   const { reason, error, attempts, publisher, n, timestamp } = deadLetter

@@ -1,4 +1,4 @@
-/** JSON with numbers that JavaScript would change, such as 64-bit ids. */
+/** Preserves JSON numbers that JavaScript would round, such as 64-bit ids. */
 import { payloadOf } from '@jwp/client'
 import type { Activity } from '@jwp/protocol'
 
@@ -24,7 +24,7 @@ export function exactJsonOf(activity: Activity, includesUser: boolean): string {
   return includesUser ? `${compact.slice(0, -1)},"authenticated_user":${JSON.stringify(user)}}` : compact
 }
 
-/** Other text is wrapped in its activity. */
+/** Whether the payload is the activity's JSON, rather than plain text that was wrapped in an activity. */
 function isSourceOf(payload: string, activity: Activity): boolean {
   try {
     return JSON.stringify(JSON.parse(payload)) === JSON.stringify(activity)
@@ -33,7 +33,7 @@ function isSourceOf(payload: string, activity: Activity): boolean {
   }
 }
 
-/** The significant digits and the exponent. */
+/** Reduces a number to its significant digits and exponent, for exact comparison. */
 function canonical(number: string): string {
   const [, whole = number, fraction = '', exponent = '0'] = /^-?(\d+)\.?(\d*)(?:e(.+))?$/i.exec(number) ?? []
   const digits = (whole + fraction).replace(/^0+/, '')

@@ -2,15 +2,15 @@
 import { LoginFailed, Refused, RegisterFailed, type RefusalCode } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
 
-/** The user name and secret, as far as they were given. */
+/** The credentials used in the failed attempt. */
 export interface Who {
   readonly username: string | undefined
-  /** Chosen for them, and not shown yet. */
+  /** A password generated for a new user, which has not been printed yet. */
   readonly newSecret: string | undefined
   readonly hasCertificate?: boolean
 }
 
-/** What was thrown, as a failure that a user can read; what is none of ours as it is. */
+/** Converts a login or registration error into a CliFailure with advice. Other errors are returned unchanged. */
 export function explainLogin(error: unknown, who: Who): unknown {
   const isOurs = error instanceof RegisterFailed || error instanceof LoginFailed || error instanceof Refused
   if (!isOurs) return error
@@ -37,7 +37,7 @@ export function explainLogin(error: unknown, who: Who): unknown {
 function afterRegister(code: RefusalCode | undefined, { username, newSecret }: Who): string {
   if (code === 'name-taken')
     return `log in with -u ${username} -s <password> if you are ${username}, or choose another name (-u)`
-  // No one else knows the secret that was made up.
+  // The registration may have succeeded, so show the generated password, which would otherwise be lost.
   if (code === 'outcome-unknown')
     return `-u ${username} -s ${newSecret}; if that user is not registered, retry with only -u ${username}`
   if (code === 'bad-name') return 'choose another name (-u)'
@@ -58,7 +58,7 @@ function afterLogin(code: RefusalCode | undefined, { username, hasCertificate }:
   if (code === 'not-registered')
     return `check the spelling, or register with jwp client -u ${username} and no password`
   if (code === 'unavailable') return 'retry later'
-  // Without a name it was a token, whatever words its issuer has for it.
+  // A login without a username used a token, whichever refusal code came back.
   if (username === undefined || code === 'bad-token')
     return 'get a new token (--token-file, JWP_CLIENT_TOKEN)'
   return `pass the password shown when ${username} was registered (-s), or choose another name (-u)`

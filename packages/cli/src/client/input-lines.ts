@@ -1,9 +1,9 @@
-/** The lines of a text file as people save it: UTF-8, or UTF-16 with a byte order mark. Nothing is replaced in silence. */
+/** Reads lines of UTF-8, or UTF-16 with a byte order mark. Invalid bytes are reported rather than replaced. */
 import { isUtf8 } from 'node:buffer'
 import { createInterface } from 'node:readline'
 import { Transform, type Readable } from 'node:stream'
 
-/** `whyNot` completes "line N is …". */
+/** A decoded line, or an invalid one. `whyNot` completes the sentence "line N is …". */
 export type InputLine = { readonly text: string } | { readonly whyNot: string; readonly latin1: string }
 
 export async function* inputLines(input: Readable, stop: AbortSignal): AsyncGenerator<InputLine> {

@@ -12,7 +12,7 @@ export type InputMessage =
 /** A document whose brackets are still open. */
 interface OpenDocument {
   readonly firstLine: number
-  /** Its first line may be a record of a JSON Lines file that was cut short. */
+  /** Whether the document's first line may instead be a truncated JSON Lines record. */
   readonly mayBeRecord: boolean
   text: string
   depth: number
@@ -23,7 +23,7 @@ interface OpenDocument {
 /** Indentation does not count against the size of a message, so a document may be larger. */
 const maxDocumentLength = 16 * maxLineBytes
 
-/** @param isTyped a user types the lines, who need not write JSON */
+/** @param isTyped whether the input is a terminal, where plain text is accepted as well as JSON */
 export async function* inputMessages(
   lines: AsyncIterable<InputLine>,
   isTyped: boolean,

@@ -1,4 +1,4 @@
-/** From the flags of `jwp client` to a connection: anonymous, registering, or logging in. */
+/** Opens a connection from the client flags: anonymously, by logging in, or by registering first. */
 import { connect, NotConnected, register, type ClientTls, type Connection } from '@jwp/client'
 import { keepAllPayloads } from '@jwp/client/internal'
 import { anonymous, visibleText, type Endpoint } from '@jwp/protocol'
@@ -8,29 +8,29 @@ import { explainLogin } from './explain-login.js'
 import { reachServer } from './reach-server.js'
 
 export interface LoginSettings {
-  /** Ask for presence. */
+  /** Whether to receive presence updates. */
   readonly presence: boolean
-  /** Take what has no topic (default: true). */
+  /** Whether to receive broadcasts (default: true). */
   readonly broadcasts?: boolean
   readonly server: Endpoint
-  /** Undefined: anonymous. */
+  /** The user to log in as, or undefined for anonymous. */
   readonly username: string | undefined
-  /** Undefined, with a name and without a token or certificate: register it. */
+  /** The password. A username without a password, token or certificate is registered as a new user. */
   readonly secret: string | undefined
-  /** In place of a secret, asked for at each login; undefined: there is none. */
+  /** Returns a token to use instead of a password. It is called at each login. */
   readonly token?: (() => string) | undefined
-  /** Of this user; undefined: none has a name. */
+  /** The device name for durable subscriptions, if any. */
   readonly device: string | undefined
-  /** Undefined: plain. */
+  /** TLS settings, or undefined for plain TCP. */
   readonly tls: ClientTls | undefined
-  /** Called before each connection, since the files may have been renewed. */
+  /** Reloads the TLS files before each connection, because they may have been renewed. */
   readonly rereadTls?: (() => ClientTls) | undefined
 }
 
-/** A network that is healing may need a moment; after this long something else is wrong. */
+/** Connection timeout, long enough to outlast a failover. */
 const onlineLimitMs = 20_000
 
-/** @throws CliFailure when no server answers, or the network refuses. */
+/** @throws CliFailure if no server answers or the login is refused */
 export async function logIn(settings: LoginSettings): Promise<Connection> {
   keepAllPayloads()
   const { server, tls } = settings
@@ -60,7 +60,7 @@ export async function logIn(settings: LoginSettings): Promise<Connection> {
   }
 }
 
-/** Shown once, and on stderr, so that it never ends in a file of broadcasts. */
+/** Registers a user and prints the password once, on stderr, to keep it out of redirected messages. */
 async function registerWith(
   secret: string,
   username: string,

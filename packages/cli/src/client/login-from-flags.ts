@@ -1,4 +1,4 @@
-/** What was typed, as the login takes it: secrets and certificates are read from where they are. */
+/** Converts the client flags into login settings, reading secrets and certificates from their files. */
 import { statSync } from 'node:fs'
 import type { ClientTls } from '@jwp/client'
 import type { Settings } from '@jwp/protocol/options'
@@ -38,7 +38,7 @@ export function loginFromFlags(
     server: { hostname: host, port },
     username,
     secret: hasSecret ? givenSecret(loginOptions.secret, flags) : undefined,
-    // Whoever has written the file may write a new token there before the old one ends.
+    // Reread the token at each login, because its file may have been renewed.
     token: token === undefined ? undefined : () => givenSecret(loginOptions.token, flags) ?? token,
     device,
     tls: tls || paths.length > 0 ? readTls() : undefined,

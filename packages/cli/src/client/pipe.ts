@@ -1,6 +1,6 @@
 /**
- * The client in a pipe: each line of input is published, each broadcast is a line of output. It ends when its input
- * has ended and the network has acknowledged everything.
+ * The non-interactive client: publishes each input line and prints each received message. It exits when the input has
+ * ended and every message is acknowledged.
  */
 import type { Broadcast, Connection } from '@jwp/client'
 import { once } from 'node:events'
@@ -14,13 +14,13 @@ import { complain, publishInput } from './publish-input.js'
 export interface PipeSettings {
   readonly listen: boolean
   readonly count: number | undefined
-  /** Published to, and printed; undefined: what is for everybody. */
+  /** The topic to publish and subscribe to, or undefined for broadcasts. */
   readonly topic: string | undefined
-  /** With it, what comes to the topic while this program does not run is printed by the next one. */
+  /** A device name makes the subscription durable, so that the next run prints the messages missed in between. */
   readonly device: string | undefined
 }
 
-/** For our own broadcasts to come back after their acknowledgement. */
+/** How long to wait for this client's own messages to be delivered back after they are acknowledged. */
 const echoLimitMs = 2_000
 
 export async function pipe(
@@ -53,7 +53,7 @@ export async function pipe(
   checkCount(requests.received, printed.total(), count)
 }
 
-/** Writes broadcasts as fast as the reader takes them; the network waits for us, and keeps what we have not read. */
+/** Prints messages as fast as stdout accepts them. The cluster keeps unread messages meanwhile. */
 function print(source: AsyncIterable<Broadcast>, count: number, done: AbortController) {
   let total = 0
   let own = 0
@@ -67,7 +67,7 @@ function print(source: AsyncIterable<Broadcast>, count: number, done: AbortContr
       if (total >= count) done.abort()
     }
   }
-  // Its end is the connection's, or the reader's; both are noticed elsewhere.
+  // This fails only if the connection or stdout closes, and both are handled elsewhere.
   write().catch(() => undefined)
   return {
     total: (): number => total,

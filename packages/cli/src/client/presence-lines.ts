@@ -1,4 +1,4 @@
-/** Users that come and go, as lines of JSON in a pipe. A slow reader gets the last line of each user. */
+/** Prints presence changes as JSON lines. While stdout is blocked, only each user's latest change is kept. */
 import type { Connection } from '@jwp/client'
 import { visibleJson } from '@jwp/protocol'
 

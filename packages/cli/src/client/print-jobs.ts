@@ -16,7 +16,7 @@ export async function printJobs(
   { filter, group, count, lineOf, onJoined }: JobPrinting,
 ): Promise<number> {
   let printed = 0
-  // One at a time, so that no job beyond the count is started.
+  // With `--count`, take jobs one at a time, so that none beyond the count is started.
   const concurrency = count === Infinity ? 16 : 1
   try {
     const consumer = await connection.consume(filter, { group, concurrency }, async (job) => {

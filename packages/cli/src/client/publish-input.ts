@@ -11,10 +11,12 @@ type SendOptions = NonNullable<Parameters<Connection['send']>[1]>
 export const standardInput = (stop: AbortSignal): AsyncIterable<InputMessage> =>
   inputMessages(inputLines(process.stdin, stop), process.stdin.isTTY)
 
-/** Lines read ahead of their acknowledgements. */
+/** Maximum number of unacknowledged messages. */
 const mostUnderWay = 1_000
 
-/** Reads to the end of the input, or until `stop`. What is under way then may still fail, which sets the exit code. */
+/**
+ * Publishes until the input ends or `stop` aborts. Messages still in flight may fail later, which sets the exit code.
+ */
 export async function publishInput(
   connection: Connection,
   options: SendOptions,
@@ -43,7 +45,7 @@ export async function publishInput(
   return { underWay, ownPublished: () => published }
 }
 
-/** Sends the activity that was read from this line. JSON whose numbers the library would change goes as it was written. */
+/** Sends the activity parsed from this line. If parsing rounded a number, sends the original text instead. */
 export function sendExactly(
   connection: Connection,
   activity: Activity,
@@ -59,7 +61,7 @@ export function sendExactly(
   return Promise.reject(new Error(`the activity was not published: ${why}`))
 }
 
-/** Something was not done, and the rest is. */
+/** Reports a non-fatal error, and sets the exit code to failure. */
 export function complain(text: string): void {
   process.stderr.write(`${visibleText(text)}\n`)
   process.exitCode = exitCodes.failed

@@ -1,6 +1,6 @@
 /**
- * Checks before the client begins that a server listens, and that it can be trusted. Later the client keeps trying by
- * itself; at the start a wrong port is a typing error, and waiting for it would be in vain.
+ * Checks at start-up that a server is listening and that its certificate is trusted. The client library would keep
+ * retrying, but an initial failure usually means a mistyped address.
  */
 import type { ClientTls } from '@jwp/client'
 import type { Endpoint } from '@jwp/protocol'

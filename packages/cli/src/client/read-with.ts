@@ -3,7 +3,7 @@ import { BadOption, NotAllowed, Refused, type Connection } from '@jwp/client'
 import { CliFailure } from '../failure/cli-failure.js'
 import { logIn, type LoginSettings } from './log-in.js'
 
-/** For one request, including a failover. */
+/** Timeout for one request, long enough to include a failover. */
 export const readTimeoutMs = 30_000
 
 /** @throws CliFailure */
@@ -12,7 +12,7 @@ export async function readWith<Result>(
   command: string,
   read: (connection: Connection) => Promise<Result>,
 ): Promise<Result> {
-  // As a device, it would be sent that device's backlog.
+  // Log in without the device name, or the server would send that device's backlog.
   const connection = await logIn({ ...login, device: undefined, presence: false, broadcasts: false })
   try {
     return await read(connection)

@@ -1,4 +1,6 @@
-/** The topics that a person on a terminal has joined: one of them is spoken to, or everybody is. */
+/**
+ * The topics joined in the interactive client. Typed lines go to the current topic, or are broadcast if there is none.
+ */
 import type { Broadcast, Connection, Subscription } from '@jwp/client'
 import { whyNoTopic } from '@jwp/protocol'
 
@@ -6,10 +8,10 @@ export class Rooms {
   readonly #connection: Pick<Connection, 'durable' | 'subscribe'>
   readonly #hear: (broadcast: Broadcast) => void
   readonly #isKept: boolean
-  /** In the order in which they were spoken to. */
+  /** Subscriptions by topic, with the most recently joined last. */
   readonly #joined = new Map<string, Subscription>()
 
-  /** @param isKept they are the device's until they are left, and its next program has them, too */
+  /** @param isKept whether subscriptions are durable, and so persist for the device's next run */
   constructor(
     connection: Pick<Connection, 'durable' | 'subscribe'>,
     hear: (broadcast: Broadcast) => void,
@@ -20,19 +22,19 @@ export class Rooms {
     this.#isKept = isKept
   }
 
-  /** The one that is spoken to; undefined: everybody is. */
+  /** The topic that typed lines go to, or undefined to broadcast. */
   get current(): string | undefined {
     return [...this.#joined.keys()].at(-1)
   }
 
-  /** Those of the device's last program. @returns which ones */
+  /** Rejoins the topics of the device's previous run, and returns them. */
   joinAgain(): readonly string[] {
     const topics = this.#connection.durable.filter((filter) => whyNoTopic(filter) === undefined)
     for (const topic of topics) this.join(topic)
     return topics
   }
 
-  /** @returns what to say of it */
+  /** @returns a status line for the user */
   join(topic: string): string {
     if (topic === '') return 'usage: /join <topic>'
     const whyNot = whyNoTopic(topic)
@@ -43,7 +45,7 @@ export class Rooms {
     return `publishing to ${topic}; /leave to stop`
   }
 
-  /** @returns what to say of it */
+  /** @returns a status line for the user */
   leave(topic: string): string {
     const left = topic === '' ? this.current : topic
     const joined = left === undefined ? undefined : this.#joined.get(left)
@@ -59,7 +61,7 @@ export class Rooms {
     const listen = async (): Promise<void> => {
       for await (const broadcast of subscription) this.#hear(broadcast)
     }
-    // Its end is the connection's, which is noticed elsewhere.
+    // A closed connection is handled elsewhere.
     listen().catch(() => undefined)
     return subscription
   }

@@ -1,4 +1,4 @@
-/** `jwp pub`: publishes to one topic, and ends when the network has acknowledged everything. */
+/** `jwp pub`: publishes to one topic, and exits once every message is acknowledged. */
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
@@ -12,20 +12,20 @@ import { activityOfTypedLine } from './typed-line.js'
 
 export interface PubSettings extends Omit<LoginSettings, 'presence'> {
   readonly topic: string
-  /** Keep it as the last one of its topic. */
+  /** Whether to store the message as the topic's retained message. */
   readonly retain: boolean
-  /** As for `connection.send`. */
+  /** The expected cursor of the retained message, as for `connection.send`. */
   readonly ifLast: string | null | undefined
   readonly expirySeconds: number | undefined
-  /** The text, or else the whole input, is the payload. */
+  /** Whether to publish `text`, or else all of standard input, byte for byte. */
   readonly raw: boolean
-  /** Undefined: the messages come from standard input. */
+  /** The message argument, or undefined to read standard input. */
   readonly text: string | undefined
-  /** Print the place of each. */
+  /** Whether to print each message's log position as JSON. */
   readonly json: boolean
 }
 
-/** @throws CliFailure for what is no activity, and when it cannot connect */
+/** @throws CliFailure if the message is invalid or connecting fails */
 export async function runPub({
   topic,
   retain,

@@ -1,4 +1,4 @@
-/** `jwp sub`: prints what comes to some topics. */
+/** `jwp sub`: subscribes to topic filters and prints their messages. */
 import { NotAllowed, payloadOf, type Broadcast, type PastStart } from '@jwp/client'
 import { visibleText } from '@jwp/protocol'
 import { once } from 'node:events'
@@ -17,18 +17,18 @@ export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly filters: readonly string[]
   readonly json: boolean
   readonly raw: boolean
-  /** End after this many. */
+  /** Exit after this many messages. */
   readonly count: number | undefined
-  /** What was said before and comes first; undefined: only what is retained. */
+  /** Where to start replaying history. If undefined, only retained messages precede the live ones. */
   readonly from: PastStart | undefined
-  /** Nothing is kept for the device any more: end its subscription to these filters. */
+  /** Whether to delete the device's durable subscriptions to these filters and exit. */
   readonly forget: boolean
-  /** Join this consumer group, with the only filter. */
+  /** The consumer group to join, which requires exactly one filter. */
   readonly group: string | undefined
   readonly removals: boolean
 }
 
-/** Ends when it has printed enough, at a signal, or with its reader. */
+/** Runs until `count` messages are printed, a signal arrives or stdout closes. */
 export async function runSub({
   filters,
   json,
@@ -40,7 +40,7 @@ export async function runSub({
   removals,
   ...login
 }: SubSettings): Promise<void> {
-  // A device has its filters for good: what comes while this program does not run is printed by the next one.
+  // A device subscribes durably, so that its next run prints the messages missed in between.
   const durable = login.device !== undefined
   const connection = await logIn({ ...login, presence: false, broadcasts: false })
   const requests = endRequests()
@@ -87,7 +87,7 @@ export async function runSub({
   try {
     for await (const broadcast of subscription) {
       if (forget) break
-      // A reader that is slow, or gone: its end is asked for elsewhere.
+      // Wait for a slow reader of stdout. A closed stdout is handled by `endRequests`.
       if (!process.stdout.write(lineOf(broadcast)))
         await once(process.stdout, 'drain', { signal: done.signal }).catch(() => undefined)
       printed += 1

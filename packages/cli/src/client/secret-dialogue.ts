@@ -1,9 +1,9 @@
-/** `/passwd`: asks for the old secret and twice for the new one, since nobody sees what is typed. */
+/** `/passwd`: prompts for the old password, and twice for the new one because input is hidden. */
 const questions = ['old password', 'new password', 'repeat new password'] as const
 
 export type SecretsGiven =
   | { readonly is: 'changed'; readonly old: string; readonly new: string }
-  /** Nothing is changed: `info` says why. */
+  /** The change was cancelled for the reason in `info`. */
   | { readonly is: 'over'; readonly info: string }
 
 export class SecretDialogue {
@@ -13,7 +13,7 @@ export class SecretDialogue {
     return `${questions[this.#answers.length] ?? ''}: `
   }
 
-  /** @returns undefined: there is more to ask */
+  /** @returns the result, or undefined if another prompt follows */
   answer(line: string): SecretsGiven | undefined {
     if (line === '') return { is: 'over', info: 'password not changed' }
     this.#answers.push(line)

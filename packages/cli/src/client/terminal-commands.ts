@@ -1,9 +1,9 @@
-/** What can be asked of `jwp client` on a terminal, by a line that begins with a slash. */
+/** The slash commands of the interactive `jwp client`. */
 import { didYouMean } from '../argv/did-you-mean.js'
 
 export interface TerminalCommand {
   readonly name: 'help' | 'join' | 'leave' | 'msg' | 'who' | 'passwd' | 'quit'
-  /** What stands behind it. */
+  /** The command's arguments, as shown by `/help`. */
   readonly takes?: string
   readonly does: string
 }
@@ -32,7 +32,7 @@ export function helpLines(): string[] {
   return forms.map(([form, does]) => `${form.padEnd(width)}  ${does}`)
 }
 
-/** The command of that name, or what to say instead. */
+/** Looks a command up by name. For an unknown name, returns an error message. */
 export function terminalCommandOf(typed: string): TerminalCommand['name'] | { readonly info: string } {
   const known = terminalCommands.find(({ name }) => name === typed.toLowerCase())
   if (known !== undefined) return known.name

@@ -1,12 +1,12 @@
-/** What a line means that was typed or piped in. */
+/** Parses a typed or piped input line into a message or a command. */
 import type { Activity } from '@jwp/protocol'
 
 export type TypedLine =
   | { readonly is: 'blank' }
   | { readonly is: 'activity'; readonly activity: Activity }
-  /** `/name`, with what stands behind it. */
+  /** A slash command and its arguments. */
   | { readonly is: 'command'; readonly name: string; readonly rest: string }
-  /** It starts like JSON and is no JSON object: the user should be asked before it goes out as text. */
+  /** Text that starts like JSON but is not an object. The user must confirm before it is published as text. */
   | { readonly is: 'unclear'; readonly text: string }
 
 /**
@@ -27,13 +27,13 @@ export function readTypedLine(line: string): TypedLine {
 }
 
 /**
- * For pipes, where a mistake should not go out as text: undefined if the line is no JSON object. Files begin with a byte order
- * mark on some systems, and so does what is joined from several.
+ * Parses a piped line, which must be a JSON object, or returns undefined. A byte order mark is stripped from any line,
+ * because the input may be several concatenated files.
  */
 export const activityOfPipedLine = (line: string): Activity | undefined =>
   objectIn(line.replace(/^\ufeff/, ''))
 
-/** A user who types into a pipe need not write JSON, but cannot be asked: undefined if the line is not clear. */
+/** Parses plain text or a JSON object where no confirmation prompt is possible. Returns undefined for anything else. */
 export function activityOfTypedLine(line: string): Activity | undefined {
   const typed = readTypedLine(line)
   return typed.is === 'activity' ? typed.activity : undefined

@@ -32,7 +32,7 @@ export function drawClients(clients: readonly ClientSummary[], nowMs: number, wi
   return fittedTable(columns, clients, width)
 }
 
-/** Nothing is shortened, since the operator copies one of the names. */
+/** Lists the clients that match an ambiguous id. Nothing is truncated, so that the operator can copy a name. */
 export const drawCandidates = (clients: readonly ClientIdentity[]): string =>
   fittedTable(
     [...identityColumns, stateColumn, { title: 'CONNECTION', show: ({ connection = '-' }) => connection }],

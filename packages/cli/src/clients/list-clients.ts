@@ -1,4 +1,4 @@
-/** `jwp clients list`. */
+/** Implements `jwp clients list`. */
 import type { ClientProtocol, ClientSort, ClientSummary } from '@jwp/protocol/internal'
 import type { OperatorClient } from '../access/operator-answer.js'
 import { printList, type ListSettings } from '../lists/print-list.js'

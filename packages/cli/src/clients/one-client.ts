@@ -1,4 +1,4 @@
-/** `jwp clients show`, `why` and `kick`. */
+/** Implements `jwp clients show`, `why` and `kick`. */
 import { visibleText } from '@jwp/protocol'
 import type { ClientAnswer, ClientDetail, ClientIdentity, WhyAnswer } from '@jwp/protocol/internal'
 import { RequestRejected, type OperatorClient } from '../access/operator-answer.js'

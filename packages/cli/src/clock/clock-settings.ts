@@ -1,4 +1,4 @@
-/** From the merged settings of `jwp clock` to the options of `startClock`. */
+/** Converts the merged settings of `jwp clock` into options for `startClock`. */
 import { join } from 'node:path'
 import type { ClockPeersOptions, ClockProcessOptions } from '@jwp/clock-server'
 import { credentialsFault } from '@jwp/clock-server/internal'

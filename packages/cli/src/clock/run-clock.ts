@@ -1,4 +1,4 @@
-/** `jwp clock`: one clock for as long as this process lives. */
+/** `jwp clock`: runs a clock until the process is told to stop. */
 import { CannotStartClock, startClock, type ClockProcessOptions, type RunningClock } from '@jwp/clock-server'
 import { withOrigins, type Configuration } from '../config/configuration.js'
 import { CliFailure } from '../failure/cli-failure.js'

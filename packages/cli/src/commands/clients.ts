@@ -103,7 +103,10 @@ export default operatorCommand({
   },
 })
 
-/** Ignoring them would mislead: `kick ID --server b` must not end a connection at another server. */
+/**
+ * Rejects flags that belong to another action. If ignored, `kick ID --server b` could end a connection at another
+ * server.
+ */
 function refuseForeignFlags(action: string, settings: Readonly<Record<string, unknown>>): void {
   for (const [owner, options] of Object.entries({ list: onlyForList, kick: onlyForKick }))
     for (const [name, option] of Object.entries<{ flag: string; env?: string }>(options)) {

@@ -16,7 +16,7 @@ export default defineCommand({
     'Print the last 50 messages of a room': 'jwp history chat/lobby',
     'Export the last day as JSON lines': `jwp history 'chat/#' --after 1d --all --json`,
   },
-  /** Further filters follow the first. */
+  /** Accept any number of filter arguments. */
   strict: false,
   args: { filter: argument({ required: true, description: 'Topic filter, such as chat/#, or $broadcast' }) },
   options: {

@@ -21,7 +21,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     'Share the messages with other members of a group': `jwp sub 'jobs/#' --group mailer`,
     'Print the next message as JSON and exit': `jwp sub 'team/+/chat' --json --count 1`,
   },
-  /** Further filters follow the first. */
+  /** Accept any number of filter arguments. */
   strict: false,
   args: {
     filter: argument({ required: true, description: 'Topic filter, such as team/red or team/#' }),

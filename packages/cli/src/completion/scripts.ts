@@ -1,11 +1,11 @@
 /** Scripts that let a shell complete `jwp`'s commands, flags and the values that some flags choose from. */
 import type { Command } from '@oclif/core/command'
 
-/** As oclif lists them. */
+/** Command descriptions in oclif's format. */
 type Commands = readonly Pick<Command.Loadable, 'id' | 'summary' | 'flags' | 'args'>[]
 
 interface Completed {
-  /** With its dashes. */
+  /** The flag's name, including leading dashes. */
   readonly flag: string
   readonly summary: string
   readonly takesValue: boolean
@@ -14,7 +14,7 @@ interface Completed {
 
 export const shells = {
   bash: bashScript,
-  /** It understands those of bash, once its own completion is switched on. */
+  /** zsh can run bash completion scripts once its own completion system is initialised. */
   zsh: (commands: Commands) =>
     `whence compdef >/dev/null || { autoload -U compinit && compinit -i; }\nautoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`,
   fish: fishScript,
@@ -75,7 +75,7 @@ const quoted = (text: string): string => `'${text.replaceAll('\\', '\\\\').repla
 
 function flagsOf({ flags }: Pick<Command.Loadable, 'flags'>): Completed[] {
   return Object.values(flags ?? {}).map((flag) => ({
-    // Those with one dash say so.
+    // Single-dash flags have their spelling in `helpLabel`.
     flag: flag.helpLabel ?? `--${flag.name}`,
     summary: (flag.summary ?? '').split(/[:;,.(]/, 1)[0]!.trim(),
     takesValue: flag.type === 'option',
@@ -83,7 +83,10 @@ function flagsOf({ flags }: Pick<Command.Loadable, 'flags'>): Completed[] {
   }))
 }
 
-/** Of the first arguments, as far as they are one of some words: by their options, or described as "a, b or c". */
+/**
+ * Completions for the leading arguments that have fixed choices, taken from `options` or a description like "a, b or
+ * c".
+ */
 function wordsOf(
   name: string,
   { args }: Pick<Command.Loadable, 'args'>,

@@ -10,7 +10,7 @@ import { serviceOptions, type Service } from './services.js'
 import { variableOf } from './variables.js'
 import { failureAt, readYamlFile, unknownKey, type YamlEntry, type YamlValue } from './yaml-file.js'
 
-/** What other products call the flags with short names. */
+/** Key names common in other products, mapped to JWP's short flags for "did you mean" hints. */
 const synonyms: Readonly<Record<string, string>> = {
   ...{ port: 'lp', 'listen-port': 'lp', listen: 'lp', listener: 'lp', host: 'lh', hostname: 'lh' },
   ...{ secret: 'ms', 'parent-secret': 's', 'parent-host': 'rh', 'parent-port': 'rp' },

@@ -12,11 +12,12 @@ import { settingsIn, unknownVariables, type Environment } from './variables.js'
 export interface Configuration<Flags = FlagRecord> {
   readonly service: Service
   readonly given: GivenValues
-  /** The merged values, as if all had been typed. */
+  /** The merged values, as if all had been given as flags. */
   readonly flags: Flags
   readonly warnings: readonly string[]
   /**
-   * Reads the file again, with the flags and variables of the start. Undefined: there is no file, or it is a pipe.
+   * Rereads the file and merges it with the original flags and variables. Undefined if there is no file, or it is a
+   * pipe.
    * @throws CliFailure
    */
   readonly reread: (() => Configuration<Flags>) | undefined
@@ -78,7 +79,7 @@ function exposedSecrets(service: Service, path: string, file: GivenValues): stri
   return [`all users can read the secret "${secret.flag}" in ${path}: use chmod 600, or ${secret.file}`]
 }
 
-/** Says where the values that a failure mentions were set, unless they were typed. */
+/** Appends to an error message the variable or file line that set each value it mentions. */
 export function withOrigins(error: unknown, { service, given }: Configuration): unknown {
   if (!(error instanceof CliFailure)) return error
   const words = error.message.split(/[\s(),]+/).map((word) => word.replace(/:$/, ''))

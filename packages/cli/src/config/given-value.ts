@@ -4,11 +4,11 @@ import { readOption, secretUrl, shownBriefly, type Option } from '@jwp/protocol/
 export interface GivenValue {
   readonly value: unknown
   readonly source: 'flag' | 'variable' | 'file'
-  /** For messages: `--data`, `JWP_DATA` or `jwp.yaml, line 3`. */
+  /** Where the value was set, for error messages: `--data`, `JWP_DATA` or `jwp.yaml, line 3`. */
   readonly origin: string
 }
 
-/** By flag name. */
+/** Explicitly set values, by flag name. */
 export type GivenValues = ReadonlyMap<string, GivenValue>
 
 export const booleanWords = { true: ['true', 'on', 'yes', '1'], false: ['false', 'off', 'no', '0'] } as const

@@ -7,7 +7,10 @@ import { variableOf, type Environment } from './variables.js'
 
 const { operatorToken, httpToken } = ownServerOptions
 
-/** The operator token is kept off command lines like a server's own options, but a cluster may share it. */
+/**
+ * Whether an option is specific to one server. The operator token is `ownOnly` just to keep it off command lines, and
+ * may be shared.
+ */
 const isOwn = ({ ownOnly, flag }: Option): boolean =>
   ownOnly === true && flag !== operatorToken.flag && flag !== operatorToken.file
 
@@ -16,7 +19,10 @@ export const ownVariables: readonly string[] = serviceOptions.server
   .filter((option) => isOwn(option) && !option.kind.isSecret)
   .map(variableOf)
 
-/** The settings that an autoscaled server gets in its environment: those that were not typed, and are not its own. */
+/**
+ * The environment for an autoscaled server: the shareable settings that came from variables or the file rather than
+ * flags.
+ */
 export function sharedVariables(given: GivenValues): Environment {
   const shared = serviceOptions.server.filter((option) => !isOwn(option))
   return Object.fromEntries(
@@ -37,7 +43,10 @@ export function matchingVariables(given: GivenValues): Environment {
   )
 }
 
-/** Tuning and policies reach a local cluster. Where its processes listen and store their data is planned for them. */
+/**
+ * The variables that a local cluster inherits: tuning, policies and tokens. Its addresses and data folders come from
+ * its plan.
+ */
 const reachLocalCluster = new Set(
   [...Object.values<Option>(sharedServerOptions), operatorToken, httpToken].map(({ env }) => env),
 )

@@ -8,7 +8,7 @@ import { variableOf } from './variables.js'
 export type FlagRecord = Readonly<Record<string, unknown>>
 
 export interface Sources {
-  /** For advice: `server`. */
+  /** The command's name, such as `server`, for hints in error messages. */
   readonly command: string
   readonly options: readonly Option[]
   readonly flags: FlagRecord

@@ -24,7 +24,10 @@ interface Row {
   readonly origin?: string
 }
 
-/** @param words the flags of that service @throws CliFailure */
+/**
+ * @param words the command-line arguments for the server or clock
+ * @throws CliFailure
+ */
 export async function runCheck(service: Service, words: readonly string[], json: boolean): Promise<void> {
   const definition = { flags: serviceFlags[service] as FlagInput }
   const { flags } = await parse(rewriteArgv(words, knownFlagsOf(definition)), definition)
@@ -55,7 +58,7 @@ export async function runCheck(service: Service, words: readonly string[], json:
   printDrawn(textColumns([heading, ...cells], paletteFor(process.stdout, process.env)))
 }
 
-/** These are no errors, because a supervisor may prepare the paths only when it starts the process. */
+/** Unusable paths are only warnings, because a supervisor may create them when it starts the process. */
 function pathWarnings({ flags }: Configuration): string[] {
   const { data, 'log-file': logFile } = flags as Partial<Record<string, string>>
   const warnings: string[] = []
@@ -93,7 +96,7 @@ function rowsOf({ service, given, flags }: Configuration): Row[] {
   ]
 }
 
-/** A command line, and the path and query of a URL, often carry credentials. */
+/** Formats a value, hiding secrets, commands and URL paths, which often carry credentials. */
 function shown(option: Option, value: unknown): string {
   if (option.kind.isSecret || isCommand(option)) return '(hidden)'
   if (isBoolean(option)) return String(value)

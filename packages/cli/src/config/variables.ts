@@ -7,13 +7,16 @@ export type Environment = Readonly<Record<string, string | undefined>>
 export const variableOf = ({ env, flag }: Pick<Option, 'env' | 'flag'>): string =>
   env ?? `JWP_${flag.toUpperCase().replaceAll('-', '_')}`
 
-/** Read by other commands, by every command, or by the deployment files. */
+/** Variables that are not server or clock options, but are read by other commands or the deployment files. */
 const otherVariables = [
   ...['JWP_RUNTIME_DIR', 'JWP_DEBUG', 'JWP_PARENT_WATCH', 'JWP_FLAGS'],
   ...['JWP_CLIENT_SECRET', 'JWP_CLIENT_TOKEN', 'JWP_NEW_SECRET', 'JWP_AS'],
 ]
 
-/** Set for `--autoscale-command`, and by older systemd units, to be passed on as these flags. */
+/**
+ * Address variables set for `--autoscale-command` and by older systemd units, mapped to the flags that they are passed
+ * as.
+ */
 const flagsOfAddresses: Environment = {
   JWP_HOST: 'lh',
   JWP_PORT: 'lp',
@@ -21,12 +24,18 @@ const flagsOfAddresses: Environment = {
   JWP_PARENT_PORT: 'rp',
 }
 
-/** For a server that gets its addresses as flags, and is meant to read all its variables. */
+/**
+ * Unsets the address variables, so that a spawned server is not taken for one started by `--autoscale-command` and
+ * reads all its variables.
+ */
 export const withoutAddresses: Environment = Object.fromEntries(
   Object.keys(flagsOfAddresses).map((name) => [name, undefined]),
 )
 
-/** An autoscale command decides which of its starter's settings the new server gets, by passing them as flags. */
+/**
+ * Variables that describe the server which ran `--autoscale-command`. The new server ignores them, so the command must
+ * pass them as flags.
+ */
 const starterSettings = ['JWP_CLOCK', 'JWP_MAX_CLIENTS', 'JWP_AUTOSCALE_MAX', 'JWP_END_WHEN_IDLE']
 
 const isAutoscaled = (environment: Environment): boolean =>
@@ -72,7 +81,7 @@ export function unknownVariables(
 function similarTo(name: string, options: readonly Option[], known: readonly string[]): string | undefined {
   const byFlag = options.find(({ flag }) => variableOf({ flag }) === name)
   if (byFlag !== undefined) return variableOf(byFlag)
-  // Without the prefix, which would make all short names similar.
+  // Compare without the `JWP_` prefix, which would make all short names similar.
   const meant = didYouMean(
     name.slice(4),
     known.map((each) => each.slice(4)),

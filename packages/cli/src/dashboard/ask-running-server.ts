@@ -31,7 +31,7 @@ export function askRunningServer(
       if (token === undefined) continue
       try {
         const said = await askAsOperator({ host: plan.host, port: server.port, token, tls }, url, body)
-        // The page would take a 403 for a refusal of its own pass.
+        // Do not forward a 403, which the page would mistake for a refusal of its own credentials.
         if (said.code === 403) failure = new Error(`${server.name} refused its operator token`)
         else {
           preferred = server
@@ -51,7 +51,10 @@ export function askRunningServer(
   }
 }
 
-/** Read for each request, since a restarted server has a new one. Undefined: it does not listen yet. */
+/**
+ * A server's operator token, or undefined if it is not listening yet. It is read per request, because a restart changes
+ * it.
+ */
 function tokenOf({ host, runtimeFolder }: NetworkPlan, { port }: ServerPlan): string | undefined {
   const entry = runtimeFolder === undefined ? findLocalServer(host, port) : entryIn(runtimeFolder, port)
   // A token from the environment, which the servers inherit, is not in the keyring.

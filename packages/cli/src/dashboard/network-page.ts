@@ -1,4 +1,4 @@
-/** The live page of servers that this process has started: it may kill them, stop them, and start them again. */
+/** Serves the live page for a local cluster, with controls to kill, pause, resume and restart its servers. */
 import type { SampledServer, ServerId, TreeSample } from '@jwp/protocol'
 import { openLocalPage, sampleOf, type LocalPage } from '@jwp/server'
 import type { LocalNetwork } from '../network/local-network.js'
@@ -18,12 +18,12 @@ const deeds: Readonly<Record<string, (network: LocalNetwork, name: string) => vo
 export interface NetworkPageOptions {
   readonly network: LocalNetwork
   readonly watch: NetworkWatch
-  /** Why nothing may be done to the servers now. */
+  /** Returns why actions on the servers are currently disabled, or undefined if they are allowed. */
   readonly whyNoDeed?: () => string | undefined
   readonly say: (line: string) => void
 }
 
-/** Opens it in the browser, and says where it is. */
+/** Serves the page, prints its URL and opens it in a browser. */
 export async function openNetworkPage(options: NetworkPageOptions): Promise<LocalPage> {
   const { network, watch, whyNoDeed, say } = options
   const page = await openLocalPage({
@@ -47,12 +47,12 @@ export async function openNetworkPage(options: NetworkPageOptions): Promise<Loca
     },
   })
   say(`Watch the cluster and kill servers in the browser: ${page.address}`)
-  // Where there is none, the address is enough.
+  // Without a browser, the printed URL is enough.
   void openBrowser(page.address)
   return page
 }
 
-/** We know the names of those that are silent, and which have ended. */
+/** Adds what only this process knows to a sample: the names of unresponsive servers, and which servers have exited. */
 function withOurs(sample: TreeSample, network: LocalNetwork): TreeSample {
   const { host, servers } = network.plan
   const placeOf = ({ port }: ServerPlan): string => `${host}:${port}`

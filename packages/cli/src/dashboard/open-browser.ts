@@ -1,4 +1,4 @@
-/** Shows an address in the browser of whoever sits at this machine. */
+/** Opens a URL in the user's default browser. */
 import { spawn } from 'node:child_process'
 
 const openers: Readonly<Partial<Record<NodeJS.Platform, readonly string[]>>> = {
@@ -6,10 +6,12 @@ const openers: Readonly<Partial<Record<NodeJS.Platform, readonly string[]>>> = {
   win32: ['rundll32', 'url.dll,FileProtocolHandler'],
 }
 
-/** An opener that cannot open anything says so at once. Some become the browser, and stay until it is closed. */
+/**
+ * An opener fails quickly if at all. Some run until the browser closes, so one still running after this has succeeded.
+ */
 const failsWithinMs = 2_000
 
-/** False: there is none, or it cannot be started. */
+/** Resolves to false if no browser could be started. */
 export function openBrowser(address: string): Promise<boolean> {
   const [command = 'xdg-open', ...args] = openers[process.platform] ?? []
   return new Promise((resolve) => {

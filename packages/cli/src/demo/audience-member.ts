@@ -1,7 +1,4 @@
-/**
- * One client of the demo: an ordinary user of `@jwp/client` that publishes, receives all messages, and takes notes.
- * When its server dies, the library finds it another one.
- */
+/** A demo client that publishes steadily and records every broadcast. It relies on `@jwp/client` for failover. */
 import { connect } from '@jwp/client'
 import type { Endpoint } from '@jwp/protocol'
 import { openLineBy, type ClientLine, type OpenLine } from './client-line.js'
@@ -18,7 +15,7 @@ export class AudienceMember {
   #story: string[] = []
   #missed = 0
 
-  /** Hears everything that is published after it resolves, and more. `open`: by default as a program in Node does. */
+  /** Connects a client, which receives everything published after this resolves. `open` defaults to the Node client. */
   static async join(
     name: string,
     server: Endpoint,
@@ -46,7 +43,7 @@ export class AudienceMember {
     this.publisher = new SteadyPublisher(name, perSecond, (activity) => this.#line!.send(activity))
   }
 
-  /** Where it is connected now; undefined while it looks for a server. */
+  /** The current server, or undefined while reconnecting. */
   get server(): Endpoint | undefined {
     return this.#line?.server
   }
@@ -55,12 +52,12 @@ export class AudienceMember {
     return this.#received.length
   }
 
-  /** Messages that the network said it does not keep any more. */
+  /** Number of messages that the cluster reported as past retention. */
   get missed(): number {
     return this.#missed
   }
 
-  /** What the connection went through, a line for each change, beginning with the time in milliseconds. */
+  /** The connection's events, one per line, each prefixed with its time in milliseconds. */
   get story(): readonly string[] {
     return this.#story
   }
@@ -69,7 +66,7 @@ export class AudienceMember {
     return { name: this.name, received: this.#received }
   }
 
-  /** Goes at once: what it sent is acknowledged by now, or never will be. */
+  /** Disconnects immediately, without waiting for outstanding acknowledgements. */
   leave(): void {
     this.publisher.stop()
     this.#line?.leave()

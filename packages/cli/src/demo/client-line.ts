@@ -1,27 +1,26 @@
 /**
- * How a client of ours is connected. The library is the same everywhere: a program in Node hands its own `connect` in,
- * and so does a page.
+ * A minimal connection interface for demo and chaos clients, over either the Node or the browser build of `connect`.
  */
 import type { Activity, Connection, Endpoint, connect } from '@jwp/client'
 
 export interface Hearing {
   readonly broadcast: (activity: Activity, timestamp: number) => void
-  /** So many activities are kept no longer, and this client has not had them. */
+  /** Called with the number of messages that the client missed because they are past retention. */
   readonly missed: (count: number) => void
-  /** It has found a server, or lost one. */
+  /** Called with a description of each connection event, such as a disconnect. */
   readonly changed: (what: string) => void
 }
 
 export interface ClientLine {
-  /** Undefined while it looks for one. */
+  /** The current server, or undefined while reconnecting. */
   readonly server: Endpoint | undefined
-  /** Resolves when the activity is safe. */
+  /** Resolves when the activity is acknowledged. */
   send(activity: Activity): Promise<unknown>
-  /** Goes at once. */
+  /** Disconnects immediately. */
   leave(): void
 }
 
-/** Resolves when it is online: from then on it hears everything. */
+/** Connects a client. Once this resolves, the client receives every broadcast. */
 export type OpenLine = (server: Endpoint, hearing: Hearing) => Promise<ClientLine>
 
 export const openLineBy =

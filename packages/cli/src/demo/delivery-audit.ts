@@ -1,6 +1,6 @@
 /**
- * Judges what the receivers got, from their own notes alone: positions and sequence numbers of the product are
- * not consulted, since they are what is on trial.
+ * Checks deliveries for loss, duplicates and reordering. It uses only the clients' records, because the broker's own
+ * indexes and sequence numbers are under test.
  */
 
 /** What one publisher sent. */
@@ -8,7 +8,7 @@ export interface PublisherNotes {
   readonly name: string
   /** Numbers 1 to `sent` were given to `send()`. */
   readonly sent: number
-  /** Those for which `send()` resolved. */
+  /** The message numbers for which `send()` resolved. */
   readonly acknowledged: readonly number[]
 }
 
@@ -21,34 +21,34 @@ export interface ReceiverNotes {
 export interface Receipt {
   readonly publisher: string
   readonly number: number
-  /** When it came, by the clock of this process. Not judged: it helps to find the cause of a flaw. */
+  /** Arrival time on this process's monotonic clock. The audit ignores it; it helps with debugging. */
   readonly atMs?: number
-  /** The network's, from the clock. */
+  /** The timestamp that the cluster assigned to the message. */
   readonly timestamp?: number
 }
 
 export interface AuditResult {
   readonly sent: number
   readonly acknowledged: number
-  /** Sent, and never acknowledged. */
+  /** Number of messages sent but never acknowledged. */
   readonly unacknowledged: number
-  /** Receipts of all receivers together. */
+  /** Number of deliveries, summed over all receivers. */
   readonly delivered: number
   /** Acknowledged messages that a receiver did not get, added up over the receivers. */
   readonly lost: number
-  /** Receipts of a message that the same receiver had before. */
+  /** Number of duplicate deliveries. */
   readonly twice: number
-  /** Receipts that came after a message which another receiver, or its own publisher, has behind it. */
+  /** Number of deliveries that violate the total order or their publisher's order. */
   readonly outOfOrder: number
-  /** The first few flaws, in words. */
+  /** Descriptions of the first few violations. */
   readonly examples: readonly string[]
 }
 
 const mostExamples = 20
 
 /**
- * Every receiver must have listened from before the first message on. `hasOneOrder`: whether a message has the same
- * position at all clients (default: all have). One sender's order is judged always.
+ * Every receiver must have been connected before the first message. Per-publisher order is always checked.
+ * @param hasOneOrder whether the total-order guarantee covers a message (default: always)
  */
 export function auditDeliveries(
   publishers: readonly PublisherNotes[],
@@ -109,8 +109,8 @@ export const isFlawless = (result: AuditResult): boolean =>
   result.lost === 0 && result.twice === 0 && result.outOfOrder === 0 && result.unacknowledged === 0
 
 /**
- * Place of each message in the order that the receivers are compared with: that of the receiver with most
- * messages. Which one it is does not matter for the question whether all saw one order.
+ * Each message's position at the receiver with the most messages. Any receiver would do as the reference for total
+ * order.
  */
 function referenceOrder(receivers: readonly ReceiverNotes[]): Map<string, number> {
   let reference = new Map<string, number>()

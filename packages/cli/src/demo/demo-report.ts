@@ -8,13 +8,13 @@ export interface KillReport {
   /** Name of the server that was killed. */
   readonly server: string
   readonly role: 'root' | 'inner server' | 'leaf'
-  /** From SIGKILL until one whole tree of all survivors was seen; undefined: not within the limit. */
+  /** Time from SIGKILL until the survivors formed one tree, or undefined if that timed out. */
   readonly wholeAfterMs: number | undefined
-  /** Longest time without a message that a client on a surviving server saw from the kill on. */
+  /** Longest delivery gap after the kill among clients of surviving servers. */
   readonly longestSilenceMs: number
-  /** The same for the clients of the killed server, which had to find another one. */
+  /** Longest delivery gap among the killed server's clients, which had to fail over. */
   readonly longestSilenceOfMovedMs: number
-  /** Longest silence in the steady second before, for comparison. */
+  /** Longest delivery gap just before the kill, as a baseline. */
   readonly usualSilenceMs: number
 }
 
@@ -24,15 +24,15 @@ export interface DemoReport {
   readonly perSecond: number
   readonly kills: readonly KillReport[]
   readonly audit: AuditResult
-  /** At the end all survivors were one tree. */
+  /** Whether the surviving servers formed one tree at the end. */
   readonly isHealed: boolean
-  /** From the first process started to the verdict. */
+  /** Time from starting the first process to the final result. */
   readonly durationMs: number
 }
 
 /**
- * All promises held: every message was acknowledged, none was lost, doubled or out of order, and the tree has healed.
- * How long anything took is measured, and not judged: that depends on what else the machine has to do.
+ * Whether all guarantees held: every message was acknowledged, none was lost, duplicated or reordered, and the tree
+ * healed. Timings are not checked, because they depend on the machine's load.
  */
 export const isSuccess = (report: DemoReport): boolean => isFlawless(report.audit) && report.isHealed
 

@@ -6,7 +6,7 @@ import { openStage, type Stage } from './stage.js'
 
 export interface DemoStage extends Stage {
   killed(report: KillReport): void
-  /** A picture that stays. */
+  /** Prints the tree permanently, above the live display. */
   picture(view: NetworkView): void
   report(report: DemoReport): void
 }

@@ -1,4 +1,4 @@
-/** Kills one server and measures what its network and its clients make of it. */
+/** Kills one server, and measures the healing time and the clients' delivery gaps. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { LocalNetwork } from '../network/local-network.js'
 import type { NetworkWatch } from '../network/network-watch.js'
@@ -7,17 +7,17 @@ import type { AudienceMember } from './audience-member.js'
 import type { KillReport } from './demo-report.js'
 import { waitUntil } from '@jwp/transport'
 
-/** The steady time before a kill: it shows what silence is usual, and people find the victim in the picture. */
+/** Time before each kill, to measure the baseline delivery gap and let the viewer read the tree. */
 const steadyMs = 1_500
-/** Messages flow for this long after the tree is whole, so that a late hiccup is still measured. */
+/** How long to keep measuring after the tree has healed, to catch a late delivery gap. */
 const settleMs = 1_700
 const wholeLimitMs = 10_000
-/** How finely "whole again" is measured. */
+/** Polling interval, and so the resolution of the healing time. */
 const lookEveryMs = 15
 
 export interface Killing {
   readonly report: KillReport
-  /** The network after it. */
+  /** The cluster's state after the kill. */
   readonly view: NetworkView
 }
 

@@ -1,8 +1,8 @@
 /**
- * `jwp demo`: six servers, steady traffic, three kills, and an account of every message.
+ * `jwp demo`: runs six servers under steady traffic, kills three, and accounts for every message.
  *
- * Nothing here knows how the network heals. It starts processes, uses the client library as any program would, kills,
- * looks at what the servers report, and compares the clients' notes.
+ * It is a black-box test. It uses only the public client library, the servers' status reports and the clients' own
+ * records.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -24,24 +24,27 @@ import { openDemoStage, type DemoStage } from './demo-stage.js'
 import { killAndWatch } from './kill-and-watch.js'
 
 export interface DemoSettings {
-  /** Messages a second, of all clients together. */
+  /** Total messages per second across all clients. */
   readonly perSecond: number
-  /** Show the live page, and let the servers live on until Ctrl-C. */
+  /** Whether to open the live page, and keep the servers running until Ctrl-C. */
   readonly open: boolean
   readonly json: boolean
 }
 
 const victims = ['b', 'd', 'a']
 const startLimitMs = 30_000
-/** Between the last message and the verdict that something did not arrive. */
+/** How long to wait for outstanding deliveries before counting them as lost. */
 const drainLimitMs = 30_000
 
-/** @throws CliFailure when a promise was broken, or the network did not come up. */
+/**
+ * Sets the exit code to 1 if a guarantee was violated.
+ * @throws CliFailure if the cluster does not start
+ */
 export async function runDemo(settings: DemoSettings): Promise<void> {
   const startedMs = performance.now()
   const stage = await openDemoStage(settings.json)
   const folder = await mkdtemp(join(tmpdir(), 'jwp-demo-'))
-  // One client at each server is shown: only the clients of killed servers move.
+  // Disable rebalancing, so that only the clients of killed servers move.
   const plan = { ...sixServerPlan(await freePorts(7)), runtimeFolder: folder, serverFlags: ['--no-balance'] }
   const network = new LocalNetwork(plan, {
     onUnexpectedEnd: (label) => stage.say(`server ${label} exited unexpectedly`),
@@ -81,7 +84,7 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
     await rm(folder, { recursive: true, force: true })
     requests.ignore()
   }
-  // The run continues without its servers, and would wait for them.
+  // The interrupted scenario is still running, and would keep waiting for the stopped servers.
   if (isInterrupted) process.exit(exitCodes.interrupted)
 }
 
@@ -146,7 +149,7 @@ async function killAll(
   return kills
 }
 
-/** All survivors are one tree, or become it while there is patience. How long each healing took was measured before. */
+/** Whether the surviving servers form one tree within the timeout. */
 async function becomesWhole(network: LocalNetwork, watch: NetworkWatch): Promise<boolean> {
   const survivors = network.runningServers().length
   const isOne = async (): Promise<boolean> => isWhole(await watch.look(), survivors)
@@ -162,14 +165,14 @@ async function connectAudience(network: LocalNetwork, perSecond: number): Promis
   )
 }
 
-/** Audits as soon as everything is acknowledged and has arrived, or when it is too late for that. */
+/** Runs the audit once all messages are acknowledged and delivered, or after the timeout. */
 async function auditWhenQuiet(audience: readonly AudienceMember[]): Promise<AuditResult> {
   const isComplete = (): boolean => {
     const sent = audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
     return audience.every((member) => member.publisher.unacknowledged === 0 && member.receivedCount >= sent)
   }
   await waitUntil(isComplete, { everyMs: 20, limitMs: drainLimitMs })
-  // Duplicates would come after: give them the chance.
+  // Wait for late duplicates.
   await sleep(200)
   return auditDeliveries(
     audience.map((member) => member.publisher.notes()),

@@ -1,4 +1,4 @@
-/** Longest time without a message that a receiver has seen since a moment. Times in milliseconds of one clock. */
+/** Measures a receiver's longest gap between messages. All times are milliseconds on the same clock. */
 export class SilenceMeter {
   #lastArrivalMs: number | undefined
   #longestMs = 0
@@ -9,12 +9,12 @@ export class SilenceMeter {
     this.#lastArrivalMs = nowMs
   }
 
-  /** From now on silences count. One that is under way counts from its beginning. */
+  /** Resets the maximum. A gap in progress still counts from the last arrival. */
   restart(): void {
     this.#longestMs = 0
   }
 
-  /** A silence that is under way counts too. 0 before the first arrival. */
+  /** The longest gap, including one in progress, or 0 before the first arrival. */
   longestMs(nowMs: number): number {
     return this.#lastArrivalMs === undefined ? 0 : Math.max(this.#longestMs, nowMs - this.#lastArrivalMs)
   }

@@ -12,11 +12,11 @@ export interface Stage {
   readonly palette: Palette
   readonly time: (ms: number) => string
   readonly write: (line: string) => void
-  /** Writes the line behind the elapsed time. */
+  /** Writes a line prefixed with the elapsed time. */
   readonly say: (line: string) => void
-  /** Keeps a live picture below everything else, if there is a terminal. */
+  /** On a terminal, keeps a live drawing of the tree below the other output. */
   watch(watch: Pick<NetworkWatch, 'look'>, audience: readonly AudienceMember[]): void
-  /** Closes, and prints the report in one of its forms. */
+  /** Closes the display and prints the report: `value` with `--json`, otherwise `lines`. */
   finish(value: object, lines: readonly string[]): void
   close(): void
 }

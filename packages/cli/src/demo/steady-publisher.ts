@@ -1,17 +1,17 @@
 /**
- * Publishes numbered activities at a steady rate through one client, and keeps its own notes of what was
- * acknowledged. It never waits for acknowledgements: while a network heals, people go on talking.
+ * Publishes numbered messages at a steady rate, and records which are acknowledged. It never waits for
+ * acknowledgements, so the load continues during a failover.
  */
 import type { PublisherNotes } from './delivery-audit.js'
 
-/** What a demo activity carries: enough to recognise it, by the receivers' own means. */
+/** A demo message's payload, which identifies it without relying on the broker's metadata. */
 export interface DemoActivity {
   readonly from: string
   readonly number: number
   readonly [key: string]: unknown
 }
 
-/** Resolves when the message is safe. */
+/** Publishes a message, and resolves when it is acknowledged. */
 export type Send = (activity: DemoActivity) => Promise<unknown>
 
 /** Fine enough that messages flow evenly, rare enough that the demo's own work does not disturb what it measures. */
@@ -35,7 +35,7 @@ export class SteadyPublisher {
     this.#send = send
   }
 
-  /** `phase`, 0 to 1: part of the first interval that is over already. Spreads publishers that start together. */
+  /** @param phase fraction of the first interval to skip, from 0 to 1, to stagger publishers that start together */
   start(phase: number): void {
     this.#phase = phase
     this.#startedMs = performance.now()
@@ -55,7 +55,7 @@ export class SteadyPublisher {
     return this.#sent - this.#acknowledged.length
   }
 
-  /** What `send()` said of messages that it gave up. */
+  /** The errors with which `send()` rejected. */
   get failures(): readonly unknown[] {
     return this.#failures
   }

@@ -54,7 +54,7 @@ export function settingFindings(servers: readonly ServerStatus[]): Finding[] {
   })
 }
 
-/** A child has the trouble of the server at its top, so only those are asked. */
+/** Findings for strict mode. Children only repeat the problem at the top of their tree, so theirs are skipped. */
 export function strictFindings(servers: readonly ServerStatus[]): Finding[] {
   const namesWith = (isStrict: boolean): string[] =>
     servers.filter(({ strict }) => (strict !== undefined) === isStrict).map(({ name }) => name)

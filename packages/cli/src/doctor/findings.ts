@@ -1,4 +1,4 @@
-/** What is wrong with a network, or will be, as its servers tell it, and what to do next. */
+/** Derives problems and risks from the servers' status reports, each with a suggested fix. */
 import { isLoopbackHost, type ServerStatus } from '@jwp/protocol'
 import type { NetworkView } from '@jwp/server'
 import {
@@ -12,12 +12,10 @@ import { historyFindings, lossFindings } from './loss-findings.js'
 import { machineFindings, type Finding } from './machine-findings.js'
 import { quotaFindings } from './quota-findings.js'
 
-/** Calendars that are further apart show in timestamps, in logs, and in what is kept for how long. */
+/** Greater wall-clock skew visibly affects timestamps, logs and retention. */
 const mostSkewMs = 1_000
 const mostPending = 1_000
-/**
- * One way. Half of the time after which a silent server is given up, by default, is needed for a heartbeat and back.
- */
+/** One-way latency to the parent above which heartbeats risk missing the default heartbeat timeout. */
 const mostLatencyMs = 250
 
 export function findingsIn({ servers, silent }: NetworkView): Finding[] {
@@ -112,7 +110,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
 
 const listed = (servers: readonly ServerStatus[]): string => servers.map(({ name }) => name).join(', ')
 
-/** Of the machine's calendar against that of the log; 0 where nothing is known. */
+/** How far the machine's wall clock is ahead of the log's time, or 0 if unknown. */
 const skewOf = ({ times }: ServerStatus): number =>
   times?.logMs === undefined ? 0 : times.machineMs - times.logMs
 

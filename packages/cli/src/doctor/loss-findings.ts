@@ -1,4 +1,4 @@
-/** The messages that servers have recently given up, with the cause, and those that they are about to. */
+/** Findings about messages that servers have recently dropped, or will soon have to drop. */
 import type { ServerStatus } from '@jwp/protocol'
 import { describeLoss } from '@jwp/protocol/internal'
 import { amountOf, counted } from '../terminal/readable-numbers.js'

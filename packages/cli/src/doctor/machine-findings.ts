@@ -1,9 +1,9 @@
-/** What a server's machine runs out of: room on the disk, days of its certificate, open files, processor time. */
+/** Findings about a server's machine: disk space, certificate expiry, open-file limit and CPU stalls. */
 import type { ServerStatus } from '@jwp/protocol'
 import { counted } from '../terminal/readable-numbers.js'
 
 export interface Finding {
-  /** `wrong`: something does not work now. `risk`: it works, and a small thing more would hurt. */
+  /** `wrong` means that something is broken; `risk` means that it works but is close to failing. */
   readonly kind: 'wrong' | 'risk'
   readonly what: string
   readonly next: string
@@ -11,12 +11,12 @@ export interface Finding {
 
 const dayMs = 86_400_000
 const leastCertificateMs = 14 * dayMs
-/** A disk is nearly full below both: a tenth of a large one is plenty. */
+/** A disk is nearly full only below both thresholds, because a tenth of a large disk is plenty. */
 const leastFree = { share: 0.1, bytes: 5e9 }
-/** What systems allow where nobody has thought of it. */
+/** The usual default limit on open files, which suggests that it was never raised. */
 const fewOpenFiles = 1_024
 const mostShareOfFiles = 0.8
-/** Within ten minutes. A moment now and then is usual. */
+/** Threshold for the total stall time in ten minutes. Occasional short stalls are normal. */
 const mostStandstillMs = 3_000
 
 export function machineFindings({ name, clients, times, machine }: ServerStatus): Finding[] {

@@ -1,4 +1,4 @@
-/** The quotas that are nearly full, or that one server lowers. */
+/** Findings about nearly full quotas, and about a small server that lowers the cluster's quotas. */
 import type { QuotaStatus, ServerStatus } from '@jwp/protocol'
 import { amountOf } from '../terminal/readable-numbers.js'
 import type { Finding } from './machine-findings.js'

@@ -10,11 +10,14 @@ import { CliFailure } from '../failure/cli-failure.js'
 type Lacking = ReadonlyMap<string, number>
 
 const askWithinMs = 10_000
-/** Servers with equal limits drop the same messages, but each looks only once a second. */
+/** Check repeatedly: servers with equal limits drop the same messages, but each evicts only once a second. */
 const looks = 6
 const lookEveryMs = 500
 
-/** @returns such a topic or filter. Undefined also if that cannot be found out, which must not prevent a drain. */
+/**
+ * @returns a topic or filter whose pending messages only this server has. Undefined if there is none, or if the check
+ * fails, which must not prevent a drain.
+ */
 export async function onlyCopyAt(
   place: OperatorPlace,
   name: string,

@@ -1,4 +1,4 @@
-/** `jwp drain`: asks a server to empty itself, and watches until it has. */
+/** `jwp drain`: asks a server to move its clients and children away, and waits until it has. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleText } from '@jwp/protocol'
 import type { DrainAnswer } from '@jwp/server'
@@ -21,10 +21,10 @@ export interface DrainSettings extends NamedServer {
 }
 
 const lookEveryMs = 200
-/** An end in order takes a few seconds at most. */
+/** Timeout for a graceful shutdown, which normally takes a few seconds at most. */
 const endsWithinMs = 15_000
 
-/** @throws CliFailure when it is not drained in time, or cannot be */
+/** @throws CliFailure if the server cannot be drained, or not in time */
 export async function runDrain(settings: DrainSettings): Promise<void> {
   if (settings.exit && settings.undo)
     throw CliFailure.usage('--exit and --undo cannot be used together', 'jwp drain --help')
@@ -86,7 +86,7 @@ async function untilDrained(
   return now
 }
 
-/** What is left, and why it is. */
+/** Describes what remains on the server, and what the drain is waiting for. */
 function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
   const left = [
     ...(clients > 0 ? [counted(clients, 'client')] : []),

@@ -1,19 +1,19 @@
-/** One event, as a server tells it. */
+/** An operator event as a server reports it. */
 
 export interface EventLine {
-  /** As ISO 8601. */
+  /** The event's time in ISO 8601 format. */
   readonly timestamp: string
   readonly server: string
   readonly event: string
-  /** `RUN.N`: the Nth of one run of its server. */
+  /** `RUN.N`, where RUN identifies the server process and N counts its events. */
   readonly eventId: string
-  /** The same in words. */
+  /** A human-readable description of the event. */
   readonly message: string
 }
 
-/** Servers are asked again when a connection has broken, and tell again what they have told. */
+/** Filters out the events that a server repeats after a reconnect. */
 export class NewEvents {
-  /** By run. Times would not do: two events may be alike in all, and a calendar may be set back. */
+  /** Highest event number seen, by server process. Timestamps would not work: they can be equal or go backwards. */
   readonly #newest = new Map<string, number>()
 
   isNew({ eventId }: EventLine): boolean {

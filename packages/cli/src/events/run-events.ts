@@ -1,4 +1,4 @@
-/** `jwp events`: what has happened to the servers, and what happens. */
+/** `jwp events`: prints the servers' recent events, and optionally follows new ones. */
 import { setMaxListeners } from 'node:events'
 import { visibleJson, visibleText } from '@jwp/protocol'
 import { allPlaces } from '../access/all-places.js'
@@ -11,14 +11,14 @@ import { endRequests } from '../run/end-request.js'
 import { NewEvents, type EventLine } from './event-line.js'
 
 export interface EventsSettings extends AskedPlace {
-  /** Undefined: all of the network. */
+  /** The server to read from, or undefined for the whole cluster. */
   readonly server: string | undefined
   readonly follow: boolean
   readonly last: number
   readonly json: boolean
 }
 
-/** Servers that join are found within this. */
+/** How often to look for servers that have joined. */
 const lookEveryMs = 2_000
 const elsewhere = 'jwp events -rh <host> -rp <port>'
 
@@ -50,7 +50,10 @@ async function placesOf(settings: EventsSettings): Promise<OperatorPlace[]> {
   return places
 }
 
-/** One that is older, or dies just now, does not keep the others from telling. @throws CliFailure when none tells */
+/**
+ * Fetches each server's recent events, skipping servers that are too old or unreachable.
+ * @throws CliFailure if all servers fail
+ */
 async function lastOfAll(places: readonly OperatorPlace[], last: number): Promise<EventLine[]> {
   const events: EventLine[] = []
   const failures = new Map<string, Error>()
@@ -66,7 +69,10 @@ async function lastOfAll(places: readonly OperatorPlace[], last: number): Promis
   return events
 }
 
-/** Resolves when the server has told all, or is gone. @throws CliFailure when it does not begin */
+/**
+ * Reads one server's event stream until it ends.
+ * @throws CliFailure if the stream cannot be opened
+ */
 async function hear(
   place: OperatorPlace,
   query: string,
@@ -79,7 +85,10 @@ async function hear(
   )
 }
 
-/** All of them, also those that join later or come back. @throws CliFailure when none takes our token any more */
+/**
+ * Follows all servers, including those that join or restart later.
+ * @throws CliFailure once every server refuses the token
+ */
 async function follow(
   settings: EventsSettings,
   places: readonly OperatorPlace[],
@@ -87,7 +96,7 @@ async function follow(
 ): Promise<void> {
   const requests = endRequests()
   const { signal } = requests
-  // One for each server.
+  // Each server's request adds an abort listener.
   setMaxListeners(0, signal)
   const followed = new Set<string>()
   const refusing = new Set<string>()
@@ -117,7 +126,7 @@ async function follow(
   if (isRefusal(signal.reason)) throw signal.reason
 }
 
-/** A server that was given no token makes another one at each start. */
+/** Looks the token up again, because a server without a configured token generates a new one at each start. */
 function withTokenOfNow(place: OperatorPlace, { token }: AskedPlace): OperatorPlace {
   try {
     return operatorPlace({ ...place, token }, elsewhere)
@@ -126,7 +135,7 @@ function withTokenOfNow(place: OperatorPlace, { token }: AskedPlace): OperatorPl
   }
 }
 
-/** Any of them knows where the others are; while none answers, all are tried again. */
+/** Refreshes the server list from the first server that answers. Keeps the old list if none does. */
 async function nowKnown(
   settings: EventsSettings,
   before: readonly OperatorPlace[],

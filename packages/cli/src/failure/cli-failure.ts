@@ -1,4 +1,4 @@
-/** A failure that a user can read: what happened, what to do next, and a number for scripts. */
+/** A user-facing error with a message, advice on what to try, and an exit code. */
 import { exitCodes, type ExitCode } from './exit-codes.js'
 
 const withExitCode =
@@ -13,7 +13,7 @@ export class CliFailure extends Error {
   static readonly refused = withExitCode(exitCodes.refused)
   static readonly unreachable = withExitCode(exitCodes.unreachable)
 
-  /** One line that tells the user what to try; undefined when we know of nothing. */
+  /** A one-line suggestion for the user, if there is one. */
   readonly advice: string | undefined
   readonly exitCode: ExitCode
 

@@ -1,18 +1,17 @@
 /**
- * What `jwp` answers to the shell. Documented in the README of this package and in `jwp --help`; a script may
- * rely on the numbers.
+ * The exit codes of `jwp`. They are documented in this package's README and in `jwp --help`, and scripts rely on them.
  */
 export const exitCodes = {
   ok: 0,
-  /** What the command promised did not hold (`demo`, `sim`), or something failed that has no number of its own. */
+  /** A guarantee was violated (`demo`, `sim`), or a failure has no more specific code. */
   failed: 1,
-  /** The command line makes no sense. Nothing was started. */
+  /** The command line is invalid. Nothing was started. */
   usage: 2,
   /** The port is in use or may not be opened. */
   cannotListen: 3,
-  /** The other side answered, and said no: wrong secret, name taken, login failed. */
+  /** The server refused: wrong secret, name taken or login failed. */
   refused: 4,
-  /** Nothing listens there, an unknown host, or something that does not speak the protocol. */
+  /** The connection was refused, the host is unknown, or the peer does not speak the protocol. */
   unreachable: 5,
   /** `jwp history` printed what the server has, but messages may be missing. */
   incomplete: 6,

@@ -3,7 +3,7 @@ import { didYouMean } from '../argv/did-you-mean.js'
 import { CliFailure } from './cli-failure.js'
 import { exitCodes, type ExitCode } from './exit-codes.js'
 
-/** Undefined: nothing to explain (a command ended by itself with a code that is already set). */
+/** Returns undefined for oclif's exit signal, which needs no message. */
 export function explainFailure(
   thrown: unknown,
   command: string | undefined,
@@ -13,9 +13,9 @@ export function explainFailure(
   if (!(thrown instanceof Error)) return CliFailure.failed(String(thrown))
   const { code } = thrown as NodeJS.ErrnoException
   if (code === 'EEXIT') return undefined
-  // An error of a flag's own parser reaches us as it was thrown, with oclif's words around its message.
+  // oclif rethrows errors from a flag's parser, and marks them only by prefixing the message.
   if ('oclif' in thrown || thrown.message.startsWith('Parsing -')) return usageFailure(thrown, command, known)
-  // A session that the network has ended. By its name, so that no other command has to load the client library.
+  // Match client errors by name, so that commands which do not use the client library need not load it.
   if (thrown.name === 'LoginFailed') return CliFailure.refused(thrown.message)
   if (thrown.name === 'Refused' && code === 'no-room')
     return CliFailure.refused(thrown.message.replace(/^[A-Z_]+: /, ''), 'jwp usage, to see who holds it')
@@ -26,7 +26,7 @@ export function explainFailure(
 const unexpectedFailure = (thrown: Error) =>
   CliFailure.failed(thrown.message, 'rerun with JWP_DEBUG=1 for a stack trace, and please report it', thrown)
 
-/** oclif speaks of several lines, with a headline and a hint of its own. */
+/** Condenses oclif's multi-line usage error into one line, without its headline and hint. */
 function usageFailure(thrown: Error, command: string | undefined, known: KnownWords): CliFailure {
   const message = thrown.message
     .split('\n')
@@ -42,11 +42,11 @@ function usageFailure(thrown: Error, command: string | undefined, known: KnownWo
   return CliFailure.usage(asTyped(message, known), advice)
 }
 
-/** What the user can say instead: flags as they are shown, with their dash or two. */
+/** The valid command and flag names, for "did you mean" suggestions. */
 export interface KnownWords {
   readonly commands: readonly string[]
   readonly flags: readonly string[]
-  /** Those of the flags that have one dash in every example. */
+  /** The flags that are documented with a single dash. */
   readonly singleDash: readonly string[]
 }
 
@@ -57,7 +57,7 @@ function meantFlag(message: string, known: KnownWords): string | undefined {
   return meant && asTyped(`--${meant}`, known)
 }
 
-/** Flags that have one dash in every example reach oclif with two, and it names them with two, or with none. */
+/** Restores the spelling of single-dash flags, which oclif's messages show with two dashes or none. */
 function asTyped(message: string, { singleDash }: KnownWords): string {
   if (singleDash.length === 0) return message
   const names = `(${singleDash.join('|')})(?![\\w-])`

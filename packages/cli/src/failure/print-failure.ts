@@ -1,4 +1,4 @@
-/** Says on stderr what went wrong and what to try. No stack traces, unless JWP_DEBUG asks for them. */
+/** Prints an error and its advice to stderr, with a stack trace only if JWP_DEBUG is set. */
 import { visibleLines, visibleText } from '@jwp/protocol'
 import { paletteFor } from '../terminal/palette.js'
 import { tellSupervisor } from '../run/supervision.js'

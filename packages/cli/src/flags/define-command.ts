@@ -9,12 +9,12 @@ export interface CommandSyntax<Defined, Args> {
   /** Single line breaks are ignored: oclif wraps the text to the terminal's width. */
   readonly description: string
   readonly usage: string
-  /** Command lines by their descriptions. */
+  /** Example command lines, keyed by description. */
   readonly examples: Readonly<Record<string, string>>
   readonly args?: Args
-  /** False: accepts more arguments than `args` names. */
+  /** If false, the command accepts more arguments than `args` names. */
   readonly strict?: boolean
-  /** Accepts unknown flags too, which it reads from `command.argv`. */
+  /** If true, the command also accepts unknown flags, and reads them from `command.argv`. */
   readonly passesOnFlags?: boolean
   readonly options?: Defined
 }

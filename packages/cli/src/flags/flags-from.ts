@@ -1,4 +1,4 @@
-/** Flags of oclif, made from options, and the way back from what was typed to settings. */
+/** Converts option definitions into oclif flags, and parsed flags into settings. */
 import type { BooleanFlag, OptionFlag } from '@oclif/core/interfaces'
 import * as Flags from '@oclif/core/flags'
 import {
@@ -16,7 +16,7 @@ import {
 } from '@jwp/protocol/options'
 import { variableOf } from '../config/variables.js'
 
-/** By the names that the command line has. */
+/** The oclif flags for a set of options, keyed by flag name. */
 export type FlagsFrom<Defined extends Options> = {
   readonly [Name in keyof Defined as Defined[Name]['flag']]: Defined[Name]['kind'] extends {
     readonly placeholder: undefined
@@ -29,7 +29,7 @@ export type FlagsFrom<Defined extends Options> = {
   ]: OptionFlag<string | undefined>
 }
 
-/** What oclif has read, by the names that the command line has. */
+/** The values that oclif parsed, keyed by flag name. */
 export type FlagValues<Defined extends Options> = Readonly<Record<Defined[keyof Defined]['flag'], unknown>>
 
 export function flagsFrom<const Defined extends Options>(options: Defined): FlagsFrom<Defined> {
@@ -56,7 +56,7 @@ const withFiles = (options: Options): Option[] =>
     option.file === undefined ? [option] : [option, fileOption(option, option.file)],
   )
 
-/** Names a file with the value of another option. */
+/** Builds the companion option that reads another option's value from a file. */
 function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string): Option<string> {
   return {
     flag,
@@ -69,7 +69,7 @@ function fileOption({ needs, group, ownOnly, ...option }: Option, flag: string):
   }
 }
 
-/** What was typed or found in the environment, and for the rest the defaults. */
+/** Converts parsed flags into settings, filling in the defaults. */
 export function settingsOf<const Defined extends Options>(
   options: Defined,
   flags: Readonly<Record<string, unknown>>,
@@ -78,13 +78,13 @@ export function settingsOf<const Defined extends Options>(
   return settingsFrom(options, Object.fromEntries(given) as GivenOptions<Defined>)
 }
 
-/** The option that a flag was made from; undefined: it was made by hand. */
+/** The option that a flag was generated from, or undefined for a plain oclif flag. */
 export const optionOf = (flag: object): Option | undefined => (flag as { option?: Option }).option
 
 export const optionsOf = (flags: Readonly<Record<string, object>>): Option[] =>
   Object.values(flags).flatMap((flag) => optionOf(flag) ?? [])
 
-// Defaults stay with us: oclif would count an option as given that needs another one, and was not.
+// Builds an oclif flag. Value defaults are withheld, because oclif would treat them as given and enforce `dependsOn`.
 function flagFrom(option: Option): object {
   const { flag, char, kind, negatable, needs, excludes, required, group } = option
   const shared = {
@@ -105,7 +105,7 @@ function flagFrom(option: Option): object {
     helpValue: kind.placeholder,
     ...(kind.choices && { options: [...kind.choices] }),
     ...(required && { required }),
-    // A file counts for more than the environment.
+    // An option's file overrides its variable, so oclif must not read the variable of such an option.
     ...(option.env !== undefined && option.file === undefined && { env: option.env }),
     parse: (text: string, context: { readonly token?: unknown }) =>
       read(option, text, context.token === undefined),
@@ -121,7 +121,7 @@ function read(option: Option, text: string, isFromEnvironment: boolean): Promise
   }
 }
 
-/** As `--help` has it: what it does, and in brackets what holds when nothing is said, and the variable. */
+/** The flag's `--help` text, followed by its default and environment variable in parentheses. */
 function summaryOf(option: Option): string {
   const { env, kind, negatable, required } = option
   const isSwitch = kind.placeholder === undefined && !negatable

@@ -20,7 +20,7 @@ const { data, ...dataFlags } = configurableFlagsFrom(dataOptions)
 const { 'autoscale-command': autoscaleCommand, ...autoscaleFlags } = configurableFlagsFrom(autoscaleOptions)
 const { 'end-when-idle': endWhenIdle, ...ownFlags } = configurableFlagsFrom(ownServerOptions)
 
-/** Options that all servers of a network share. */
+/** Flags that all servers of a cluster share. */
 export const sharedServerFlags = {
   ...configurableFlagsFrom(tlsOptions),
   ...dataFlags,
@@ -29,7 +29,7 @@ export const sharedServerFlags = {
   ...autoscaleFlags,
 }
 
-/** In the order in which `--help` shows them. */
+/** All flags of `jwp server`, in the order in which `--help` shows them. */
 export const serverFlags = {
   ...configurableFlagsFrom(configOption),
   ...ownFlags,

@@ -8,25 +8,25 @@ import type { Command } from '@oclif/core/command'
 import stringWidth from 'string-width'
 import { commandGroups } from '../command-table.js'
 
-/** Longer labels stand alone, so that their like do not squeeze the texts of all. */
+/** Longer labels get their own line, so that they do not narrow the description column. */
 const widestColumn = 24
 const gap = 2
-/** A default stands on the line of its word. */
+/** A no-break space keeps "default:" and "env:" on the same line as their values. */
 const unbreakable = '\u00a0'
 
 class JwpCommandHelp extends CommandHelp {
-  /** The summary is the first line already. */
+  /** Omits the summary, which is already the first line of the help. */
   override description(): string | undefined {
     const { description } = this.command
     return description === undefined ? undefined : this.wrap(description)
   }
 
-  /** Summaries name the variable, too: also of flags of which oclif does not read it. */
+  /** Drops oclif's `env` note, because each flag's summary already names its variable. */
   override flags(flags: Command.Flag.Any[]): [string, string | undefined][] | undefined {
     return super.flags(flags.map(({ env: _, ...flag }) => flag as Command.Flag.Any))
   }
 
-  /** Each command directly below what it does, and what begins with a variable is a command, too. */
+  /** Puts each example directly below its description, and adds a `$` prompt where oclif omits it. */
   override examples(examples: Command.Example[] | string | undefined): string | undefined {
     return super
       .examples(examples)

@@ -1,4 +1,4 @@
-/** Fetches one page of a list, or all of them, and prints it with what it lacks. */
+/** Fetches one or all pages of a list, prints the rows, and reports remaining pages and unresponsive servers. */
 import { visibleText } from '@jwp/protocol'
 import { pageLimits, type ClusterAnswer, type Paged } from '@jwp/protocol/internal'
 import type { Settings } from '@jwp/protocol/options'
@@ -11,13 +11,13 @@ import { asUsageError, warnOfUnanswered, withQuery, type Parameters } from './qu
 export type ListSettings = Settings<typeof listOptions>
 
 export interface List<Name, Row> {
-  /** Of the command, and of the rows in an answer. */
+  /** The command's name, which is also the key of the rows in the response. */
   readonly name: Name
   readonly path: string
   readonly parameters: Parameters
   /** The server's default order for this sort. */
   readonly isAscending: boolean
-  /** A row whose sort value changes between two requests can be on both pages. */
+  /** Identifies a row for deduplication: if its sort value changes between requests, it can be on two pages. */
   readonly keyOf: (row: Row) => string
   /** @param width Infinity in a pipe, where nothing may be truncated */
   readonly draw: (rows: readonly Row[], nowMs: number, width: number) => string

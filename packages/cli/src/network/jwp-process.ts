@@ -1,9 +1,8 @@
 /**
- * One `jwp` process of ours, started as a child.
+ * A supervised `jwp` child process.
  *
- * It is a process group of its own, so that Ctrl-C on the terminal reaches only the supervisor, which then ends
- * its children in a sensible order. Its IPC channel is what keeps it from becoming an orphan: the system closes
- * the channel when the supervisor ends, however it ends, and the child leaves.
+ * It runs in its own process group, so that Ctrl-C reaches only the supervisor, which then stops its children one level
+ * at a time. The child exits when its IPC channel closes, so it cannot outlive even a killed supervisor.
  */
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
@@ -16,17 +15,17 @@ import { Subprocess } from './subprocess.js'
 const jwpScript = fileURLToPath(import.meta.resolve('#jwp'))
 
 export interface JwpProcessOptions {
-  /** For messages, e.g. `server b`. */
+  /** The name used in messages, such as `server b`. */
   readonly label: string
   readonly argv: readonly string[]
-  /** Secrets go this way: a process list shows arguments to every user. */
+  /** Extra environment variables. Pass secrets here, because arguments are visible in the process list. */
   readonly environment?: Readonly<Record<string, string>>
   readonly onLine?: (line: string) => void
 }
 
 export class JwpProcess extends Subprocess {
   readonly label: string
-  /** Resolves when the child listens; rejects with what it said when it ends before that. */
+  /** Resolves when the child is listening. Rejects with its error message if it exits first. */
   readonly listening: Promise<void>
   #lastLine: string | undefined
   #failure: Extract<SupervisedMessage, { type: 'failed' }> | undefined

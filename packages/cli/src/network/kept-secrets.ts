@@ -1,4 +1,4 @@
-/** The secrets of a network that is started again: its servers remember each other with those of the run before. */
+/** Persists a local cluster's server secrets, because restarted servers contact each other with the previous ones. */
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
 import { describeTrouble, readPrivateJson, writePrivateJson } from '@jwp/server'
@@ -6,8 +6,8 @@ import { makeFolder } from '@jwp/transport'
 import { CliFailure } from '../failure/cli-failure.js'
 
 /**
- * One secret per port, from the folder if it knows one. Random and forgotten if there is no folder.
- * @throws CliFailure when the folder cannot be used
+ * Returns a secret per port, stored in `folder` or newly generated. Without a folder, nothing is persisted.
+ * @throws CliFailure if the folder cannot be used
  */
 export function keptSecrets(folder: string | undefined, ports: readonly number[]): Map<number, string> {
   const path = folder === undefined ? undefined : join(folder, 'secrets.json')

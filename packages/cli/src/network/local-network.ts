@@ -9,7 +9,7 @@ import { placeOptions } from '../options/server-command-options.js'
 import { JwpProcess } from './jwp-process.js'
 import type { NetworkPlan, ServerPlan } from './network-plan.js'
 
-/** A server that leaves hands its entries on first; this is more than it allows itself. */
+/** Timeout for a graceful exit. It exceeds the time that a server allows itself to hand over its entries. */
 export const leaveLimitMs = 5_000
 
 export interface LocalNetworkEvents {
@@ -27,7 +27,7 @@ export class LocalNetwork {
   #killed = new Set<JwpProcess>()
   readonly #paused = new Set<string>()
 
-  /** Starts all processes at once; a server whose parent is not up yet asks again by itself. */
+  /** Starts all processes at once. A server whose parent is not up yet retries by itself. */
   constructor(plan: NetworkPlan, events: LocalNetworkEvents = {}) {
     this.plan = plan
     const started = (label: string, argv: string[], environment: Record<string, string>): JwpProcess => {
@@ -75,7 +75,7 @@ export class LocalNetwork {
     return this.#paused.has(name)
   }
 
-  /** SIGKILL to one server. */
+  /** Sends SIGKILL to a server. */
   kill(name: string): void {
     const server = this.#serverCalled(name)
     this.#killed.add(server)
@@ -83,7 +83,7 @@ export class LocalNetwork {
     server.kill()
   }
 
-  /** SIGSTOP: it stands still, and nobody is told. */
+  /** Sends SIGSTOP to a server, which freezes with its sockets open. */
   pause(name: string): void {
     this.#serverCalled(name).pause()
     this.#paused.add(name)
@@ -94,7 +94,7 @@ export class LocalNetwork {
     this.#paused.delete(name)
   }
 
-  /** One that was killed, as it was started first. Resolves when it listens. */
+  /** Restarts a dead server with its original arguments. Resolves when it is listening. */
   async startAgain(name: string): Promise<void> {
     const gone = this.#serverCalled(name)
     if (!this.#killed.has(gone) && !gone.isGone) throw CliFailure.failed(`server ${name} is already running`)
@@ -105,7 +105,7 @@ export class LocalNetwork {
     await this.#servers[at].listening
   }
 
-  /** All leave in order: the deepest level first, the clock last. Resolves when all are gone. */
+  /** Shuts all processes down gracefully, the deepest servers first and the clock last. */
   async end(): Promise<void> {
     this.#isEnding = true
     for (const level of levelsOf(this.plan.servers).reverse()) {
@@ -120,7 +120,7 @@ export class LocalNetwork {
     return server
   }
 
-  /** SIGKILL to all, for a user who will not wait. */
+  /** Sends SIGKILL to all processes, without waiting. */
   endAtOnce(): void {
     this.#isEnding = true
     for (const child of [...this.#servers, this.#clock]) child.kill()
@@ -147,7 +147,7 @@ const dataFolderOf = ({ dataFolder }: NetworkPlan, name: string): string | undef
 
 function serverEnvironment(plan: NetworkPlan, server: ServerPlan): Record<string, string> {
   const parent = parentOf(plan, server)
-  // An inherited parent secret would be taken for ours: always set it.
+  // Always set the parent secret, so that the child does not inherit an unrelated one.
   return {
     ...runtimeEnvironment(plan),
     ...plan.serverEnvironment,
@@ -160,7 +160,7 @@ function parentOf(plan: NetworkPlan, server: ServerPlan): ServerPlan | undefined
   return server.parent === undefined ? undefined : plan.servers[server.parent]
 }
 
-/** Places in the plan by depth, the root's level first. */
+/** Groups the servers' indexes by depth in the tree, starting with the root. */
 function levelsOf(servers: readonly ServerPlan[]): number[][] {
   const levels: number[][] = []
   const depths: number[] = []

@@ -1,12 +1,12 @@
-/** The servers of a local network, and which server each joins. Plain data; `local-network.ts` makes it real. */
+/** Describes a local cluster as plain data: its servers, and which server each joins. */
 import { keptSecrets } from './kept-secrets.js'
 
 export interface ServerPlan {
   readonly name: string
   readonly port: number
-  /** The secret that this server asks of servers that join it. */
+  /** The secret that other servers must present to join this one. */
   readonly secret: string
-  /** Place of the parent in the plan's list; undefined: founds the tree. Always an earlier place. */
+  /** Index of the parent, which must come earlier in the plan, or undefined for the root. */
   readonly parent: number | undefined
 }
 
@@ -14,13 +14,13 @@ export interface NetworkPlan {
   readonly host: string
   readonly clockPort: number
   /**
-   * Where these processes keep what outlives them (keyring, contacts, the clock's ceiling); undefined: where all
-   * processes of this user do. A network that is made to be thrown away must not find the traces of an earlier one.
+   * Folder for the keyring, contacts and the clock's ceiling; by default the user's shared one. A throwaway cluster
+   * needs its own, so that it does not pick up state from an earlier run.
    */
   readonly runtimeFolder?: string
-  /** Folder with a data folder for each of them; undefined: nothing outlives the processes. */
+  /** Parent of the processes' data folders, or undefined to keep all data in memory. */
   readonly dataFolder?: string | undefined
-  /** Further words of the command line of every server, and of the clock. */
+  /** Extra command-line arguments for every server. */
   readonly serverFlags?: readonly string[]
   readonly clockFlags?: readonly string[]
   /** Further variables in the environment of every server. */
@@ -29,8 +29,8 @@ export interface NetworkPlan {
 }
 
 /**
- * The six-server tree of the source design: c hangs below a, d below b, e and f below d.
- * `ports`: the clock's, then one per server.
+ * The demo's six-server tree: b and c are children of a, d of b, and e and f of d.
+ * @param ports the clock's port, then one per server
  */
 export function sixServerPlan(ports: readonly number[]): NetworkPlan {
   const parents = [undefined, 0, 0, 1, 3, 3]
@@ -43,7 +43,10 @@ export function sixServerPlan(ports: readonly number[]): NetworkPlan {
   return { host: 'localhost', clockPort: ports[0]!, servers }
 }
 
-/** Servers on consecutive ports; each joins the one whose `fanOut` places are free next. Secrets are random, or those of the run before. */
+/**
+ * Plans a tree on consecutive ports, filled level by level with `fanOut` children per server. Secrets are random, or
+ * reused from the data folder.
+ */
 export function levelledPlan(options: {
   count: number
   clockPort: number

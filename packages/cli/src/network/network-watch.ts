@@ -1,4 +1,4 @@
-/** Looks at a network of ours through what its servers say of themselves. */
+/** Polls the status of a local cluster's servers. */
 import type { DialTls } from '@jwp/lines'
 import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type StatusTarget } from '@jwp/server'
 import type { LocalNetwork } from './local-network.js'
@@ -7,13 +7,13 @@ export class NetworkWatch {
   readonly #network: LocalNetwork
   readonly #lines: StatusLines
 
-  /** @param tls undefined: plain */
+  /** @param tls TLS settings, or undefined for plain TCP */
   constructor(network: LocalNetwork, tls?: DialTls) {
     this.#network = network
     this.#lines = new StatusLines(tls)
   }
 
-  /** Asks every server that has not been killed, and all that these name. Never rejects. */
+  /** Queries every running server, and any others that they report. Never rejects. */
   look(): Promise<NetworkView> {
     return walkNetwork(this.#targets(), this.#ask)
   }
@@ -22,7 +22,7 @@ export class NetworkWatch {
     this.#lines.close()
   }
 
-  /** One that we have stopped is not waited for. */
+  /** Fails immediately for a paused server, instead of waiting for the timeout. */
   readonly #ask: AskStatus = async (target) => {
     const server = this.#network.plan.servers.find(({ port }) => port === target.port)
     if (server !== undefined && this.#network.isPaused(server.name)) throw new Error('it was stopped')

@@ -1,11 +1,11 @@
-/** A child process with its output and its end. The CLI, the tests and the benchmarks start theirs with this. */
+/** Wraps a child process, capturing its output and exit code. Used by the CLI, the tests and the benchmarks. */
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process'
 
 /** Windows has no SIGSTOP or SIGCONT. */
 export const canPause: boolean = process.platform !== 'win32'
 
 export interface SubprocessOptions extends SpawnOptions {
-  /** How much of the end of its output is kept. */
+  /** How many trailing characters of output to keep. */
   readonly keptCharacters?: number
 }
 
@@ -13,7 +13,7 @@ export class Subprocess {
   readonly child: ChildProcess
   /** Resolves with the exit code when the process is gone, or could not be started. */
   readonly ended: Promise<number | null>
-  /** Both streams. */
+  /** The most recent output, from both stdout and stderr. */
   printed = ''
   isGone = false
 
@@ -37,7 +37,7 @@ export class Subprocess {
     return this.child.pid
   }
 
-  /** Shuts it down gracefully, and resolves when it is gone. After `limitMs` it is killed. */
+  /** Requests a graceful shutdown, and kills the process after `limitMs`. Resolves when it has exited. */
   async leave(limitMs: number): Promise<void> {
     this.requestShutdown()
     // A stopped process handles no signal.
@@ -47,12 +47,12 @@ export class Subprocess {
     clearTimeout(killTimer)
   }
 
-  /** As in a crash. */
+  /** Sends SIGKILL, to simulate a crash. */
   kill(): void {
     this.#signal('SIGKILL')
   }
 
-  /** It stalls, with its sockets open, until `resume`. */
+  /** Freezes the process, with its sockets open, until `resume`. */
   pause(): void {
     if (!canPause) throw new Error('a process cannot be paused on Windows')
     this.#signal('SIGSTOP')

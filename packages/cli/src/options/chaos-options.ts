@@ -88,7 +88,7 @@ export const chaosOptions = defineOptions({
 
 export type ChaosSettings = Settings<typeof chaosOptions> & { readonly seed: number }
 
-/** Some of these words, with commas between them. */
+/** Parses a comma-separated list of values from `known`. */
 function readWords<Word extends string>(text: string, known: readonly Word[]): Word[] {
   const words = text.split(',').map((word) => word.trim())
   const unknown = words.find((word) => !(known as readonly string[]).includes(word))

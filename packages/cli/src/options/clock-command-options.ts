@@ -1,4 +1,4 @@
-/** What only the command line of a clock has: the rest is in `@jwp/clock-server/options`. */
+/** Clock options that exist only on the command line. The others are in `@jwp/clock-server/options`. */
 import { severalClocksGroup } from '@jwp/clock-server/options'
 import { defineOptions, text } from '@jwp/protocol/options'
 import { baseUrls, endpoint } from './endpoint-kinds.js'

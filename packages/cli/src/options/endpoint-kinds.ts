@@ -1,4 +1,4 @@
-/** Kinds of options that only the command line has: addresses as people type them. */
+/** Option kinds for addresses, used only on the command line. */
 import type { Endpoint } from '@jwp/protocol'
 import type { OptionKind } from '@jwp/protocol/options'
 import { parseBaseUrls } from './parse-base-urls.js'
@@ -15,7 +15,7 @@ export const endpoint: OptionKind<Endpoint> = {
   show: shown,
 }
 
-/** One or more, with commas. */
+/** A comma-separated list of `host:port` addresses. */
 export const endpoints: OptionKind<readonly Endpoint[]> = {
   ...typedOnly,
   placeholder: '<host:port,...>',
@@ -23,7 +23,7 @@ export const endpoints: OptionKind<readonly Endpoint[]> = {
   show: (list) => list.map(shown).join(','),
 }
 
-/** As `endpoints`, also with the spaces, line breaks and trailing commas of a list in a file. */
+/** Like `endpoints`, but also accepts the spaces, line breaks and trailing commas of a list in a file. */
 export const peerList: OptionKind<readonly Endpoint[]> = {
   ...endpoints,
   read: (typed) =>
@@ -35,7 +35,7 @@ export const peerList: OptionKind<readonly Endpoint[]> = {
     ),
 }
 
-/** One or more addresses of an HTTP service, with commas. */
+/** A comma-separated list of HTTP base URLs. */
 export const baseUrls: OptionKind<readonly string[]> = {
   ...typedOnly,
   placeholder: '<url,...>',

@@ -2,7 +2,7 @@
 import { duration, size, type OptionKind } from '@jwp/protocol/options'
 import { isBare, moment, readAge, readMoment } from './moment-kind.js'
 
-/** As milliseconds, `--age 30` would delete everything. */
+/** An age that requires a unit: read as milliseconds, `--age 30` would delete everything. */
 export const policyAge: OptionKind<number> = {
   ...duration,
   read: (text) => {

@@ -1,6 +1,6 @@
 import { visibleText } from '@jwp/protocol'
 
-/** A valid filter that was probably mistyped matches nothing, while the command reports success. */
+/** Warns about a valid filter that was probably mistyped, because it would silently match nothing. */
 export function warnIfLiteral(filter: string): void {
   const why = /\*|(?:^|[/.])>$/.test(filter)
     ? 'the only wildcards are + and #'

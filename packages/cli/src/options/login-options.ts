@@ -1,4 +1,4 @@
-/** How a command of people logs in to a network. */
+/** The connection and login options of the client commands. */
 import { maxTokenBytes } from '@jwp/protocol'
 import {
   defaultHost,
@@ -11,7 +11,7 @@ import {
   toggle,
 } from '@jwp/protocol/options'
 
-/** Beside the port. */
+/** The login options, except for the port, which is defined below. */
 export const loginOptions = defineOptions({
   host: {
     flag: 'rh',
@@ -32,7 +32,7 @@ export const loginOptions = defineOptions({
     singleDash: true,
     kind: secretText('<secret>'),
     otherwise: 'register the name with a generated password',
-    // Not JWP_SECRET: in a shell that starts servers that is a server's, and must not be sent to another as a user's.
+    // Not JWP_SECRET, which may hold a server's secret that must never be sent as a user's password.
     env: 'JWP_CLIENT_SECRET',
     file: 'secret-file',
     needs: ['u'],
@@ -80,7 +80,7 @@ export const loginOptions = defineOptions({
   },
 })
 
-/** For commands that need not be told where the server is. */
+/** The `-rp` option, with the standard server port as its default. */
 export const usualPort = defineOptions({
   port: { flag: 'rp', singleDash: true, kind: port, default: defaultServerPort, help: 'Port of a server' },
 })

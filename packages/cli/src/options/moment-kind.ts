@@ -1,10 +1,10 @@
-/** A point in time: a date, or how long ago it was. In Unix milliseconds. */
+/** Parses a point in time, given as a date or an age, into Unix milliseconds. */
 import { readIsoTime } from '@jwp/protocol'
 import { duration, type OptionKind } from '@jwp/protocol/options'
 
 export const isBare = (text: string): boolean => /^[\d.]+ ?$/.test(text)
 
-/** Undefined without a unit. */
+/** Parses an age into milliseconds. Returns undefined if it is invalid or has no unit. */
 export function readAge(text: string): number | undefined {
   try {
     return isBare(text) ? undefined : duration.read(text)
@@ -21,7 +21,7 @@ export function readMoment(text: string): number | undefined {
   return ageMs === undefined ? undefined : Math.max(0, Date.now() - ageMs)
 }
 
-/** In the past. */
+/** An option kind for a point in the past. */
 export const moment: OptionKind<number> = {
   placeholder: '<when>',
   unit: undefined,
@@ -37,7 +37,10 @@ export const moment: OptionKind<number> = {
   show: (unixMs) => new Date(unixMs).toISOString(),
 }
 
-/** Scripts rely on milliseconds. A longer number is more likely a date or a Unix time. */
+/**
+ * Reads a number without a unit as milliseconds, which scripts rely on. Rejects one that looks like a date or Unix
+ * time.
+ */
 function bareAgeOf(text: string): number {
   if (!/^\d{1,9}(\.\d+)?$/.test(text) || /^20[1-9]\d[01]\d[0-3]\d$/.test(text))
     throw new Error(

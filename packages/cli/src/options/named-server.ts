@@ -2,7 +2,10 @@
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 
-/** As `host:port`, or the argument as it was typed. Undefined: none is named. @throws CliFailure when both are given */
+/**
+ * Returns `-rh` and `-rp` as `host:port`, or else the argument, which may be undefined.
+ * @throws CliFailure if both are given
+ */
 export function namedServer(
   argument: string | undefined,
   { host, port }: { readonly host: string; readonly port: number | undefined },

@@ -1,6 +1,6 @@
 /** Reads addresses of an HTTP service as people type them: `http://127.0.0.1:2379,http://etcd.lan:2379`. */
 
-/** More than any etcd has members. */
+/** More than the size of any realistic etcd cluster. */
 const maxUrls = 16
 
 /** @throws Error that says what was expected. */

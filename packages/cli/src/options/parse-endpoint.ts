@@ -3,7 +3,7 @@ import { isIPv6 } from 'node:net'
 import type { Endpoint } from '@jwp/protocol'
 import { defaultHost, defaultServerPort, hostFault, readPort } from '@jwp/protocol/options'
 
-/** More than any network has, and each is asked in turn. */
+/** Bounds the list, because its addresses are tried one after another. */
 const maxEndpoints = 16
 
 /** `host:port`, `[::1]:port`, `::1:port` as servers print it, or a bare port of this machine. @throws Error that says what was expected. */
@@ -23,7 +23,10 @@ export function parseEndpoint(text: string): Endpoint {
   return { hostname, port: readPort(match[3]!) }
 }
 
-/** Endpoints with commas between, each once. @throws Error that says what was expected. */
+/**
+ * Parses comma-separated endpoints and removes duplicates.
+ * @throws Error that says what was expected
+ */
 export function parseEndpoints(text: string): readonly Endpoint[] {
   const endpoints = text.split(',').map((each) => parseEndpoint(each.trim()))
   const distinct = new Map(endpoints.map((each) => [`${each.hostname}:${each.port}`, each]))

@@ -1,9 +1,9 @@
-/** What only the command line of a server has: the rest is in `@jwp/server/options`. */
+/** Server options that exist only on the command line. The others are in `@jwp/server/options`. */
 import { defaultClockPort, defaultHost, defineOptions, text, toggle } from '@jwp/protocol/options'
 import { serverOptionGroups } from '@jwp/server/options'
 import { endpoint, endpoints, peerList } from './endpoint-kinds.js'
 
-/** Of servers and clocks. */
+/** The `--config` option, shared by servers and clocks. */
 export const configOption = defineOptions({
   config: {
     flag: 'config',
@@ -47,7 +47,7 @@ export const growthOptions = defineOptions({
   },
 })
 
-/** Of servers and clocks. */
+/** Logging options, shared by servers and clocks. */
 export const logOptions = defineOptions({
   json: { flag: 'json', kind: toggle, help: 'Log JSON lines' },
   logFile: {

@@ -1,4 +1,4 @@
-/** TLS, as the commands that are part of the network take it: all three files, or none. */
+/** Mutual TLS options for servers, clocks and operator commands. All three files must be given, or none. */
 import { defineOptions, text } from '@jwp/protocol/options'
 
 const file = text('<file>')

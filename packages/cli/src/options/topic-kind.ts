@@ -1,4 +1,4 @@
-/** A topic, as the command line takes it. */
+/** An option kind that validates a topic name. */
 import { whyNoTopic } from '@jwp/protocol'
 import type { OptionKind } from '@jwp/protocol/options'
 

@@ -35,6 +35,9 @@ export const doctorOptions = defineOptions({
   json: { ...treeOptions.json, help: 'Print the findings as one JSON object' },
 })
 
-/** `address` is `host:port` or a local port; undefined: the servers in the keyring. */
+/**
+ * Settings of commands that walk the cluster. `address` is `host:port`, a local port, or undefined for the servers in
+ * the keyring.
+ */
 export type WalkSettings<Defined extends Options> = Settings<Defined> &
   Credentials & { readonly address: string | undefined }

@@ -1,4 +1,4 @@
-/** What servers and clocks read from files, and read again at SIGHUP. */
+/** The log file and TLS files, which both servers and clocks reload on SIGHUP. */
 import { whyUntrusted, type TlsIdentity } from '@jwp/lines'
 import { LogFile } from '@jwp/transport'
 import type { FlagRecord } from '../config/merge-sources.js'
@@ -8,7 +8,10 @@ import { tlsOptions } from '../options/tls-options.js'
 import { tlsIdentityFrom } from '../secrets/tls-files.js'
 import { isPipe, renewalOf, type FromFiles } from './renewals.js'
 
-/** Undefined: the log goes to standard error. @throws CliFailure */
+/**
+ * Returns undefined without a path, in which case the log goes to stderr.
+ * @throws CliFailure
+ */
 export function openLogFile(path: string | undefined): LogFile | undefined {
   try {
     return path === undefined ? undefined : new LogFile(path)
@@ -20,7 +23,7 @@ export function openLogFile(path: string | undefined): LogFile | undefined {
   }
 }
 
-/** It is there anew each time: whoever has moved the old one away waits for that. */
+/** Reopens the log file on every SIGHUP, as log rotation expects. */
 export const logRenewal = (file: LogFile | undefined): FromFiles[] =>
   file === undefined
     ? []
@@ -34,7 +37,7 @@ export const logRenewal = (file: LogFile | undefined): FromFiles[] =>
         },
       ]
 
-/** @param first undefined: plain connections */
+/** @param first the TLS identity loaded at start-up, or undefined without TLS */
 export function tlsRenewal(
   firstFlags: FlagRecord,
   first: TlsIdentity | undefined,

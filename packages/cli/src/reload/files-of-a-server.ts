@@ -1,4 +1,4 @@
-/** What a server reads from files, and reads again at SIGHUP. */
+/** The settings that a server reloads from files on SIGHUP. */
 import { readFileSync, statSync } from 'node:fs'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { liveOptions, ownServerOptions } from '@jwp/server/options'
@@ -64,7 +64,7 @@ function secretRenewal(file: unknown, first: string | undefined): FromFiles[] {
 function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): FromFiles[] {
   // A pipe can be read only once.
   if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
-  // Not compared with a first reading: the file may have changed since the server has read it.
+  // Pass no initial value to compare with, because the file may have changed since the server read it.
   return [renewalOf(what, undefined, () => readFileSync(file), put)]
 }
 

@@ -105,7 +105,7 @@ export class LiveConfiguration {
 interface Changes {
   /** The changed keys that each part applies. */
   readonly applied: ReadonlyMap<FromFiles, readonly string[]>
-  /** Those that need a restart. */
+  /** The changed keys that need a restart. */
   readonly pending: readonly string[]
 }
 

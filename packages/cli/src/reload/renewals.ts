@@ -1,13 +1,13 @@
-/** Something that came from files, and is read again at SIGHUP. If its file is bad, the value in force stays. */
+/** A setting that is reloaded from files on SIGHUP. If a file is invalid, the current value is kept. */
 import { statSync } from 'node:fs'
 import type { FlagRecord } from '../config/merge-sources.js'
 
 export interface FromFiles {
-  /** `the certificate`. */
+  /** The setting's name in log messages, such as `the certificate`. */
   readonly what: string
   /**
-   * Reads it again, and puts it in force.
-   * @returns whether it has changed
+   * Rereads and applies the setting.
+   * @returns whether it changed
    * @throws Error that says what is wrong
    */
   readonly renew: (flags: FlagRecord) => boolean
@@ -18,7 +18,7 @@ export interface FromFiles {
   readonly follows?: (next: FlagRecord) => readonly string[]
 }
 
-/** @param first what was read when the process began: a pipe can be read only once */
+/** @param first the value read at start-up, which is passed in because a pipe can be read only once */
 export function renewalOf<Value>(
   what: string,
   first: Value | undefined,

@@ -25,7 +25,7 @@ export const aclFormat: RuleFormat<AclRule> = {
 function readRule(fields: Fields): AclRule {
   const verdict = fields.required('verdict', (text) => choice('allow', 'deny').read(text))
   const may = fields.required('may', (text) => choice(...accessKinds).read(text))
-  // Unlike --who it has no default, since a lost line would extend the rule to everyone.
+  // Unlike --who, this key has no default, because a lost line would extend the rule to everyone.
   const who = fields.required('who', checkedBy(whyNoSubject))
   const isLiteral = fields.optional('literal', (text) => valueOfText(literalOption, text)) === true
   const filter = fields.required(

@@ -51,7 +51,7 @@ function midpointOf(current: Rules, desired: Rules): Rules {
   return midpoint
 }
 
-/** `user:` rules apply to named users only. */
+/** A principal that matches no client, because `user:` rules apply only to named users. */
 const noClient = `user:${anonymous}`
 const anyName = '+'
 
@@ -66,7 +66,7 @@ const reservedIn = (rules: Rules): Set<string> =>
 const isFree = (name: string, reserved: ReadonlySet<string>): boolean =>
   name === anyName ? reserved.size === 0 : !reserved.has(name) && !reserved.has(anyName)
 
-/** Whether the first rule matches every request that the second does. In doubt, it does not. */
+/** Whether the first rule matches every request that the second does. Returns false when unsure. */
 function covers(wide: AclRule, narrow: AclRule): boolean {
   if (wide.may !== narrow.may || !coversSubject(wide.who, narrow.who)) return false
   // A placeholder and literal text can be spelt alike.

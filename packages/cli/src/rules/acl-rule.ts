@@ -6,7 +6,7 @@ export interface AclRule {
   readonly may: AccessKind
   readonly filter: string
   readonly verdict: Verdict
-  /** The levels `{user}` and `{client}` are text. */
+  /** If true, the levels `{user}` and `{client}` are plain text instead of placeholders. */
   readonly literal?: boolean
 }
 

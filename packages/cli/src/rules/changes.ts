@@ -15,7 +15,7 @@ export const setOf = <Item>(items: readonly Item[], keyOf: (item: Item) => strin
 
 export const itemOf = <Item>({ before, after }: Change<Item>): Item => (after ?? before)!
 
-/** Sorted by key. */
+/** Returns the changes that turn `from` into `to`, sorted by key. */
 export function changesBetween<Item extends object>(from: RuleSet<Item>, to: RuleSet<Item>): Change<Item>[] {
   return [...new Set([...from.keys(), ...to.keys()])]
     .sort()

@@ -3,7 +3,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { applyChange, changesBetween, itemOf, setOf, type Change, type RuleSet } from './changes.js'
 import type { RuleStore } from './rule-store.js'
 
-/** A larger set is compared less often than after each change, which would take quadratic time. */
+/** Sets larger than this are not verified after every change, which would take quadratic time. */
 const itemsComparedPerStep = 100
 
 /**

@@ -6,7 +6,7 @@ import { normalised, retentionFormat } from './retention-file.js'
 import { planRetention, type Policy } from './retention-plan.js'
 import type { RuleStore } from './rule-store.js'
 
-/** Null: no limit. */
+/** A policy's limits as the server lists them, with null for no limit. */
 type Limits = Readonly<Record<'ageMs' | 'messages' | 'bytes', number | null>>
 
 export interface Listing {

@@ -95,7 +95,7 @@ export class Fields {
   }
 }
 
-/** A `read` function for text that `whyNot` has no objection to. */
+/** Turns a validator into a `read` function that throws the validator's error message. */
 export const checkedBy =
   (whyNot: (text: string) => string | undefined) =>
   (text: string): string => {

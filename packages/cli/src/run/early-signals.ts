@@ -1,23 +1,23 @@
 /**
- * Signals that come while a command is still being loaded, before it can end in order: nothing has begun, so there is
- * nothing to end..
+ * Handles signals that arrive while a command is still loading. Nothing has started yet, so the process can simply
+ * exit.
  */
 
-/** The first signal ends these with the exit code of an orderly end, as it will when they run. */
+/** Each command's exit code after a signal, the same as for its graceful shutdown. */
 const orderlyCodes: Readonly<Record<string, number>> = {
   ...{ server: 0, clock: 0, up: 0, client: 0, sub: 0, pub: 0, demo: 130 },
 }
 
-/** These outlive the terminal that they were started in. */
+/** Servers and clocks keep running when their terminal closes. */
 const outlivesTerminal = (command: string): boolean => command === 'server' || command === 'clock'
 
 let isListening = false
 let stopListening = (): void => undefined
 
 /**
- * Once more changes nothing: to stop listening and begin again would lose a signal that has come meanwhile.
+ * Installs the handlers. A repeated call does nothing, because reinstalling them could lose a pending signal.
  *
- * @param command the first word after `jwp`
+ * @param command the first argument after `jwp`
  */
 export function watchSignalsEarly(command: string | undefined): void {
   if (isListening) return
@@ -25,7 +25,7 @@ export function watchSignalsEarly(command: string | undefined): void {
   if (exitCode === undefined) return
   const end = (): never => process.exit(exitCode)
   const onSighup = outlivesTerminal(command!) ? () => undefined : end
-  // A client that still asks for a name, or has published nothing yet, is interrupted like any program.
+  // Ctrl-C before a client command has done anything gives the conventional exit code 130.
   const interrupt = (): never => process.exit(130)
   const onInterrupt = ['client', 'sub', 'pub'].includes(command!) ? interrupt : end
   process.on('SIGTERM', end).on('SIGHUP', onSighup).on('SIGINT', onInterrupt)
@@ -35,7 +35,7 @@ export function watchSignalsEarly(command: string | undefined): void {
   }
 }
 
-/** Others listen from now on. */
+/** Removes the early handlers, once the command has installed its own. */
 export function endEarlyWatch(): void {
   stopListening()
 }

@@ -1,9 +1,8 @@
 /**
- * When a long-running command has to end: a signal; the end of the process that supervises it (`jwp up`, `jwp demo`),
- * which shows as a closed IPC channel or the parent watch even if that process was killed with SIGKILL; or the end of
- * the reader of its output (`jwp tree --watch | head`).
+ * Detects when a long-running command should stop: on a signal, when its supervisor (`jwp up`, `jwp demo`) exits or is
+ * killed, or when its stdout is closed (`jwp tree --watch | head`).
  *
- * The first request asks for an orderly end. A second Ctrl-C means "now": the process ends at once.
+ * The first request starts a graceful shutdown. A second Ctrl-C exits immediately.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -24,19 +23,19 @@ export interface EndRequests {
   readonly signal: AbortSignal
   /** Waits, but no longer than until `signal` is aborted. */
   pause(ms: number): Promise<void>
-  /** Aborts `signal` for a reason of the command's own. */
+  /** Aborts `signal` when the command itself decides to stop. */
   end(reason?: unknown): void
   /**
-   * Stops listening, so that the event loop may drain. Ctrl-C has its usual meaning again; asking once more does not
-   * change the exit code of a command that was asked to end.
+   * Removes the listeners, so that the event loop can drain and Ctrl-C has its default effect. During a shutdown,
+   * SIGTERM and SIGHUP stay handled, so that a repeat cannot change the exit code.
    */
   ignore(): void
 }
 
 /**
- * Starts to listen at once.
- * @param onFirst runs in the same turn as the signal, e.g. to say what is going on
- * @param onSighup is told of SIGHUP, which is no request to end then: what it was started in is gone, and it stays
+ * Starts listening for shutdown requests.
+ * @param onFirst called synchronously on the first request, for example to print a message
+ * @param onSighup if given, handles SIGHUP, which then does not stop the command
  */
 export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: () => void): EndRequests {
   const ending = new AbortController()
@@ -46,7 +45,7 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
   const first = new Promise<EndRequest>((resolve) => (resolveFirst = resolve))
 
   const ask = (request: EndRequest): void => {
-    // SIGTERM twice is no sign of impatience (a supervisor may repeat itself); Ctrl-C twice is.
+    // Only a repeated Ctrl-C forces an exit, because a supervisor may send SIGTERM more than once.
     if (isEnding && request === 'SIGINT') process.exit(exitCodes.interrupted)
     if (isEnding) return
     isEnding = true

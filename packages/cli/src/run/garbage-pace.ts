@@ -1,18 +1,18 @@
 /**
- * How much garbage piles up in a server before V8 looks for it.
+ * Tunes how often V8 collects garbage in a server.
  *
- * Messages are in buffers outside of V8's heap. V8 counts what was allocated there against a limit that it derives from the
- * heap alone, and that is small: under load it looked through all of it six times a second, which was half of what a server
- * cost. So while the heap is small, it may grow by more before V8 looks.
+ * Messages live in buffers outside the heap, but V8 counts them against a limit derived from the heap size alone. With
+ * a small heap under load, that means six full collections a second and half of the server's CPU time. A small heap is
+ * therefore allowed to grow by a larger factor between collections.
  *
- * The space for young objects may shrink, but not grow. V8 doubles it whenever much survives, as when many clients log
- * in: 19 MB for 2,000 of them, twice what they take themselves. What a turn makes is garbage at its end, and needs no more.
+ * The young generation may shrink but not grow. V8 would double it whenever many objects survive, as in a burst of
+ * logins: 19 MB for 2,000 clients, twice their own size. A turn's objects die when it ends, and need no more space.
  */
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 
 /**
- * `garbageBytes` may pile up, and at least `leastPercent` of what is in use, so that the cost per byte stays constant.
- * With a data folder the log is not in memory, and a small footprint is expected.
+ * Between collections the heap may grow by `garbageBytes`, and by at least `leastPercent` of its size, which keeps the
+ * cost per byte constant. With a data folder the log is not in memory, and a small footprint is expected.
  */
 const paces = {
   memory: { garbageBytes: 167_772_160, leastPercent: 100, checkEveryMs: 30_000 },
@@ -20,7 +20,10 @@ const paces = {
 }
 const mostPercent = 1_600
 
-/** From then on, V8 refuses what was compiled of Node's own modules, which therefore load more slowly. */
+/**
+ * Call this late: changing V8's flags invalidates the code cache of Node's built-in modules, which then load more
+ * slowly.
+ */
 export function paceGarbage(storage: keyof typeof paces): void {
   const { garbageBytes, leastPercent, checkEveryMs } = paces[storage]
   const follow = (): void => {

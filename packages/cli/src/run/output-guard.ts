@@ -1,17 +1,17 @@
 /**
- * Standard output that accepts no more. A reader that is gone is no failure: it has read enough. A full disk is one,
- * with an error message, whether or not other code handles the command's end.
+ * Handles write errors on stdout. A closed pipe is not a failure. Any other error, such as a full disk, is reported and
+ * sets the exit code.
  */
 import { CliFailure } from '../failure/cli-failure.js'
 import { printFailure } from '../failure/print-failure.js'
 
 let hasFailed = false
 
-/** Libraries have put listeners there that throw: ours comes instead. Before any command listens. */
+/** Replaces the error listeners that libraries put on stdout, which throw. Call it before a command adds its own. */
 export function guardOutput(): void {
   process.stdout.removeAllListeners('error')
   process.stdout.on('error', onError)
-  // The words would go there: no reader is left.
+  // A failure of stderr cannot be reported anywhere.
   process.stderr.on('error', () => undefined)
 }
 
@@ -20,9 +20,9 @@ function onError(error: NodeJS.ErrnoException): void {
   hasFailed = true
   const failure = CliFailure.failed(`cannot write to standard output: ${wordsFor(error)}`)
   printFailure(failure)
-  // However the command ends, and with whatever code of its own.
+  // Override whichever exit code the command sets later.
   process.once('exit', () => (process.exitCode = failure.exitCode))
-  // Long-running commands listen as well, and end in order. For others there is nothing left to do.
+  // Long-running commands have their own listener and shut down gracefully. All others exit here.
   if (process.stdout.listenerCount('error') === 1) process.exit(failure.exitCode)
 }
 

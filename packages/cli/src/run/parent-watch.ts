@@ -1,17 +1,16 @@
 /**
- * Ends processes that were started by servers of this network (`--autoscale`). They are detached, so that they outlive
- * the server that started them, and no IPC channel tells them that the whole network ends. Each holds a connection to
- * this process instead, sends nothing on it, and leaves when it ends: in order, or by the system, however this process
- * ends.
+ * Stops a local cluster's autoscaled servers together with the cluster. They are detached from the server that started
+ * them, and so have no IPC channel. Instead each holds an idle TCP connection to this process, and shuts down when it
+ * closes, which happens even if this process is killed.
  */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 
-/** In the environment, which started processes inherit: the port that the parent listens on. */
+/** The environment variable through which descendants inherit the watch's port. */
 const variable = 'JWP_PARENT_WATCH'
 
 const loopback = '127.0.0.1'
-/** Far more than a network on one machine has; an unknown peer must not take all sockets of this process. */
+/** Far more than a local cluster needs. The limit stops an unknown peer from exhausting this process's sockets. */
 const maxHolders = 1_000
 
 export class ParentWatch {
@@ -30,19 +29,19 @@ export class ParentWatch {
       this.#holders.add(holder)
       holder.once('close', () => this.#holders.delete(holder))
       holder.on('error', () => undefined)
-      // A pipe that is not read would never end.
+      // A socket that is not read never reports its end.
       holder.resume()
     })
     this.#server.maxConnections = maxHolders
     this.#server.unref()
   }
 
-  /** For the servers of the network: what they start finds this process by it. */
+  /** The environment to give the cluster's servers, so that the processes they start can find this watch. */
   get environment(): Record<string, string> {
     return { [variable]: String((this.#server.address() as AddressInfo).port) }
   }
 
-  /** Asks all of them to leave in order. Resolves when they are gone; after `patienceMs` they are not waited for. */
+  /** Asks all connected processes to shut down. Resolves when they have exited, or after `limitMs`. */
   async letGo(limitMs: number): Promise<void> {
     const gone = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     for (const holder of this.#holders) holder.end()
@@ -54,14 +53,14 @@ export class ParentWatch {
   }
 }
 
-/** Runs `onLetGo` once the network that this process was started for ends; never, if it was started for none. */
+/** Calls back when the local cluster that this process belongs to stops. Does nothing outside such a cluster. */
 export function watchParent(onLetGo: () => void): void {
-  // Direct children have a channel, and their supervisor an order in which they end.
+  // Direct children have an IPC channel, and their supervisor decides the order in which they stop.
   if (process.channel || process.env[variable] === undefined) return
   const line = connect({
     host: loopback,
     port: Number(process.env[variable]),
-    // The other side waits until this process is gone, which is when the system closes our half.
+    // Keep this half open until the process exits, which is how the watch detects the exit.
     allowHalfOpen: true,
   })
   line.on('end', onLetGo)

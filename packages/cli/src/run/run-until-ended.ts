@@ -1,23 +1,24 @@
-/** What `jwp server` and `jwp clock` have in common: they stay until they are asked to end, or have to. */
+/** The lifecycle shared by `jwp server` and `jwp clock`: run until asked to stop, or until a fatal error. */
 import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from './end-request.js'
 import { tellSupervisor } from './supervision.js'
 
 interface Service {
   readonly port: number
-  /** Resolves when it has ended, however it came to that. */
+  /** Resolves when the service has stopped, for any reason. */
   readonly stopped: Promise<StopReason>
 }
 
 export interface StopReason {
-  /** 0: in order. */
+  /** The process's exit code, 0 after a graceful shutdown. */
   readonly exitCode: number
   readonly info: string
 }
 
 /**
- * Starts it, tells the supervisor, and lets it `leave` in order when that is asked for. Resolves when it has ended.
- * @param started returns the handler of SIGHUP, which never ends it
+ * Starts a service, notifies the supervisor, and calls `leave` on a shutdown request. Resolves when the service has
+ * stopped.
+ * @param started returns the SIGHUP handler; SIGHUP never stops a service
  */
 export async function runUntilEnded<Started extends Service>(
   start: () => Promise<Started>,
@@ -31,16 +32,16 @@ export async function runUntilEnded<Started extends Service>(
   const requests = endRequests(undefined, () => renew())
   try {
     const service = await Promise.race([start(), requests.first])
-    // Nothing has begun yet that could be ended in order.
+    // The request came during start-up, so there is nothing to shut down yet.
     if (typeof service === 'string') process.exit(exitCodes.ok)
     renew = started(service)
-    // It was asked for while the service began, which may have read them before that.
+    // Replay a SIGHUP received during start-up, because the files may have been read before it.
     if (isAwaited) renew()
     void requests.first.then(() => leave(service))
     tellSupervisor({ type: 'listening', port: service.port })
     return await service.stopped
   } finally {
-    // Listening for the end of a supervisor would keep this process alive for as long as that lives.
+    // The IPC listeners would keep this process alive for as long as its supervisor runs.
     requests.ignore()
   }
 }

@@ -1,6 +1,6 @@
 /**
- * What a `jwp server` or `jwp clock` tells the process that started it with an IPC channel. Without one, nothing
- * is sent. (That such a process also ends with its supervisor: see `end-request.ts`.)
+ * The IPC messages between a `jwp server` or `jwp clock` and its supervisor, if it has one. See `end-request.ts` for
+ * how the child stops with its supervisor.
  */
 import type { ExitCode } from '../failure/exit-codes.js'
 
@@ -17,11 +17,11 @@ export type SupervisedMessage =
 export const shutdownRequest = 'jwp:shutdown'
 
 export function tellSupervisor(message: SupervisedMessage): void {
-  // A supervisor that has just died must not fail us; our own end follows from the closed channel.
+  // Ignore send errors: if the supervisor has died, the closed channel stops this process anyway.
   process.send?.(message, undefined, undefined, () => undefined)
 }
 
-/** Undefined for anything else, since a channel may carry other messages. */
+/** Returns undefined for any other value, because the channel may carry unrelated messages. */
 export function supervisedMessageOf(value: unknown): SupervisedMessage | undefined {
   if (typeof value !== 'object' || value === null || !('type' in value)) return undefined
   if (value.type === 'listening' || value.type === 'failed') return value as SupervisedMessage

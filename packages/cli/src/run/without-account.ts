@@ -1,6 +1,6 @@
 /**
- * A user id that no account stands for and no HOME, as in many containers: Node then throws where a home folder or a
- * shell is asked for, and libraries ask while they are loaded. What stands for them is what Debian gives to `nobody`.
+ * Sets fallbacks for HOME and SHELL if the uid has no account, as in many containers. Otherwise Node throws when
+ * libraries look them up while loading. The home folder is that of Debian's `nobody` user.
  */
 import { homedir, userInfo } from 'node:os'
 

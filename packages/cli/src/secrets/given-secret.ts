@@ -1,4 +1,4 @@
-/** The three ways to give a command a secret. */
+/** Reads a secret from a flag, a file or an environment variable. */
 import type { Option } from '@jwp/protocol/options'
 import { readSecretFile } from './secret-file.js'
 
@@ -6,10 +6,9 @@ import { readSecretFile } from './secret-file.js'
 export type SecretOption = Option<string> & { readonly file: string; readonly env: string }
 
 /**
- * The command line (which every user of the machine can read in the list of processes) wins over the file, and the
- * file over the environment: what is typed now is meant. Empty texts count as none.
+ * The flag overrides the file, which overrides the environment. Empty values count as unset.
  *
- * @throws CliFailure when the file cannot be used
+ * @throws CliFailure if the file cannot be used
  */
 export function givenSecret(
   option: SecretOption,

@@ -3,9 +3,11 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { maxTokenBytes } from '@jwp/protocol'
 import { CliFailure } from '../failure/cli-failure.js'
 
-/** A secret is a line; a disk image that is named by mistake is not read to its end. */
+/** A secret is one line, so limit the read in case a huge file is named by mistake. */
 const mostBytes = maxTokenBytes + 1
-/** The group may read it: systemd's `LoadCredential` and Kubernetes' `fsGroup` produce mode 0440. */
+/**
+ * Forbidden mode bits. Group read is allowed, because systemd's `LoadCredential` and Kubernetes' `fsGroup` use 0440.
+ */
 const othersMayReadOrWrite = 0o027
 
 /** The first line of the file. @throws CliFailure when it cannot be read, is empty, or others may read or change it. */
@@ -37,7 +39,7 @@ export function readPrivateFile(
   let file: number | undefined
   try {
     file = openSync(path, 'r')
-    // What is open is judged, not what may have taken its name since.
+    // Check the open descriptor, because the path may have been replaced in the meantime.
     const { mode } = fstatSync(file)
     if ((mode & forbidden) === 0 || process.platform === 'win32') return read(file)
     throw CliFailure.usage(`${exposed} (mode ${(mode & 0o777).toString(8)})`, `chmod 600 ${path}`)
@@ -48,7 +50,7 @@ export function readPrivateFile(
   }
 }
 
-/** Without a byte order mark. Windows PowerShell redirects output as UTF-16. */
+/** Decodes UTF-8, or the UTF-16 that Windows PowerShell writes, and drops any byte order mark. */
 const textOf = (bytes: Buffer): string =>
   new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(bytes)
 

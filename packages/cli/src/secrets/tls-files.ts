@@ -14,12 +14,12 @@ export const tlsAdvice = 'see docs/operate/security.md for how to create the thr
 
 const pemAdvice = 'pass PEM files as --tls-cert, --tls-key and --tls-ca; see docs/operate/security.md'
 
-/** A group may read it: that is how systems hand keys to services. */
+/** Forbidden mode bits for a key. Group access is allowed, because systems use it to share keys with services. */
 const everybodyMayReadOrWrite = 0o007
 
 /**
- * Undefined: no TLS.
- * @throws CliFailure when a file cannot be read, or every user can read the key.
+ * Returns undefined if TLS is not configured.
+ * @throws CliFailure if a file cannot be read, or the key is accessible to all users
  */
 export function tlsIdentityFrom({ cert, key, ca }: TlsFiles): TlsIdentity | undefined {
   if (cert === undefined || key === undefined || ca === undefined) return undefined

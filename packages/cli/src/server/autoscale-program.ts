@@ -1,4 +1,4 @@
-/** How a server starts another one on this machine: as it was started itself, but for what belongs to one server only. */
+/** Builds an autoscaled server's command line from this server's own, without the per-server flags. */
 import type { AutoscaleOptions } from '@jwp/server'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -10,14 +10,14 @@ import { serverFlags } from '../flags/server-flags.js'
 
 const jwpScript = fileURLToPath(import.meta.resolve('#jwp'))
 
-/** The program that starts the new server gives it its own, or must not: secrets go through the environment. */
+/** Flags that are not forwarded: the autoscaler sets its own values, and passes secrets in the environment. */
 const ownFlags = Object.fromEntries(
   Object.entries(serverFlags).filter(([, flag]) => optionOf(flag)?.ownOnly === true),
 )
 
 /**
- * @param argv the words after `jwp server`, each flag joined with its value (see `argv-rewriting.ts`)
- * @param variables the settings in force that are not in `argv`
+ * @param argv the arguments after `jwp server`, each flag joined with its value (see `argv-rewriting.ts`)
+ * @param variables the current settings that are not in `argv`
  */
 export function autoscaleProgram(
   argv: readonly string[],
@@ -28,7 +28,7 @@ export function autoscaleProgram(
   const handedOn = argv.filter((word) => !own.has(word))
   return (port) => ({
     file: process.execPath,
-    // Beside our own folder: what is acknowledged must survive on its disk as it would on ours.
+    // The new server gets a sibling data folder, so that its acknowledgements are as durable as this server's.
     args: [
       jwpScript,
       'server',

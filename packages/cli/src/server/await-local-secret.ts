@@ -1,6 +1,6 @@
 /**
- * Two servers that are started by one script race: the second looks for the first one's secret before it is there.
- * A little patience spares people the `sleep 1`.
+ * Waits briefly for a local server's secret to reach the keyring, so that a script can start two servers without a
+ * `sleep` in between.
  */
 import { findSecret } from '@jwp/server'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 const limitMs = 3_000
 const lookEveryMs = 50
 
-/** Resolves as soon as the keyring knows a server at this port, or when it is time to complain. */
+/** Resolves once the keyring has a secret for this address, or after the timeout. */
 export async function awaitLocalSecret({
   host,
   port,

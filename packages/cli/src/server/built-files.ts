@@ -1,4 +1,4 @@
-/** What `npm run build` makes for browsers. A server does without what is not there. */
+/** Locates the browser assets from `npm run build`. A server runs without any that are missing. */
 import { existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -7,13 +7,16 @@ import { CliFailure } from '../failure/cli-failure.js'
 export const clientLibrary = (): string | undefined =>
   fileOf(() => import.meta.resolve('@jwp/client/client.js'))
 
-/** A folder. */
+/** The folder of the built pages, or undefined if they were not built. */
 export function site(): string | undefined {
   const page = fileOf(() => import.meta.resolve('@jwp/pages/site/index.html'))
   return page === undefined ? undefined : dirname(page)
 }
 
-/** For commands that cannot do without the pages. @throws CliFailure */
+/**
+ * Like `site`, for commands that require the pages.
+ * @throws CliFailure if they were not built
+ */
 export function builtSite(): string {
   const folder = site()
   if (folder !== undefined) return folder

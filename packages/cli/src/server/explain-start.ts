@@ -7,7 +7,7 @@ import { tlsAdvice } from '../secrets/tls-files.js'
 
 type JoinSettings = Pick<ServerProcessOptions, 'listenPort' | 'bindHost' | 'remote'>
 
-/** Anything that is not ours comes back as it is. */
+/** Converts a CannotStart error into a CliFailure. Other errors are returned unchanged. */
 export function explainStart(error: unknown, { listenPort: port, bindHost, remote }: JoinSettings): unknown {
   if (!(error instanceof CannotStart)) return error
   const nearby = remote !== undefined && isLoopbackHost(remote.host)
@@ -47,7 +47,7 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
   }
 }
 
-/** A server that ended by itself, e.g. since the network refused it. */
+/** Explains why a server stopped by itself, for example because the cluster refused it. */
 export function explainStop({ exitCode, info, code }: StopReason, { remote }: JoinSettings): CliFailure {
   const place = remote ? `${remote.host}:${remote.port}` : 'the cluster'
   const sameVersion = `run the same JWP version here and at ${place}`

@@ -1,4 +1,4 @@
-/** `jwp server`: one server for as long as this process lives. */
+/** `jwp server`: runs a server until the process is told to stop. */
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
 import { withOrigins, type Configuration } from '../config/configuration.js'
@@ -19,8 +19,8 @@ import { explainStart, explainStop } from './explain-start.js'
 import { checkServerSettings, serverSettingsOf } from './server-settings.js'
 
 /**
- * @param argv the words after `jwp server`, for the servers that it starts
- * @throws CliFailure when the server cannot start, or had to stop
+ * @param argv the arguments after `jwp server`, to forward to autoscaled servers
+ * @throws CliFailure if the server cannot start, or had to stop
  */
 export async function runServer(configuration: Configuration, argv: readonly string[]): Promise<void> {
   const { flags, warnings } = configuration
@@ -55,10 +55,10 @@ export async function runServer(configuration: Configuration, argv: readonly str
 async function start(options: ServerProcessOptions): Promise<RunningServer> {
   const { remote } = options
   try {
-    // Waiting for the other server takes a while, and would be in vain.
+    // Fail fast on an unusable port, before waiting for the parent.
     if (remote) await checkPort(options)
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
-    // Reading a data folder already makes much garbage.
+    // Tune the collector before start-up, because loading a data folder creates much garbage.
     if (options.data !== undefined) paceGarbage('disk')
     const server = await startServer(options)
     if (options.data === undefined) paceGarbage('memory')

@@ -1,4 +1,4 @@
-/** From the merged settings of `jwp server` to the options of `startServer`. */
+/** Converts the merged settings of `jwp server` into options for `startServer`. */
 import type { ClockAddresses, Endpoint } from '@jwp/protocol'
 import type { AutoscaleOptions, ServerProcessOptions } from '@jwp/server'
 import { checkStart } from '@jwp/server/internal'

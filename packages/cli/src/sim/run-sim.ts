@@ -1,4 +1,4 @@
-/** `jwp sim`: worlds of real cores on simulated time, with progress. */
+/** `jwp sim`: runs the deterministic simulator over a range of seeds, and shows progress. */
 import { writeFileSync } from 'node:fs'
 import { runSimulation, type FaultMix } from '@jwp/simulator'
 import { exitCodes } from '../failure/exit-codes.js'
@@ -16,7 +16,7 @@ export interface SimSettings {
   readonly json: boolean
 }
 
-/** A first Ctrl-C ends the run with an account of what was run until then. */
+/** The first Ctrl-C stops early, and reports on the seeds run so far. */
 export async function runSim(settings: SimSettings): Promise<void> {
   const requests = endRequests()
   // Progress goes to stderr, so that a trace or a report can be piped on.
@@ -43,7 +43,7 @@ export async function runSim(settings: SimSettings): Promise<void> {
 
 const progressEveryMs = 200
 
-/** The folder where the command was given: the story of a shrunk world is to be read and kept. */
+/** Writes the trace of a minimised run to the working directory. */
 function keepTranscript(seed: number, lines: readonly string[]): void {
   const file = `jwp-sim-${seed}.txt`
   writeFileSync(file, `${lines.join('\n')}\n`)

@@ -1,4 +1,4 @@
-/** `jwp sim --seed N --open`: the world of that seed in the playground. */
+/** `jwp sim --seed N --open`: replays that seed's simulation in the playground. */
 import { openPlayground } from '@jwp/server'
 import type { FaultMix } from '@jwp/simulator'
 import { openBrowser } from '../dashboard/open-browser.js'

@@ -1,7 +1,7 @@
-/** Text without colours that has to fit a line. */
+/** Truncates uncoloured text to a number of terminal columns. */
 import stringWidth from 'string-width'
 
-/** An ellipsis stands for what does not fit. */
+/** Replaces the end of overlong text with an ellipsis. */
 export function cutText(text: string, columns: number): string {
   if (stringWidth(text) <= columns) return text
   let cut = ''

@@ -1,12 +1,12 @@
-/** Tables below one another that have to fit a screen: the longest gives way first. */
+/** Fits a stack of tables on the screen, dropping rows from the longest first. */
 
 export interface Section {
-  /** Always shown. */
+  /** Header lines, which are never dropped. */
   readonly head: readonly string[]
   readonly rows: readonly string[]
 }
 
-/** An empty line between sections. What is left out is counted in the last row of its section. */
+/** Joins the sections with blank lines. A truncated section ends with the number of omitted rows. */
 export function fitSections(sections: readonly Section[], mostLines: number): string[] {
   const shown = sections.map(({ rows }) => rows.length)
   const lines = (): number =>

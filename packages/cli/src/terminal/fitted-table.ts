@@ -10,9 +10,9 @@ export interface Column<Row> {
   readonly show: (row: Row) => string
   /** Aligned to the right, and never shortened. */
   readonly isNumber?: boolean
-  /** It is shortened no further. A table that is still too wide wraps. */
+  /** The column is never narrower than this. A table that is still too wide wraps. */
   readonly minWidth?: number
-  /** Default: an ellipsis replaces the middle. */
+  /** Shortens a cell. By default an ellipsis replaces its middle. */
   readonly shorten?: (row: Row, width: number) => string
 }
 

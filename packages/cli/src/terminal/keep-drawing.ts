@@ -1,4 +1,4 @@
-/** A picture that is looked up and drawn anew all the time; never twice at once, however long a look takes. */
+/** Periodically fetches a view and draws it, skipping ticks while a fetch is still pending. */
 export function keepDrawing<View>(
   everyMs: number,
   look: () => Promise<View>,

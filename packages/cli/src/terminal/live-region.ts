@@ -1,17 +1,17 @@
 /**
- * A few lines at the bottom of the output that are drawn again and again, with ordinary lines scrolling by above
- * them. In a pipe there is no such place: there only the ordinary lines are written.
+ * A redrawable area at the bottom of the terminal, with ordinary output scrolling above it. In a pipe, only the
+ * ordinary output is written.
  */
 import type { createLogUpdate } from 'log-update'
 
 export interface LiveRegion {
-  /** False in a pipe: `show` does nothing there, and what must be seen has to be said. */
+  /** False in a pipe, where `show` does nothing and essential output must go through `say`. */
   readonly isLive: boolean
   /** Replaces the lines of the region. */
   show(lines: readonly string[]): void
-  /** Writes a line above the region; it stays. `to`: another stream that ends on the same terminal, or in a file. */
+  /** Writes a permanent line above the region. `to` selects another stream, which may share the terminal. */
   say(line: string, to?: NodeJS.WritableStream): void
-  /** Leaves the last picture in place (or takes it away) and gives the cursor back. Nothing may follow. */
+  /** Keeps or clears the region's content, and restores the cursor. This must be the last call. */
   end(how?: 'keep' | 'clear'): void
 }
 
@@ -57,7 +57,7 @@ function terminalRegion(stream: NodeJS.WriteStream, update: ReturnType<typeof cr
       isOver = true
       if (how === 'clear') update.clear()
       update.done()
-      // The terminal has echoed a ^C where the next prompt belongs.
+      // Erase the echoed ^C from the line where the shell prompt will appear.
       stream.write('\r\u001B[K')
       process.off('exit', restore)
     },

@@ -9,6 +9,6 @@ export const printWarning = (text: string): void =>
 export const printJson = (value: unknown): void =>
   void process.stdout.write(`${visibleJson(JSON.stringify(value))}\n`)
 
-/** For lines that may be coloured: whoever drew them has made control characters in user text visible. */
+/** Prints lines that may contain colour codes. The caller must have escaped control characters in untrusted text. */
 export const printDrawn = (lines: readonly string[]): void =>
   void process.stdout.write(`${lines.join('\n')}\n`)

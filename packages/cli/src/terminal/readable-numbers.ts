@@ -1,18 +1,18 @@
-/** Numbers as people read them. */
+/** Human-readable formats for counts, sizes and times. */
 
-/** `12,345` */
+/** Formats a number with thousands separators: `12,345`. */
 export const grouped = (count: number): string => count.toLocaleString('en-US')
 
-/** `1 server`, `2 servers` */
+/** Formats a count with its noun: `1 server`, `2 servers`. */
 export const counted = (count: number, noun: string, plural = `${noun}s`): string =>
   `${grouped(count)} ${count === 1 ? noun : plural}`
 
-/** `1,250 ms` */
+/** Formats a duration in whole milliseconds: `1,250 ms`. */
 export const milliseconds = (value: number): string => `${grouped(Math.round(value))} ms`
 
 const letters = ['', 'k', 'M', 'G', 'T']
 
-/** In at most five characters: `950`, `12.3k`, `4.56M`. */
+/** Formats a number in at most five characters: `950`, `12.3k`, `4.56M`. */
 export function short(amount: number): string {
   let [value, power] = [amount, 0]
   while (Math.round(value) >= 1_000 && power < letters.length - 1) {
@@ -24,10 +24,10 @@ export function short(amount: number): string {
   return `${value.toFixed(value < 9.995 ? 2 : value < 99.95 ? 1 : 0)}${letters[power]}`
 }
 
-/** `2026-01-31T12:00:00Z` */
+/** Formats a time in UTC, to the second: `2026-01-31T12:00:00Z`. */
 export const timeIn = (unixMs: number): string => `${new Date(unixMs).toISOString().slice(0, 19)}Z`
 
-/** `12,345`, or `1.5 MiB` */
+/** Formats a count as `12,345`, or a size as `1.5 MiB`. */
 export function amountOf(amount: number, unit: 'bytes' | 'count'): string {
   if (unit === 'count') return grouped(amount)
   const power = Math.min(3, Math.floor(Math.log2(Math.max(1, amount)) / 10))

@@ -1,4 +1,4 @@
-/** Single keys, as they are pressed: for commands that draw again and again. */
+/** Reads single key presses, for commands with a live display. */
 import { stripVTControlCharacters } from 'node:util'
 
 const interrupt = '\u0003'
@@ -9,14 +9,14 @@ function raiseInterrupt(): void {
 }
 
 /**
- * In a pipe there are none. Ctrl-C counts as a signal, as it does elsewhere.
- * @returns gives the terminal back
+ * Does nothing if the input is not a terminal. Ctrl-C still raises SIGINT.
+ * @returns a function that restores the terminal's mode
  */
 export function onTypedKeys(input: NodeJS.ReadStream, onKey: (key: string) => void): () => void {
   if (!input.isTTY) return () => undefined
   const take = (typed: string): void => {
     if (typed.includes(interrupt)) raiseInterrupt()
-    // Several come at once on a slow line. The letters in the sequence of an arrow are no keys.
+    // A chunk may hold several keys. Strip escape sequences, so that arrow keys are not read as letters.
     else for (const key of stripVTControlCharacters(typed)) onKey(key)
   }
   input.setRawMode(true).setEncoding('utf8').on('data', take).resume()

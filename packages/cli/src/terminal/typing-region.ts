@@ -1,21 +1,21 @@
 /**
- * A line that is being typed at the bottom of the terminal, with other lines scrolling by above it. The typed line may be
- * several rows high, and nothing of it stays behind where it stood before.
+ * An input line at the bottom of the terminal, with output scrolling above it. The input may wrap over several rows,
+ * all of which are erased before each redraw.
  */
 import { clearScreenDown, createInterface, cursorTo, moveCursor, type Interface } from 'node:readline'
 import { rowsAbove } from './text-rows.js'
 
-/** Where the typing region lives: a terminal. */
+/** The terminal's output stream. */
 export type Screen = NodeJS.WritableStream & { readonly columns?: number }
 
 export class TypingRegion {
   readonly #screen: Screen
   readonly #lines: Interface & { prevRows?: number; _writeToOutput?(text: string): void }
   #isOver = false
-  /** What is typed is neither shown nor remembered. */
+  /** Whether input is kept off the screen and out of the history, as for passwords. */
   #isHidden = false
 
-  /** `onLine`: a line was typed, and has vanished from the screen. `onEnd`: Ctrl-D or Ctrl-C. */
+  /** `onLine` is called after an entered line has been erased from the screen, and `onEnd` on Ctrl-D or Ctrl-C. */
   constructor(
     input: NodeJS.ReadableStream,
     screen: Screen,
@@ -26,7 +26,7 @@ export class TypingRegion {
     this.#hideWhatIsHidden()
     this.#lines.on('line', (line) => {
       const shown = this.#isHidden ? '' : line
-      // The cursor stands below what was typed.
+      // After Enter, the cursor is one row below the input.
       this.#climb(rowsAbove(`${this.#lines.getPrompt()}${shown}`, this.#columns) + 1)
       if (this.#isOver) return
       this.#draw()
@@ -36,7 +36,7 @@ export class TypingRegion {
     this.#lines.once('SIGINT', () => handlers.onEnd())
   }
 
-  /** What stands in front of the typed text; drawn at once. */
+  /** Sets the prompt and redraws the input line. */
   prompt(prompt: string): void {
     if (this.#isOver) return
     this.#climb(this.#lines.getCursorPos().rows)
@@ -44,7 +44,7 @@ export class TypingRegion {
     this.#draw()
   }
 
-  /** Writes lines above the typed one; they stay. */
+  /** Writes permanent output above the input line. */
   say(text: string): void {
     if (this.#isOver) {
       this.#screen.write(`${text}\n`)
@@ -55,17 +55,17 @@ export class TypingRegion {
     this.#draw()
   }
 
-  /** Lines that are typed from now on are not shown, until this is called again. */
+  /** Turns the hiding of typed input on or off. */
   hide(isHidden: boolean): void {
     this.#isHidden = isHidden
   }
 
-  /** As if it had been typed. */
+  /** Inserts text into the input line, as if it had been typed. */
   type(text: string): void {
     this.#lines.write(text)
   }
 
-  /** Leaves what is typed where it is. Later lines are ordinary ones. */
+  /** Stops reading input, leaving the current line on the screen. Later output is written normally. */
   end(): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -73,7 +73,10 @@ export class TypingRegion {
     this.#screen.write('\r\n')
   }
 
-  /** Node writes what is typed letter by letter, or behind its prompt; and remembers it for the arrow keys. */
+  /**
+   * Suppresses readline's echo and history while input is hidden. readline echoes either single characters or the
+   * prompt plus the line.
+   */
   #hideWhatIsHidden(): void {
     const lines = this.#lines
     const write = lines._writeToOutput?.bind(lines)
@@ -89,12 +92,12 @@ export class TypingRegion {
   }
 
   get #columns(): number {
-    // A terminal that does not know its width says 0.
+    // A terminal of unknown width reports 0 columns.
     const { columns = 0 } = this.#screen
     return columns > 0 ? columns : 80
   }
 
-  /** So many rows up, and nothing is below. */
+  /** Moves the cursor up by `rows`, and clears the screen from there down. */
   #climb(rows: number): void {
     if (rows > 0) moveCursor(this.#screen, 0, -rows)
     cursorTo(this.#screen, 0)
@@ -102,7 +105,7 @@ export class TypingRegion {
   }
 
   #draw(): void {
-    // Node climbs from where it believes the cursor to be: it stands in the first row.
+    // The cursor is already in the input's first row, so stop readline from moving it up again.
     this.#lines.prevRows = 0
     this.#lines.prompt(true)
   }

@@ -18,7 +18,7 @@ interface Column {
   /** The key that sorts by this column. Default: the first letter of the title. */
   readonly key?: SortKey
   readonly show: (server: ServerLoadNow) => string
-  /** Undefined: by name. */
+  /** The value to sort by, or undefined to sort by name. */
   readonly amount: ((server: ServerLoadNow) => number) | undefined
 }
 
@@ -52,7 +52,7 @@ const columns: readonly Column[] = [
 
 export type SortKey = 's' | 'c' | 'i' | 'o' | 'p' | 'm' | 'l' | 'b' | 'w'
 
-/** The key that sorts by a column, as it was typed; undefined: it is another one. */
+/** Converts a pressed key into a sort key, or undefined if it selects no column. */
 export function sortKeyOf(typed: string): SortKey | undefined {
   const key = typed.toLowerCase()
   return columnOf(key) === undefined ? undefined : (key as SortKey)
@@ -147,7 +147,7 @@ const slowReadersOf = ({ slowReaders }: NetworkLoad): Section =>
       .map((reader) => [readerName(reader), short(reader.behind), visibleText(reader.server)]),
   )
 
-/** The first column to the left, and what is no number. */
+/** Builds a table with text columns aligned left and numeric columns aligned right. */
 function tableOf(titles: readonly string[], rows: readonly (readonly string[])[]): Section {
   const cells = [titles, ...rows].map((row) =>
     row.map((text, k): Cell => ({ text, align: k === 0 || titles[k] === 'AT' ? 'left' : 'right' })),

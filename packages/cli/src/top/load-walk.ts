@@ -1,4 +1,4 @@
-/** Asks all servers of a network what they have to do, again and again, as their operator. */
+/** Polls the load of every server in a cluster through the operator API. */
 import { walkNetwork, type LoadAnswer, type SilentServer, type StatusTarget } from '@jwp/server'
 import { steadyUnixMs } from '@jwp/lines'
 import type { ServerId } from '@jwp/protocol'
@@ -10,10 +10,10 @@ import {
 } from '../access/ask-as-operator.js'
 import { isRefusal, operatorAnswer } from '../access/operator-answer.js'
 
-/** A server that is busy answers late; one that hangs, never. */
+/** Long enough for a busy server to answer, without letting a hung one block the display. */
 const answerLimitMs = 2_000
 
-/** A server's answer, where it came from, and the time here around it. */
+/** A server's load report, with its address and the local times of the request and the response. */
 export interface Load extends LoadAnswer {
   readonly askedMs: number
   readonly answeredMs: number
@@ -27,13 +27,13 @@ export interface Look {
 
 export class LoadWalk {
   readonly #asked: AskedPlace
-  /** Where the next look begins: the server that was named may be the one that dies. */
+  /** Starting points of the next walk: all servers that last answered, because the original one may die. */
   #start: readonly StatusTarget[]
-  /** Where in the log each server's last answer ended. */
+  /** The log index up to which each server's last report counted messages. */
   readonly #ends = new Map<ServerId, number>()
   readonly #ids = new Map<string, ServerId>()
 
-  /** @throws CliFailure when there is no server to ask, or no token to show */
+  /** @throws CliFailure if no server or no token is found */
   constructor(asked: AskedPlace, elsewhere: string) {
     this.#asked = asked
     const { host, port } = operatorPlace(asked, elsewhere)
@@ -47,7 +47,10 @@ export class LoadWalk {
     return look
   }
 
-  /** Servers that do not answer are silent in it, all of them perhaps. @throws CliFailure when none takes our token any more */
+  /**
+   * Polls all servers, listing unresponsive ones as silent.
+   * @throws CliFailure if every server refuses the token
+   */
   async look(): Promise<Look> {
     const { look, failures } = await this.#walk()
     if (look.loads.size === 0 && failures.every(isRefusal)) throw failures[0]!

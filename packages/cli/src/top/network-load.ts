@@ -1,4 +1,4 @@
-/** What a network has to do, from two looks at its servers. */
+/** Computes a cluster's rates and lag from two consecutive polls of its servers. */
 import { isDevice, userOfRecipient, type ServerId, type ServerStatus } from '@jwp/protocol'
 import type { SilentServer } from '@jwp/server'
 import type { Load, Look } from './load-walk.js'
@@ -8,25 +8,25 @@ export interface ServerLoadNow {
   readonly name: string
   readonly role: ServerStatus['role']
   readonly clients: number
-  /** Messages per second: from its clients, and to them. */
+  /** Messages per second received from the server's clients; `out` is the rate delivered to them. */
   readonly in: number
   readonly out: number
-  /** 100: one processor. */
+  /** CPU use, where 100 is one full core. */
   readonly cpuPercent: number
   readonly memoryBytes: number
-  /** There and back, to the parent; undefined: it has none, or has not measured yet. */
+  /** One-way latency to the parent, or undefined if there is no parent or no measurement yet. */
   readonly parentLatencyMs: number | undefined
-  /** Places of the log that another server has applied, and this one not. */
+  /** Number of entries by which this server's applied index trails the cluster's highest. */
   readonly behind: number
-  /** Messages without a place in the log, of this server and of those below. */
+  /** Entries waiting for a log index, from this server and its descendants. */
   readonly waiting: number
 }
 
 export interface TopicLoad {
-  /** Undefined: they are for everybody. */
+  /** The topic, or undefined for broadcasts. */
   readonly topic: string | undefined
   readonly in: number
-  /** Undefined: each message has readers of its own. */
+  /** Deliveries per second, or undefined if the recipients differ from message to message. */
   readonly out: number | undefined
 }
 
@@ -41,24 +41,24 @@ export interface NetworkLoad {
   readonly servers: readonly ServerLoadNow[]
   readonly silent: readonly SilentServer[]
   readonly topics: readonly TopicLoad[]
-  /** They did not take what they were sent, at both looks. */
+  /** Subscribers that were not keeping up in both polls. */
   readonly slowReaders: readonly SlowReaderNow[]
-  /** Undefined: no server answers. */
+  /** The log's size, or undefined if no server answered. */
   readonly log: LogNow | undefined
 }
 
 export interface LogNow {
   readonly entries: number
   readonly bytes: number
-  /** What keeps its oldest entry. */
+  /** Why the log's oldest entry is still retained. */
   readonly heldBy: Holder
 }
 
 export type Holder =
   | { readonly kind: 'retention' }
-  /** It is so many places behind. */
+  /** A server that lags by `behind` entries. */
   | { readonly kind: 'server'; readonly name: string; readonly behind: number }
-  /** It is away, and is owed so many places of the log. */
+  /** An offline subscriber whose backlog spans `owed` log entries. */
   | {
       readonly kind: 'reader'
       readonly username: string
@@ -94,13 +94,15 @@ function serverLoad(load: Load, before: Load | undefined, applied: number): Serv
   }
 }
 
-/** More would only look exact. */
+/** Rounds to one decimal place, because the measurements are no more precise. */
 const tenths = (amount: number): number => Math.round(amount * 10) / 10
 
 const secondsBetween = (before: Load | undefined, load: Load): number =>
   before === undefined ? 0 : (load.nowMs - before.nowMs) / 1_000
 
-/** All servers have one log: one of them tells how much came, and each who takes it there. */
+/**
+ * Rates per topic. All servers share the log, so one supplies the publish rates, and each adds its subscriber count.
+ */
 function topicLoads(before: Look, loads: readonly Load[]): TopicLoad[] {
   const teller = loads.find(({ status }) => status.role === 'root') ?? loads[0]
   if (teller === undefined) return []
@@ -125,7 +127,7 @@ function slowReadersAt({ status, report }: Load, before: Load | undefined): Slow
     .map(({ username, device, behind }) => ({ server: status.name, username, device, behind }))
 }
 
-/** As the server has it that keeps most of it. */
+/** Describes the log at the server that retains the most bytes. */
 function logOf(loads: readonly Load[], servers: readonly ServerLoadNow[]): LogNow | undefined {
   const [fullest] = loads.toSorted((a, b) => b.status.log.bytes - a.status.log.bytes)
   if (fullest === undefined) return undefined

@@ -1,4 +1,4 @@
-/** `jwp top`: looks at all servers, and draws what has happened since the last look, again and again. */
+/** `jwp top`: repeatedly polls all servers, and shows the load since the previous poll. */
 import type { AskedPlace } from '../access/ask-as-operator.js'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
@@ -11,7 +11,7 @@ import { printDrawn, printJson } from '../terminal/print.js'
 
 export interface TopSettings extends AskedPlace {
   readonly everyMs: number
-  /** End after so many pictures. */
+  /** Exit after this many samples. */
   readonly count: number | undefined
   readonly json: boolean
 }
@@ -53,11 +53,11 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
 
 const keysInWords = "press a column's first letter to sort (p for CPU) · q to quit"
 
-/** A terminal that does not know its size says 0. One line is for the keys, and one for the cursor. */
+/** A terminal of unknown size reports 0. Two rows are reserved for the key hints and the cursor. */
 function screenOf(stream: NodeJS.WriteStream): Screen {
   const { columns, rows } = stream
   return { columns: columns || 80, rows: (rows || 24) - 2, palette: paletteFor(stream, process.env) }
 }
 
-/** A pipe cuts nothing. */
+/** The screen used for pipes, where nothing is truncated. */
 const endless: Screen = { columns: Infinity, rows: Infinity, palette: (_style, text) => text }

@@ -1,4 +1,4 @@
-/** A traced message for people: a headline, and a table of its steps, drawn along the time where there is room. */
+/** Formats a traced message as a headline and a table of its steps, with a timeline if the terminal is wide enough. */
 import { visibleText } from '@jwp/protocol'
 import { cutText } from '../terminal/cut-text.js'
 import { plain, type Palette } from '../terminal/palette.js'
@@ -8,7 +8,7 @@ import type { Steps, TracedMessage } from './traced-message.js'
 
 const titles = ['SERVER', 'RECEIVED', 'LOGGED', 'COMMITTED', 'DELIVERED', 'CLIENTS']
 const indent = '  '
-/** A narrower picture shows nothing. */
+/** Minimum useful width of the timeline, in columns. */
 const leastPicture = 16
 const mostPicture = 60
 
@@ -70,7 +70,7 @@ function cellsOf({
 
 const inMs = (ms: number | undefined): string => (ms === undefined ? '–' : ms.toFixed(1))
 
-/** Later ones cover earlier ones that fall on the same place. */
+/** A server's timeline marks. A later step overwrites an earlier one in the same column. */
 const momentsOf = ({ received, logged, committed, delivered }: Steps): [letter: string, atMs: number][] =>
   Object.entries({ r: received, l: logged, c: committed, d: delivered }).flatMap(([letter, atMs]) =>
     atMs === undefined ? [] : [[letter, atMs]],

@@ -1,4 +1,4 @@
-/** `jwp trace`: follows messages at all servers at once, and prints each when its way is known. */
+/** `jwp trace`: traces messages at all servers at once, and prints each when its path is known. */
 import { setMaxListeners } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleJson, visibleText, type ServerId } from '@jwp/protocol'
@@ -18,25 +18,25 @@ import { tracedMessage, type TracedMessage } from './traced-message.js'
 import { Watches } from './watches.js'
 
 export interface TraceSettings extends AskedPlace {
-  /** Undefined: all messages. */
+  /** The topic filter, or undefined to trace all messages. */
   readonly filter: string | undefined
-  /** Messages a second, at most. */
+  /** Maximum number of messages traced per second. */
   readonly rate: number
   readonly bodies: boolean
-  /** End after so many messages. */
+  /** Exit after this many messages. */
   readonly count: number | undefined
   readonly json: boolean
 }
 
-/** Servers that join are followed as well, and watches drift. */
+/** How often to poll for servers that have joined, and to re-estimate clock offsets. */
 const lookEveryMs = 1_000
-/** Each answer tells more exactly what a server's watch shows. */
+/** Number of polls before tracing starts. Each narrows the estimate of a server's clock offset. */
 const firstLooks = 5
 const printEveryMs = 50
-/** A watch that is further off is worth a word. */
+/** Clock offsets of this size or more are reported to the user. */
 const worthTellingMs = 5
 
-/** @throws CliFailure when no server can be asked, or one does not let us */
+/** @throws CliFailure if no server is reachable, or one refuses to trace */
 export async function runTrace(settings: TraceSettings): Promise<void> {
   const tracer = new Tracer(settings)
   const requests = endRequests()
@@ -70,7 +70,7 @@ class Tracer {
   constructor(settings: TraceSettings) {
     const { filter, rate, bodies } = settings
     this.#settings = settings
-    // One for each server.
+    // Each server's request adds an abort listener.
     setMaxListeners(0, this.#ending.signal)
     const query = new URLSearchParams({ rate: String(rate), ...(filter !== undefined && { filter }) })
     if (bodies) query.set('activities', '')
@@ -134,7 +134,7 @@ class Tracer {
     }
     try {
       const feed = await operatorStream(place, this.#path, 'jwp trace', { signal: this.#ending.signal })
-      // It says nothing while no message matches.
+      // Disable the timeout, because the feed is silent while no message matches.
       feed.setTimeout(0)
       void readJsonLines<TraceWord>(feed, (word) => this.#heard(id, name, word)).then(lost)
     } catch (error) {

@@ -1,33 +1,33 @@
 /**
- * Puts together what servers tell of each message. A message is done when all have told of it, or when they were waited for
- * long enough.
+ * Combines the servers' trace reports into one timeline per message. A timeline is complete when all servers have
+ * reported, or after a timeout.
  */
 import type { Passage } from '@jwp/server'
 import type { ServerId } from '@jwp/protocol'
 
-/** From the first word about a message. A server that has not told by then is named. */
+/** Timeout from a message's first report. Servers that have not reported by then are listed as missing. */
 const patienceMs = 3_000
-/** Messages that are put together at once. */
+/** Maximum number of incomplete timelines. */
 const mostOpen = 1_000
-/** Messages whose stragglers are still told. */
+/** Number of completed timelines to remember, in order to recognise late reports. */
 const mostRemembered = 1_000
 
 export interface Teller {
   readonly id: ServerId
   readonly name: string
-  /** It follows messages with this timestamp, and later ones. */
+  /** The timestamp from which this server traces messages. */
   readonly from: number
 }
 
 export interface Told {
   readonly server: string
-  /** By our watch. */
+  /** The server's report, with its times converted to the local clock. */
   readonly passage: Passage
 }
 
 export interface Timeline {
   readonly told: readonly Told[]
-  /** These follow messages, and have said nothing of this one. */
+  /** Tracing servers that did not report this message. */
   readonly missing: readonly string[]
 }
 
@@ -46,12 +46,15 @@ export class Timelines {
     this.#tellers.set(teller.id, teller)
   }
 
-  /** It is gone, and tells no more. What it has told stays. */
+  /** Stops waiting for a disconnected server. Its earlier reports are kept. */
   lost(server: ServerId): void {
     this.#tellers.delete(server)
   }
 
-  /** @returns what came too late for the timeline of its message */
+  /**
+   * Adds a server's report.
+   * @returns the report if it arrived after its timeline was complete
+   */
   heard(server: ServerId, passage: Passage, nowMs: number): Told | undefined {
     const teller = this.#tellers.get(server)
     if (teller === undefined) return undefined
@@ -60,7 +63,7 @@ export class Timelines {
     if (this.#done.has(key)) return told
     let open = this.#open.get(key)
     if (open === undefined) {
-      // Not all servers would tell of it: the first messages after a server has come are left out.
+      // Skip messages from before a server began tracing, because their timelines would be incomplete.
       const following = [...this.#tellers.values()]
       if (following.some(({ from }) => passage.timestamp < from)) return undefined
       const expected = new Map(following.map(({ id, name }) => [id, name]))
@@ -71,7 +74,7 @@ export class Timelines {
     return undefined
   }
 
-  /** Those that are done, in the order of the log. */
+  /** Removes and returns the complete timelines, in log order. */
   take(nowMs: number): Timeline[] {
     const done: Timeline[] = []
     for (const [key, { told, expected, untilMs }] of this.#open) {

@@ -1,10 +1,10 @@
-/** One message and its way through the servers, with all times counted from the first step that is known. */
+/** A message's path through the servers, with times relative to its first known step. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import type { Passage } from '@jwp/server'
 import type { Timeline, Told } from './timelines.js'
 
 export interface TracedMessage {
-  /** When it got its place, by the log's time. */
+  /** When the message was ordered, according to its timestamp. */
   readonly unixMs: number
   readonly index: number
   readonly epoch: string
@@ -12,19 +12,22 @@ export interface TracedMessage {
   readonly publisher: string
   readonly n: number
   readonly user: string
-  /** Undefined: it is for everybody. */
+  /** The topic, or undefined for a broadcast. */
   readonly topic: string | undefined
   readonly bytes: number
   readonly activity: string | undefined
-  /** Others that match, since the one that was followed before. */
+  /** Number of matching messages that sampling skipped since the previous traced one. */
   readonly passedOver: number
-  /** In the order in which the message came to them. */
+  /** The steps at each server, in the order in which the message reached them. */
   readonly servers: readonly Steps[]
-  /** They have said nothing of it. */
+  /** Servers that did not report the message. */
   readonly missing: readonly string[]
 }
 
-/** At one server, in milliseconds since the first step. Undefined: it did not happen, or nobody knows when. */
+/**
+ * A message's steps at one server, in milliseconds since the first step. A time is undefined if it is unknown or the
+ * step did not happen.
+ */
 export interface Steps {
   readonly server: string
   readonly isRoot: boolean
@@ -34,13 +37,13 @@ export interface Steps {
   readonly committed: number | undefined
   readonly delivered: number | undefined
   readonly clients: number
-  /** Clients that take it and do not read. */
+  /** Number of matching subscribers that are too slow to be sent the message yet. */
   readonly stuck: number
 }
 
 export function tracedMessage({ told, missing }: Timeline): TracedMessage {
   const begunMs = Math.min(...told.map(({ passage }) => firstStepMs(passage)))
-  // All tell the same of it; who saw it first passed over the most.
+  // All reports describe the message identically, except for the number of skipped messages.
   const { passage } = told[0]!
   const { index, epoch, timestamp, publisher, n, username: user, topic, bytes, activity } = passage
   return {

@@ -1,10 +1,10 @@
 /**
- * How far the watches of servers are from ours. An answer was written between our question and its arrival, so each one
- * bounds the difference; together they bound it well.
+ * Estimates each server's clock offset from the local clock. A server reads its clock between the request and the
+ * response, so each exchange bounds the offset, and several narrow it down.
  */
 import type { ServerId } from '@jwp/protocol'
 
-/** Of the server's watch ahead of ours, in milliseconds. */
+/** Bounds on how far a server's clock is ahead of the local one, in milliseconds. */
 interface Bounds {
   readonly least: number
   readonly most: number
@@ -12,27 +12,30 @@ interface Bounds {
 
 export interface Difference {
   readonly aheadMs: number
-  /** It may be so much more, or less. */
+  /** Maximum error of `aheadMs`, in either direction. */
   readonly uncertainMs: number
 }
 
-/** Watches drift: what was true a while ago is a little less so now. */
+/** Earlier bounds are widened by this much per sample, to allow for clock drift. */
 const driftPerAnswerMs = 0.1
 
 export class Watches {
   readonly #bounds = new Map<ServerId, Bounds>()
 
-  /** @param nowMs what its watch showed, sometime between these two times of ours */
+  /** @param nowMs the server's clock reading, taken between the local times `askedMs` and `answeredMs` */
   showed(server: ServerId, nowMs: number, askedMs: number, answeredMs: number): void {
     const fresh = { least: nowMs - answeredMs, most: nowMs - askedMs }
     const known = this.#bounds.get(server)
     const least = Math.max(fresh.least, (known?.least ?? -Infinity) - driftPerAnswerMs)
     const most = Math.min(fresh.most, (known?.most ?? Infinity) + driftPerAnswerMs)
-    // Its machine has slept, or ours: only the newest answer counts.
+    // Contradictory bounds mean that a machine was suspended, so keep only the newest sample.
     this.#bounds.set(server, least <= most ? { least, most } : fresh)
   }
 
-  /** Where nothing speaks against it both are right: watches of one machine agree better than answers can tell. */
+  /**
+   * The estimated offset. It is zero whenever the bounds allow that, because clocks on one machine agree more closely
+   * than can be measured.
+   */
   of(server: ServerId): Difference {
     const { least, most } = this.#bounds.get(server) ?? { least: 0, most: 0 }
     const isZero = least <= 0 && most >= 0

@@ -1,4 +1,4 @@
-/** Draws what a walk has seen as a tree, one line per server. */
+/** Draws a cluster's status as a tree, one line per server. */
 import { visibleText, type ServerStatus } from '@jwp/protocol'
 import type { Palette, Style } from '../terminal/palette.js'
 import { counted, grouped } from '../terminal/readable-numbers.js'
@@ -6,7 +6,7 @@ import { textColumns, type Cell } from '../terminal/text-columns.js'
 import { healthOf } from './server-health.js'
 import { forestOf, type NetworkView, type SilentServer, type TreeNode } from '@jwp/server'
 
-/** A summary line, then the trees: roots first, servers without a place last. */
+/** Returns a summary line, then the trees: roots first, and unattached servers last. */
 export function drawNetwork(view: NetworkView, palette: Palette): string[] {
   const forest = forestOf(view)
   const showNames = view.servers.some((status) => !isDefaultName(status))
@@ -53,12 +53,12 @@ function serverRow(status: ServerStatus, branch: string, { showNames, areMixed }
   ]
 }
 
-/** Of software and protocol: `jwp 0.2.0, protocol 2–3`. */
+/** Formats the software and protocol versions: `jwp 0.2.0, protocol 2–3`. */
 function versionOf({ version, protocol: [oldest, newest] }: ServerStatus): string {
   return `jwp ${version}, protocol ${oldest === newest ? newest : `${oldest}–${newest}`}`
 }
 
-/** With the limit of a server that has one: `5/5 clients`. */
+/** Formats the client count, with the server's limit if it has one: `5/5 clients`. */
 function clientsOf({ clients, maxClients }: ServerStatus): string {
   return maxClients === undefined ? counted(clients, 'client') : `${clients}/${maxClients} clients`
 }

@@ -1,4 +1,4 @@
-/** What to try when a server has not said how it is. */
+/** Advice for each way in which a status request can fail. */
 import { NoStatus } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'

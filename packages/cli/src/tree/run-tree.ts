@@ -1,4 +1,4 @@
-/** `jwp tree`: once, or again and again. */
+/** `jwp tree`: prints the cluster's topology once, or continuously with `--watch`. */
 import { visibleJson } from '@jwp/protocol'
 import { asServer } from '@jwp/lines'
 import { endRequests } from '../run/end-request.js'
@@ -35,7 +35,7 @@ async function watch(first: WalkResult, settings: TreeSettings, ask: AskStatus):
   let shown = ''
   let start = first.answered
   for (let view = first; !requests.signal.aborted; view = await walkNetwork(start, ask)) {
-    // All servers that were seen are asked next time: the first one may be the one that dies.
+    // Start the next walk from all servers that answered, because the original one may die.
     if (view.answered.length > 0) start = view.answered
     const lines = linesOf(view, settings)
     const text = lines.join('\n')
@@ -54,5 +54,5 @@ function linesOf(view: NetworkView, settings: TreeSettings): string[] {
   return drawNetwork(view, paletteFor(process.stdout, process.env))
 }
 
-/** What is printed ends in logs and chats. */
+/** Omits secrets, because the output ends up in logs and chats. */
 const withoutSecrets = (key: string, value: unknown): unknown => (key === 'secret' ? undefined : value)

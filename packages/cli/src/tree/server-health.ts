@@ -1,4 +1,4 @@
-/** One word or two about how a server is. */
+/** A short label for a server's health. */
 import type { ServerStatus } from '@jwp/protocol'
 import type { Style } from '../terminal/palette.js'
 
@@ -7,7 +7,7 @@ export interface Health {
   readonly style: Style
 }
 
-/** Above it a queue of unordered entries is worth showing: a busy server always has a few in flight. */
+/** Smallest outbound queue that is shown, because a busy server always has a few entries in flight. */
 const pendingWorthShowing = 1_000
 
 export function healthOf(status: ServerStatus): Health {
@@ -28,7 +28,7 @@ export function healthOf(status: ServerStatus): Health {
   return { text: 'ok', style: 'green' }
 }
 
-/** Whoever drains a server waits for the second one. */
+/** Distinguishes a finished drain from one in progress. */
 const drainWords = ({ role, clients, children, strict }: ServerStatus): string =>
   role === 'child' && clients === 0 && children.length === 0 && strict?.isNeeded !== true
     ? 'drained'

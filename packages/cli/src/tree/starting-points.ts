@@ -12,7 +12,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
 
-/** @throws CliFailure when there is no server to ask, or no secret to show. */
+/** @throws CliFailure if no server or no secret is found */
 export function startingPoints(asked: {
   address: string | undefined
   secret: string | undefined
@@ -47,7 +47,7 @@ function endpointIn(address: string): { hostname: string; port: number } {
   }
 }
 
-/** Bound to this machine by definition, whatever host they advertise. */
+/** The keyring's servers, addressed by their local bind address rather than the advertised one. */
 function everyLocalServer(): StatusTarget[] {
   const servers = localServers().map(({ bindHost = 'localhost', port, secret }) => ({
     host: bindHost,

@@ -1,4 +1,4 @@
-/** `jwp up`: a local network for as long as this process lives. */
+/** `jwp up`: runs a local cluster until this process is told to stop. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -23,16 +23,16 @@ import { NetworkWatch } from '../network/network-watch.js'
 import type { upOptions } from '../options/up-options.js'
 
 export interface UpSettings extends Settings<typeof upOptions> {
-  /** Further words of the command lines of all servers and of the clock. */
+  /** Extra command-line arguments for every server. */
   readonly serverFlags: readonly string[]
   readonly clockFlags: readonly string[]
-  /** Without `data`, they then get a temporary folder. */
+  /** Whether to use strict mode. Without `data`, the processes then get a temporary data folder. */
   readonly strict?: boolean
   /** Servers start others when all are full. */
   readonly autoscale: boolean
-  /** The CA that the servers trust, to draw them; undefined: they do not use TLS. */
+  /** The TLS identity for polling the servers' status, or undefined without TLS. */
   readonly tls: TlsIdentity | undefined
-  /** Where clients find the CA to trust; undefined: the servers do not use TLS. */
+  /** The CA file to show in the suggested client command, or undefined without TLS. */
   readonly tlsCaFile: string | undefined
 }
 
@@ -63,7 +63,7 @@ async function runNetwork(settings: UpSettings): Promise<void> {
     ...levelledPlan(settings),
     serverFlags,
     clockFlags,
-    // All servers here are of this version, and older ones have no business among them.
+    // All servers run this version, so default to the newest feature level.
     serverEnvironment: { JWP_LEVEL: process.env['JWP_LEVEL'] ?? 'newest', ...parentWatch?.environment },
   }
   const palette = paletteFor(process.stdout, process.env)
@@ -81,7 +81,7 @@ async function runNetwork(settings: UpSettings): Promise<void> {
     const hint = request === 'SIGINT' ? ' (Ctrl-C again to force)' : ''
     if (!settings.json) region.say(`shutting down gracefully${hint}`)
   })
-  // A second Ctrl-C ends this process without further words; no child may be left behind then.
+  // A second Ctrl-C exits immediately, and must not leave child processes behind.
   process.once('exit', () => network.endAtOnce())
 
   const watch = new NetworkWatch(network, settings.tls && asServer(settings.tls))
@@ -114,7 +114,7 @@ async function runNetwork(settings: UpSettings): Promise<void> {
     clearInterval(drawing)
     page?.close()
     watch.close()
-    // They hang below ours, and have what the clock's end would leave without a place in the log.
+    // Stop autoscaled servers first, while their parents and the clock can still order their pending entries.
     await parentWatch?.letGo(leaveLimitMs)
     await network.end()
     region.end('clear')
@@ -125,10 +125,13 @@ async function runNetwork(settings: UpSettings): Promise<void> {
   }
 }
 
-/** Its log can be seen already; what its libraries and Node write beside it need not be. Colours are for terminals only. */
+/**
+ * Strips colours and escapes control characters. A child's log is already safe, but output from Node or libraries may
+ * not be.
+ */
 const told = (line: string): string => visibleText(stripVTControlCharacters(line))
 
-/** The advice of a child names its own flags, which were not typed here. */
+/** Rewrites a child's advice about ports in terms of the flags of `jwp up`. */
 function inOurFlags(error: unknown, settings: UpSettings): unknown {
   if (!(error instanceof CliFailure) || error.exitCode !== exitCodes.cannotListen) return error
   return new CliFailure(error.message, {
@@ -140,10 +143,10 @@ function inOurFlags(error: unknown, settings: UpSettings): unknown {
 
 const otherPort = (port: number): number => (port + 1_000 > 65_000 ? port - 1_000 : port + 1_000)
 
-/** What can be typed as it stands, with what TLS needs. */
+/** A ready-to-paste command that connects a client, including the TLS flag if needed. */
 function clientCommand({ firstPort, tlsCaFile }: UpSettings): string {
   const tls = tlsCaFile === undefined ? '' : ` --tls-ca ${shellWord(tlsCaFile)}`
-  // Whom npx started, npx finds in another terminal, too; the shell may not.
+  // When run through npm or npx, `jwp` may not be on the PATH in another terminal.
   const jwp = process.env['npm_command'] === undefined ? 'jwp' : 'npx jwp'
   return `${jwp} client -rp ${firstPort}${tls}`
 }

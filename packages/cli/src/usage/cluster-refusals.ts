@@ -1,4 +1,4 @@
-/** Each server counts its own refusals, also for a quota that covers the cluster. */
+/** Sums the refusals of cluster-wide quotas, because each server counts only its own. */
 import { visibleLines } from '@jwp/protocol'
 import type { ServerCore } from '@jwp/server/core'
 import type { AskedPlace } from '../access/ask-as-operator.js'

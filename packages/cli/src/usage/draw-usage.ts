@@ -8,7 +8,7 @@ type Sessions = ReturnType<ServerCore['mqttSessions']>['sessions']
 
 const shownUsers = 3
 
-/** @param isOfOne they list what one user holds */
+/** @param isOfOne whether the quotas show a single user's usage */
 export function drawUsage(quotas: Quotas, isOfOne: boolean): string {
   return table(
     ['QUOTA', 'USED', 'LIMIT', 'FULL', 'REFUSED', isOfOne ? 'THIS USER' : 'HEAVIEST USERS'],

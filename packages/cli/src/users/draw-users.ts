@@ -1,20 +1,20 @@
-/** Users on a terminal: a line for each connection, and for what the log knows of each device. */
+/** Formats users for the terminal, with one line per connection or device. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import { paletteFor } from '../terminal/palette.js'
 import { counted, timeIn } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
 import type { NetworkSession } from './network-sessions.js'
 
-/** As a server tells it. */
+/** A user as the operator API reports it. */
 export interface KnownUser {
   readonly username: string
-  /** The reason, which may be empty. */
+  /** If the user is banned, the reason, which may be empty. */
   readonly banned?: string
   readonly recipients: readonly {
     readonly device?: string
     readonly servers: readonly string[]
     readonly owed: number
-    /** By the log's time. */
+    /** The log timestamp at which the device went offline. */
     readonly awaySince?: number
   }[]
 }
@@ -35,7 +35,9 @@ export function sessionLines(sessions: readonly NetworkSession[]): string[] {
   )
 }
 
-/** `sessions`: of the cluster. MQTT clients are known only from these, since they have no presence. */
+/**
+ * @param sessions the cluster's connections, which are the only record of MQTT clients because those have no presence
+ */
 export function knownUserLines(
   { username, banned, recipients }: KnownUser,
   sessions: readonly NetworkSession[],

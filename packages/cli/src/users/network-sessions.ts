@@ -1,21 +1,21 @@
-/** Who is logged in anywhere in the network: each server is asked for its own, since only it knows from where they come. */
+/** Collects the logged-in clients from every server, because only a client's own server knows its address. */
 import type { ServerId, ServerStatus } from '@jwp/protocol'
 import { walkNetwork, type SilentServer } from '@jwp/server'
 import { askAsOperator, operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 
-/** As a server tells it. */
+/** A session as its server reports it. */
 export interface ToldSession {
   readonly username: string
   readonly device?: string
-  /** Unix milliseconds. */
+  /** Login time, in Unix milliseconds. */
   readonly sinceMs: number
   readonly behind: number
   readonly address?: string
 }
 
 export interface NetworkSession extends ToldSession {
-  /** Name of the server that it is at. */
+  /** Name of the server that the client is connected to. */
   readonly server: string
 }
 
@@ -23,7 +23,7 @@ export interface NetworkSessions {
   readonly sessions: readonly NetworkSession[]
   /** The servers that have answered. */
   readonly servers: readonly ServerStatus[]
-  /** Servers whose users are not among them. */
+  /** Servers that did not answer, whose sessions are missing. */
   readonly silent: readonly SilentServer[]
 }
 
@@ -32,7 +32,7 @@ export async function networkSessions(asked: AskedPlace): Promise<NetworkSession
   const sessions = new Map<ServerId, readonly NetworkSession[]>()
   const { host, port } = operatorPlace(asked, elsewhere)
   const { failures, servers, silent } = await walkNetwork([{ host, port, secret: '' }], async (target) => {
-    // Servers of one machine may each have a token of their own, which the keyring knows; else one is the network's.
+    // Local servers may each have their own token in the keyring. Remote servers must share one.
     const place = operatorPlace({ ...asked, host: target.host, port: target.port }, elsewhere)
     const answer = operatorAnswer(await askAsOperator(place, '/users', undefined), 'jwp users', 'jwp tree')
     const { status, sessions: told } = answer as unknown as SessionsAnswer
@@ -46,7 +46,7 @@ export async function networkSessions(asked: AskedPlace): Promise<NetworkSession
   return { sessions: [...sessions.values()].flat().sort(byName), servers, silent }
 }
 
-/** The command that names a server of another machine. */
+/** Example command for a remote server, shown if there is no local one. */
 const elsewhere = 'jwp users list -rh <host> -rp <port>'
 
 interface SessionsAnswer {

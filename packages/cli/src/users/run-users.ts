@@ -1,4 +1,4 @@
-/** `jwp users`: who is online and what is known of whom, and changes of accounts. */
+/** `jwp users`: lists and inspects users, and changes their accounts. */
 import { randomBytes } from 'node:crypto'
 import { anonymous, visibleLines, visibleText } from '@jwp/protocol'
 import type { ClientPage } from '@jwp/protocol/internal'
@@ -19,13 +19,13 @@ export interface UsersRequest extends AskedPlace {
   readonly reason: string | undefined
   readonly newSecret: string | undefined
   readonly all: boolean
-  /** Undefined: the name of whoever runs this. */
+  /** The author for the audit log, or undefined for the current OS user. */
   readonly as: string | undefined
   readonly json: boolean
 }
 
 const changes = ['kick', 'ban', 'unban', 'passwd', 'delete', 'add'] as const
-/** What others may still use after its owner is deleted, by quota. */
+/** The resources that outlive a deleted user, by quota name. */
 const outlasting: Readonly<Record<string, string>> = {
   'retained-bytes': 'retained messages',
   groups: 'consumer groups',
@@ -56,12 +56,12 @@ async function listOnline(asked: UsersRequest): Promise<void> {
   else printDrawn(sessions.length === 0 ? ['no users online'] : sessionLines(sessions))
   for (const { endpoint, reason } of silent)
     process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
-  // On stderr, since scripts read the list.
+  // Use stderr, because scripts parse the list on stdout.
   if (unlisted > 0)
     process.stderr.write(`${counted(unlisted, 'anonymous connection')} not shown: see "jwp clients"\n`)
 }
 
-/** An older server cannot count them, which must not fail the command. */
+/** Counts anonymous connections. Returns 0 for an older server that cannot count them. */
 const countAnonymous = (server: OperatorClient): Promise<number> =>
   server.ask<ClientPage>(`/clients?user=${anonymous}&limit=1`).then(
     ({ total }) => total,
@@ -94,12 +94,12 @@ async function make(does: Change, username: string, asked: UsersRequest): Promis
   const { index } = await asked.server.ask('/users', change)
   print(`done: applies after log index ${index}`)
   if (does === 'add' || does === 'delete') await sayWhatRemains(does, username, asked.server)
-  // On stderr, so that it never ends in a file of answers.
+  // Use stderr, to keep the password out of redirected output.
   if (secret !== undefined && asked.newSecret === undefined)
     process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
 }
 
-/** The change is made, so a failure here is none of the command. */
+/** Reports a remaining ban or stored data. Errors are ignored, because the change has already succeeded. */
 async function sayWhatRemains(
   does: 'add' | 'delete',
   username: string,

@@ -20,12 +20,14 @@ export class FleetUnderTest {
   readonly #fleet: Fleet
   readonly #watch: FleetWatch
 
-  /** a; b and c below a; d below b; e and f below d. Whole, with a clock. */
+  /** Starts a clock and six servers: b and c are children of a, d of b, and e and f of d. */
   static startSix(t: ExecutionContext, options: { data?: boolean } = {}): Promise<FleetUnderTest> {
     return FleetUnderTest.start(t, { names: [...'abcdef'], parents: [undefined, 0, 0, 1, 3, 3], ...options })
   }
 
-  /** By default a; b and c below a. A test may change `options.strict` before it restarts servers. */
+  /**
+   * Starts the root a with children b and c by default. A test may change `options.strict` before it restarts servers.
+   */
   static async start(t: ExecutionContext, options: Partial<FleetOptions>): Promise<FleetUnderTest> {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-fleet-'))
     const books: EventBook[] = []
@@ -69,7 +71,7 @@ export class FleetUnderTest {
     return this.#fleet
   }
 
-  /** One client at each of these servers, publishing steadily from now on. */
+  /** Connects a steadily publishing client to each of these servers. */
   async talk(...names: string[]): Promise<void> {
     for (const name of names)
       this.audience.push(
@@ -79,7 +81,7 @@ export class FleetUnderTest {
     await this.untilTheyHear(5)
   }
 
-  /** Each client gets this many more messages. */
+  /** Waits until each client has received this many more messages. */
   async untilTheyHear(more: number): Promise<void> {
     const goals = this.audience.map((member) => member.receivedCount + more)
     await eventually(`${more} more messages`, () =>
@@ -91,13 +93,13 @@ export class FleetUnderTest {
     await eventually('all servers are one tree', () => this.#watch.isWhole())
   }
 
-  /** One tree that commits. @returns its root */
+  /** Waits until the servers form one tree that commits, and returns its root's name. */
   async untilHealed(): Promise<string> {
     await eventually('all servers are one tree that commits', () => this.#watch.isHealed())
     return (await this.rootsOf('a'))[0]!
   }
 
-  /** Undefined: it does not answer. */
+  /** A server's status, or undefined if it does not answer. */
   async statusOf(name: string): Promise<ServerStatus | undefined> {
     return (await this.#watch.look()).servers.find((each) => each.name === name)
   }
@@ -107,13 +109,13 @@ export class FleetUnderTest {
     return runJwp(argv, { environment: { JWP_RUNTIME_DIR: join(this.folder, 'runtime') } })
   }
 
-  /** The names of the roots above these servers, a root's own name for itself; undefined: an orphan, or no answer. */
+  /** The name of each server's root, which may be itself. Undefined for an orphan or a server that does not answer. */
   async rootsOf(...names: string[]): Promise<(string | undefined)[]> {
     const { servers } = await this.#watch.look()
     return names.map((name) => {
       const status = servers.find((each) => each.name === name)
       if (status?.role === 'root') return name
-      // An orphan remembers the way that it has lost.
+      // Ignore an orphan's ancestry, which is stale.
       return status?.role === 'child' ? status.ancestry.at(-1)?.address.name : undefined
     })
   }
@@ -130,7 +132,7 @@ export class FleetUnderTest {
     await eventually(`${name} is below ${place}`, async () => (await this.placeOf(name)) === place)
   }
 
-  /** Everything that was sent has arrived, or patience is at its end. */
+  /** Stops publishing, waits for outstanding deliveries until a timeout, and audits them. */
   async judge(): Promise<AuditResult> {
     for (const { publisher } of this.audience) publisher.stop()
     const sent = this.audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)

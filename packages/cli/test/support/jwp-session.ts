@@ -1,11 +1,11 @@
-/** Some `jwp` processes that see each other and no others, and are all gone at the end. */
+/** A group of `jwp` processes with a private runtime folder, all of which `close` kills. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { waitUntil } from '@jwp/transport'
 import { runJwp, startJwp, type Ended, type Running } from './run-jwp.js'
 
-/** On an idle machine. */
+/** Timeout for expected output, sized for an idle machine. */
 const defaultLimitMs = 30_000
 const lookEveryMs = 20
 
@@ -13,18 +13,18 @@ export class JwpSession {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))
   #running: Running[] = []
 
-  /** What its commands find in their environment. */
+  /** The environment variables that the session's commands get. */
   get environment(): Readonly<Record<string, string>> {
     // Neither a busy machine nor a nearly full disk may change what servers do.
     return { JWP_RUNTIME_DIR: this.folder, JWP_SILENCE_LIMIT: '15s', JWP_HISTORY_MIN_FREE: '16MiB' }
   }
 
-  /** A command that ends by itself. `line`: what a user would type after `jwp`. */
+  /** Runs a command to completion. `line` is what a user would type after `jwp`. */
   run(line: string, environment: Record<string, string> = {}, input = ''): Promise<Ended> {
     return runJwp(line.split(' '), { environment: { ...this.environment, ...environment }, input })
   }
 
-  /** A command that stays. */
+  /** Starts a long-running command. */
   start(line: string, environment: Record<string, string> = {}): Running {
     const running = startJwp(line.split(' '), {
       environment: { ...this.environment, ...environment },
@@ -33,14 +33,14 @@ export class JwpSession {
     return running
   }
 
-  /** A command that stays. Resolves when it has printed the text. */
+  /** Starts a long-running command, and resolves when its output matches `text`. */
   async startUntil(line: string, text: RegExp, environment: Record<string, string> = {}): Promise<Running> {
     const running = this.start(line, environment)
     await this.until(running, text, line)
     return running
   }
 
-  /** Resolves when it has printed the text. */
+  /** Resolves when the command's output matches `text`. */
   async until(running: Running, text: RegExp, line = ''): Promise<void> {
     let ended: Ended | undefined
     void running.ended.then((how) => (ended = how))

@@ -1,4 +1,4 @@
-/** Loaded before a command: the system knows no account of this user, and the environment no home. */
+/** Preloaded into a command to simulate a uid with no account, HOME or SHELL. */
 import { syncBuiltinESMExports } from 'node:module'
 import os from 'node:os'
 
@@ -8,6 +8,6 @@ const unknown = (): never => {
   throw new Error('A system error occurred: uv_os_get_passwd returned ENOENT (no such file or directory)')
 }
 os.userInfo = unknown
-// As the real one does, it believes the environment first.
+// Like the real function, prefer HOME.
 os.homedir = () => process.env['HOME'] ?? unknown()
 syncBuiltinESMExports()

@@ -1,4 +1,4 @@
-/** Writes down what the loader of ES modules loads. */
+/** A loader hook that records the URL of each ES module. */
 import { appendFileSync } from 'node:fs'
 import type { LoadHook } from 'node:module'
 

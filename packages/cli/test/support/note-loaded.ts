@@ -1,4 +1,4 @@
-/** Loaded before a command: writes down the address of each file that is loaded, and when the command listens. */
+/** Preloaded into a command to record the URL of each loaded file, and the point at which it starts listening. */
 import { appendFileSync } from 'node:fs'
 import Module, { register } from 'node:module'
 import { pathToFileURL } from 'node:url'

@@ -44,7 +44,7 @@ const sets = [
 
 const mustMatch = '; must match on all servers'
 
-/** An option whose row already stands under an earlier command is only named. */
+/** Renders all tables. An option already described under an earlier command is only named. */
 export function optionsTable(): string {
   const explained = new Map<string, string>()
   const sections = commands.map((command) => {
@@ -108,7 +108,7 @@ const escaped = (text: string): string => text.replaceAll('|', '\\|')
 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1)
 
-/** In the order in which the groups begin. */
+/** Groups items by key, in order of first appearance. */
 function grouped<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>()
   for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item])

@@ -1,4 +1,4 @@
-/** Runs `jwp` as a user would, in a process of its own, and tells how it ended. */
+/** Runs `jwp` in a child process, and captures its output and exit status. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
@@ -19,7 +19,7 @@ export interface RunOptions {
 export interface Running {
   readonly child: ChildProcess
   readonly ended: Promise<Ended>
-  /** All it has printed so far, on both streams. */
+  /** The output so far, from both stdout and stderr. */
   printed(): string
 }
 
@@ -44,7 +44,7 @@ export function startJwp(argv: readonly string[], options: RunOptions = {}): Run
 export const runJwp = (argv: readonly string[], options: RunOptions = {}): Promise<Ended> =>
   startJwp(argv, { input: '', ...options }).ended
 
-/** The developer's own variables must not decide a test. */
+/** Removes the developer's own settings, which must not affect a test. */
 function withoutOurs(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return Object.fromEntries(
     Object.entries(environment).filter(([name]) => !/^(JWP_|NO_COLOR|FORCE_COLOR|DEBUG)/.test(name)),

@@ -1,12 +1,12 @@
-/** Statuses of servers that never ran; a letter stands for a server. */
+/** Builds fake server statuses. Each server is identified by a letter. */
 import { asEpoch, asServerId, asServerName, type Ancestor, type ServerStatus } from '@jwp/protocol'
 import type { SilentServer } from '@jwp/server'
 
 export interface StatusSketch {
   readonly role?: ServerStatus['role']
-  /** Letters, parent first, root last. Makes it a child. */
+  /** The letters of the server's ancestors, from its parent up to the root. */
   readonly parents?: string
-  /** Letters. */
+  /** The letters of the server's children. */
   readonly children?: string
   readonly name?: string
   readonly clients?: number

@@ -1,4 +1,4 @@
-/** Looks on while modules are loaded, and asks their process to end when the first one of a library is wanted. */
+/** A loader hook that sends SIGTERM to its own process when oclif is first imported. */
 import type { ResolveHook } from 'node:module'
 
 let isAsked = false

@@ -1,4 +1,4 @@
-/** `jwp` in a pseudo-terminal, and what a person sees there. Needs `script` of util-linux, as every Debian has it. */
+/** Runs `jwp` in a pseudo-terminal and exposes the screen. Requires `script` from util-linux. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { waitUntil } from '@jwp/transport'
@@ -11,7 +11,7 @@ const defaultLimitMs = 30_000
 export class TerminalSession {
   readonly #child: ChildProcess
   readonly #terminal: VirtualTerminal
-  /** The exit code. */
+  /** Resolves with the exit code. */
   readonly ended: Promise<number | null>
 
   constructor(
@@ -38,7 +38,7 @@ export class TerminalSession {
     this.#child.stdin!.write(keys)
   }
 
-  /** All that is on the screen, and what has scrolled away. */
+  /** The text on the screen, including the scrollback. */
   text(): string {
     return this.#terminal.rows().join('\n')
   }

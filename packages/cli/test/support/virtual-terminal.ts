@@ -1,4 +1,4 @@
-/** What a person would see: a terminal that interprets everything that is written to it. */
+/** A headless terminal emulator, for checking what a user would see. */
 import xterm from '@xterm/headless'
 
 export class VirtualTerminal {
@@ -12,7 +12,7 @@ export class VirtualTerminal {
     return new Promise((resolve) => this.#terminal.write(bytes, resolve))
   }
 
-  /** All rows, also those that have scrolled away, without the empty ones and the spaces at the end. */
+  /** All rows including the scrollback, without trailing spaces or trailing empty rows. */
   rows(): string[] {
     const buffer = this.#terminal.buffer.active
     const rows = Array.from({ length: buffer.length }, (_, at) =>
@@ -22,7 +22,7 @@ export class VirtualTerminal {
     return rows
   }
 
-  /** Where the cursor is, counted from the first row of all. */
+  /** The cursor's position, counted from the top of the scrollback. */
   cursor(): { column: number; row: number } {
     const { cursorX, cursorY, baseY } = this.#terminal.buffer.active
     return { column: cursorX, row: baseY + cursorY }

@@ -19,7 +19,7 @@ export function App() {
     document.title = `JWP: ${titles[route.view]}`
   }, [route.view])
   const View = route.view === 'servers' ? undefined : operatorViews[route.view]
-  // The same element is not rendered again, so changes of the tree do not redraw long lists.
+  // Memoise the element, so that changes of the tree do not re-render long lists.
   const view = useMemo(() => View && <View route={route} />, [route])
   return (
     <>

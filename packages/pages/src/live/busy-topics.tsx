@@ -1,4 +1,4 @@
-/** The topics of the last messages. */
+/** The busiest topics among the most recent messages. */
 import { visibleText } from '@jwp/protocol'
 
 export function BusyTopics({ topics }: { readonly topics: readonly (readonly [string, number])[] }) {

@@ -1,4 +1,4 @@
-/** The tree as a drawing. Styles move what moves: a page that is only open does nothing between two looks. */
+/** Draws the server tree. All animation is CSS, so that an idle page runs no script between updates. */
 import type { SampledServer } from '@jwp/protocol'
 import { useRef } from 'preact/hooks'
 import { bend } from '../tree/line-curve.js'

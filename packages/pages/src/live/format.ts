@@ -1,4 +1,4 @@
-/** Numbers, sizes and times for people. */
+/** Human-readable formats for numbers, sizes and times. */
 export const numeral = (count: number): string => count.toLocaleString('en')
 
 export const counted = (count: number, what: string): string =>
@@ -16,7 +16,7 @@ const units = [
   ['min', 60_000],
 ] as const
 
-/** Rounded down, in the largest unit of which it has at least two. */
+/** Formats a duration, rounded down, in the largest unit that fits at least twice. */
 export function duration(ms: number): string {
   const [unit, unitMs] = units.find(([, each]) => ms >= 2 * each) ?? ['s', 1_000]
   return `${numeral(Math.floor(Math.max(0, ms) / unitMs))} ${unit}`

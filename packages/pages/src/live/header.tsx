@@ -56,7 +56,7 @@ function Health({ past, ageMs }: { readonly past: Past; readonly ageMs: number }
   )
 }
 
-/** The server of this page may be dead, and others alive. */
+/** Links to the other servers' pages, for when this page's server is unreachable. */
 function Elsewhere({ servers }: { readonly servers: Past['tree']['servers'] }) {
   const others = servers.filter(({ place, role }) => role !== 'silent' && place !== location.host)
   return (
@@ -71,7 +71,7 @@ function Elsewhere({ servers }: { readonly servers: Past['tree']['servers'] }) {
   )
 }
 
-/** `performance.now()`, once a second. */
+/** Returns `performance.now()`, and re-renders once a second. */
 function useSeconds(): number {
   const [nowMs, setNowMs] = useState(performance.now())
   useEffect(() => {

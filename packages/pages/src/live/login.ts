@@ -1,4 +1,4 @@
-/** Trades a code or the operator token for a pass. Only the pass is stored. */
+/** Exchanges a login code or the operator token for a pass, this tab's credential. Only the pass is stored. */
 import { errorOf, keepPass, post } from './http.js'
 
 export const codeInUrl = (): string | undefined => /^#code=([\w-]+)$/.exec(location.hash)?.[1]

@@ -1,20 +1,20 @@
-/** What a page remembers of the tree: how it is, what has happened to it, and how fast messages come. */
+/** The live page's model of the cluster: the current tree, recent events and the message rate. */
 import { shortName } from './short-name.js'
 import { changedTree, type SampledServer, type TreeChange, type TreeSample } from '@jwp/protocol'
 
 export interface Happening {
-  /** Unix milliseconds, by the server's watch. */
+  /** Unix milliseconds, on the server's clock. */
   readonly atMs: number
   readonly text: string
-  /** Undefined: it is no healing. */
+  /** How long reattaching took, if the event is a recovery. */
   readonly tookMs?: number | undefined
 }
 
 export interface Past {
   readonly tree: TreeSample
-  /** Newest first. */
+  /** Recent events, newest first. */
   readonly happenings: readonly Happening[]
-  /** Servers that nobody speaks of any more, since a short while ago. */
+  /** Servers that recently disappeared from the tree. */
   readonly vanished: readonly Vanished[]
   readonly messagesPerSecond: number
 }
@@ -25,9 +25,9 @@ interface Vanished {
 }
 
 const keptHappenings = 50
-/** A server that has vanished is drawn for so long. */
+/** How long a vanished server is still drawn. */
 const vanishedForMs = 15_000
-/** A healing that was longer ago, of a server that is seen for the first time, is no news. */
+/** Older recoveries, such as those of a server seen for the first time, are not listed as events. */
 const newsForMs = 5_000
 
 export function pastWith(past: Past | undefined, change: TreeChange): Past {
@@ -61,7 +61,7 @@ export function pastWith(past: Past | undefined, change: TreeChange): Past {
   }
 }
 
-/** Those in the tree, and those that are drawn beside it. */
+/** Splits the servers into those in the tree and those that have left or been lost. */
 export function standingAndFallen({ tree, vanished }: Past): readonly [SampledServer[], SampledServer[]] {
   const standing = tree.servers.filter(({ role }) => role !== 'gone')
   const fallen = tree.servers.filter(({ role }) => role === 'gone')
@@ -93,7 +93,7 @@ function happeningOf(
       : { atMs, text: `${name} is unreachable: ${now.trouble ?? 'unknown cause'}` }
   if (role === 'orphan')
     return before?.role === 'orphan' ? undefined : { atMs, text: `${name} is looking for a parent` }
-  // When it was is known to a tenth of a second, more or less.
+  // Do not compare `atMs`, which varies by about 100 ms between samples.
   const hasHealed = healed?.lost !== before?.healed?.lost || healed?.tookMs !== before?.healed?.tookMs
   if (healed !== undefined && hasHealed && atMs - healed.atMs < newsForMs)
     return {
@@ -108,14 +108,14 @@ function happeningOf(
   return undefined
 }
 
-/** Of the log: what has got a place since, by the second. */
+/** Log entries appended per second between two samples. */
 function rate(before: TreeSample, now: TreeSample): number {
   const seconds = (now.atMs - before.atMs) / 1_000
   const last = ({ servers }: TreeSample): number => Math.max(0, ...servers.map(({ last }) => last))
   return seconds <= 0 ? 0 : Math.max(0, (last(now) - last(before)) / seconds)
 }
 
-/** One tree: one root, and everybody else below somebody. */
+/** Describes what is wrong with the tree, or returns undefined if all servers are attached under one root. */
 export function troubleIn({ servers, lost = [] }: TreeSample): string | undefined {
   const roots = servers.filter(({ role }) => role === 'root')
   const silent = servers.filter(({ role }) => role === 'silent')

@@ -1,4 +1,4 @@
-/** One server: what it is, what depends on it, and what may be done to it. */
+/** The detail card of one server: its state, the copies that it holds, and the available actions. */
 import type { SampledServer, TreeSample } from '@jwp/protocol'
 import { useState } from 'preact/hooks'
 import { shortName } from './short-name.js'

@@ -1,4 +1,4 @@
-/** Every server with its figures: what the drawing has no room for, and for those who do not see it. */
+/** A table of all servers with their figures. It is also the accessible alternative to the drawing. */
 import type { SampledServer, TreeSample } from '@jwp/protocol'
 import { shortName } from './short-name.js'
 
@@ -66,7 +66,7 @@ function placeIn({ role, parent, trouble }: SampledServer, names: ReadonlyMap<st
   return trouble === undefined || role === 'silent' ? place : `${place}, ${trouble}`
 }
 
-/** All three from where the last server is to where the first one is. */
+/** Bars for the appended, committed and stable indexes, scaled to the range across all servers. */
 function Progress({
   server,
   low,

@@ -4,7 +4,7 @@ export const shortName = (name: string): string =>
 
 const labelLength = 6
 
-/** What fits into a circle: of a long name, the words in which it differs from the others. */
+/** A label that fits a server's circle. For a long name, it is the part that differs from the other names. */
 export function labelOf(name: string, all: readonly string[]): string {
   if (shortName(name).length <= labelLength) return shortName(name)
   const wordsOf = (text: string): string[] => text.split(/(?<=[.:_-])/)

@@ -1,4 +1,4 @@
-/** Shown instead of the tree to who may not see it yet. */
+/** The login form shown instead of the tree when the server refuses access. */
 import { keepPass } from './http.js'
 
 interface TokenFormProps {

@@ -1,18 +1,21 @@
-/** Where the page hears of the tree: server-sent events, over `fetch`, because it may have to show a pass. */
+/**
+ * Receives tree updates as server-sent events. It uses `fetch`, because EventSource cannot send an Authorization
+ * header.
+ */
 import type { TreeChange } from '@jwp/protocol'
 import { errorOf, headers, post } from './http.js'
 
 export interface Listener {
   readonly onChange: (change: TreeChange) => void
-  /** Whether the page may do something to servers. */
+  /** Called with whether the page may kill, pause and restart servers. */
   readonly onMay: (mayAct: boolean) => void
-  /** Why it is told nothing. It does not ask again by itself. */
+  /** Called with the reason if access is refused. There is no automatic retry. */
   readonly onRefused: (why: string) => void
 }
 
 const againAfterMs = 1_000
 
-/** Asks until the page is closed, or refused. */
+/** Follows the event stream, reconnecting until the page is closed or access is refused. */
 export async function followTree(listener: Listener): Promise<void> {
   for (;;) {
     try {
@@ -20,13 +23,16 @@ export async function followTree(listener: Listener): Promise<void> {
       if (response.status === 403) return listener.onRefused(await errorOf(response))
       if (response.ok && response.body !== null) await read(response.body, listener)
     } catch {
-      // The server has gone, or there is no network: the age of the picture tells.
+      // The server is unreachable. The header shows how stale the data is.
     }
     await new Promise((resolve) => setTimeout(resolve, againAfterMs))
   }
 }
 
-/** @returns why not, for people */
+/**
+ * Performs an action on a server.
+ * @returns an error message, or undefined on success
+ */
 export async function act(does: string, name: string): Promise<string | undefined> {
   try {
     const response = await post('tree/act', { does, name })

@@ -1,11 +1,11 @@
-/** Things that move to another place do so within some tenths of a second, and faster at first. */
+/** Animates nodes towards their target positions, with exponential easing. */
 import type { Spot } from './place-tree.js'
 
-/** Half of the way takes so long. */
+/** Time in which the remaining distance halves. */
 const halfMs = 90
 const nearEnough = 0.3
 
-/** Where each is after so many more milliseconds. What is new is at its place at once. */
+/** Returns the positions after another `forMs`. New nodes appear directly at their target. */
 export function glide(
   now: ReadonlyMap<string, Spot>,
   towards: ReadonlyMap<string, Spot>,

@@ -1,7 +1,7 @@
-/** The line between a server and what hangs on it: it leaves downwards, and arrives from above. */
+/** The curve from a server to its child or client, which is vertical at both ends. */
 import type { Spot } from './place-tree.js'
 
-/** The two points that a Bézier curve is drawn towards. */
+/** The two control points of the cubic Bézier curve. */
 export function bend(from: Spot, to: Spot): readonly [Spot, Spot] {
   const middle = (from.y + to.y) / 2
   return [
@@ -10,7 +10,7 @@ export function bend(from: Spot, to: Spot): readonly [Spot, Spot] {
   ]
 }
 
-/** @param way 0 at its beginning, 1 at its end */
+/** @param way position along the curve, from 0 at `from` to 1 at `to` */
 export function pointOn(from: Spot, to: Spot, way: number): Spot {
   const [upper, lower] = bend(from, to)
   const back = 1 - way

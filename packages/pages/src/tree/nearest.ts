@@ -1,4 +1,4 @@
-/** Which thing an arrow key leads to. */
+/** Finds the diagram element that an arrow key moves the focus to. */
 import type { Spot } from './place-tree.js'
 
 const ways: Readonly<Record<string, readonly [number, number]>> = {
@@ -8,7 +8,7 @@ const ways: Readonly<Record<string, readonly [number, number]>> = {
   ArrowRight: [1, 0],
 }
 
-/** Undefined: the key is no arrow, or nothing is there. */
+/** Returns undefined if the key is not an arrow, or no element lies in its direction. */
 export function nearestTo(from: string, key: string, spots: ReadonlyMap<string, Spot>): string | undefined {
   const way = ways[key]
   const start = spots.get(from)
@@ -18,7 +18,7 @@ export function nearestTo(from: string, key: string, spots: ReadonlyMap<string, 
   for (const [id, { x, y }] of spots) {
     const [dx, dy] = [x - start.x, y - start.y]
     const ahead = dx * way[0] + dy * way[1]
-    // What is aside counts as further away than what is ahead.
+    // Sideways distance counts double.
     const aside = Math.abs(dx * way[1]) + Math.abs(dy * way[0])
     const cost = ahead + 2 * aside
     if (ahead <= 1 || cost >= leastCost) continue

@@ -1,9 +1,9 @@
-/** Where the servers of a network are drawn: each below its parent, and nothing on top of anything else. */
+/** Lays out trees of servers, with each node below its parent and no overlaps. */
 export interface TreeNode {
   readonly id: string
-  /** Undefined, or not among the nodes: it is the top of a tree of its own. */
+  /** The parent's id. A node without a known parent is the top of its own tree. */
   readonly parent: string | undefined
-  /** It is drawn smaller, and nearer to what it belongs to. */
+  /** Whether the node is drawn smaller and closer to its parent, as clients are. */
   readonly isSmall?: boolean
 }
 
@@ -19,24 +19,24 @@ export interface Frame {
   readonly margin: { readonly top: number; readonly side: number; readonly bottom: number }
 }
 
-/** A row is no higher than that, however much room there is. */
+/** Maximum row height in pixels, however tall the frame is. */
 const mostRowHeight = 165
-/** From a server to its clients, in rows. */
+/** Vertical distance from a server to its clients, in rows. */
 const smallRow = 0.72
-/** Of a small one, in columns. */
+/** Width of a small node, in columns. */
 const smallColumn = 0.8
 
 /**
- * Each node with nothing below it has a column of its own, and all others stand in the middle above theirs. Nodes are kept
- * in the order of their names, so that a change moves little.
- * @returns pixels from the top left
+ * Gives each leaf its own column, and centres parents above their children. Nodes are sorted by name, so that a change
+ * moves few of them.
+ * @returns positions in pixels from the top left
  */
 export function placeTree(nodes: readonly TreeNode[], { width, height, margin }: Frame): Map<string, Spot> {
   const below = childrenOf(nodes)
   const spots = new Map<string, Spot>()
   let columns = 0
   let rows = 1
-  /** Their spots in columns and rows. */
+  /** Positions a subtree in units of columns and rows, and returns its top node's column. */
   const place = ({ id, isSmall }: TreeNode, depth: number): number => {
     const y = depth - (isSmall === true ? 1 - smallRow : 0)
     rows = Math.max(rows, y)
@@ -56,7 +56,7 @@ export function placeTree(nodes: readonly TreeNode[], { width, height, margin }:
   return spots
 }
 
-/** By the id of the parent; the tops are below undefined. Whoever is below itself is taken for a top. */
+/** Groups nodes by parent id, with top nodes under undefined. Nodes in a cycle count as top nodes. */
 function childrenOf(nodes: readonly TreeNode[]): Map<string | undefined, TreeNode[]> {
   const byId = new Map(nodes.map((node) => [node.id, node]))
   const below = new Map<string | undefined, TreeNode[]>()

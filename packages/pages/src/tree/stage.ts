@@ -1,4 +1,4 @@
-/** What both drawings of a network do: they fill their place, and arrow keys lead over them. */
+/** Helpers shared by the live and playground diagrams: resizing and arrow-key navigation. */
 import { useEffect, useState } from 'preact/hooks'
 import { nearestTo } from './nearest.js'
 import type { Spot } from './place-tree.js'
@@ -7,7 +7,7 @@ interface Reference {
   readonly current: HTMLElement | null
 }
 
-/** In pixels; a guess until the element is there. */
+/** The element's size in pixels, or a default until it is mounted. */
 export function useSize(element: Reference): { readonly width: number; readonly height: number } {
   const [size, setSize] = useState({ width: 800, height: 500 })
   useEffect(() => {
@@ -20,7 +20,10 @@ export function useSize(element: Reference): { readonly width: number; readonly 
   return size
 }
 
-/** @param spots by the `data-id` of what stands there */
+/**
+ * Moves the focus in response to an arrow key.
+ * @param spots the elements' positions, by `data-id`
+ */
 export function walk(event: KeyboardEvent, stage: Reference, spots: ReadonlyMap<string, Spot>): void {
   const id = (event.target as HTMLElement).dataset['id']
   const next = id === undefined ? undefined : nearestTo(id, event.key, spots)

@@ -1,6 +1,6 @@
 /**
- * What the lab sheets say about a world, in a few fixed forms that people and this file can read:
- * `At 0.6 s: no root; b and c look for a parent.` Each claim is compared with what the page shows.
+ * Parses and checks the lab sheets' claims about a simulation. They use a few fixed sentence forms:
+ * `At 0.6 s: no root; b and c look for a parent.`
  */
 import type { CloseLook, Picture, SeenClient, SeenServer } from '@jwp/simulator/play'
 import { lampTitles } from '#dist/play/plan/words.js'
@@ -15,7 +15,7 @@ type Check = (seen: Seen, ...words: string[]) => boolean
 const numbers = ['no', 'one', 'two', 'three']
 const colours = { green: 'kept', yellow: 'open', red: 'broken' } as const
 
-/** `a, b and c` */
+/** Splits a list such as `a, b and c`. */
 const listed = (text: string): string[] => text.split(/, | and /)
 
 const rootsOf = ({ servers }: Picture): string[] =>
@@ -94,7 +94,7 @@ const forms: readonly (readonly [RegExp, Check])[] = [
   ],
 ]
 
-/** Undefined: there is no such form. */
+/** Evaluates a claim. Returns undefined if it matches no known form. */
 export function isSo(claim: string, seen: Seen): boolean | undefined {
   for (const [form, check] of forms) {
     const found = form.exec(claim)
@@ -113,7 +113,7 @@ export interface Exercise {
   readonly moments: readonly Moment[]
 }
 
-/** The addresses of a sheet, each with what is said to be seen there: list items that begin with `At`, after it. */
+/** Extracts a sheet's playground links, each with its claims: the following list items that begin with `At`. */
 export function exercisesOf(markdown: string): Exercise[] {
   const [, ...parts] = markdown.split(/<http:\/\/localhost:3781\/play(?=#)/)
   return parts.map((part) => {

@@ -1,4 +1,4 @@
-/** A world as the page has it: the code that browsers load, with a page that asks for one moment. */
+/** Runs the playground's built worker bundle in Node, and returns its snapshot at a given time. */
 import { readFileSync } from 'node:fs'
 import { compileFunction } from 'node:vm'
 import type { Scene } from '@jwp/simulator/play'
@@ -6,11 +6,11 @@ import type { FromWorld, ToWorld } from '#dist/play/worker/messages.js'
 
 interface Asked {
   readonly atMs: number
-  /** The server that somebody looks at. */
+  /** The server to report details of. */
   readonly closer?: string
-  /** Name of the rule that its servers do not have. */
+  /** Name of the safety rule to disable. */
   readonly without?: string | undefined
-  /** What the page says next, before the world has reached that moment. */
+  /** Messages to send to the worker before it has reached `atMs`. */
   readonly atOnce?: readonly ToWorld[]
 }
 

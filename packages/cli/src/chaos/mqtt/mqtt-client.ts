@@ -9,24 +9,24 @@ export interface MqttClientOptions {
   /** Index of the first server to try. */
   readonly first: number
   readonly filter: string
-  /** Of its subscription and of its messages. */
+  /** QoS of both the subscription and the published messages. */
   readonly qos: 1 | 2
   readonly onMessage: (payload: string) => void
   readonly onEvent: (words: string) => void
 }
 
 const pingEveryMs = 500
-/** Above the time for which a CONNACK may wait for an election. */
+/** Inactivity timeout. It exceeds the time by which an election may delay a CONNACK. */
 const silenceLimitMs = 4_000
 const retryAfterMs = 100
-/** Messages use the ids below it. */
+/** Packet id of the SUBSCRIBE. PUBLISH packets use the lower ids. */
 const subscribeId = 65_535
 
 export class MqttClient {
   readonly #options: MqttClientOptions
   /** By packet id, in the order of publishing: the PUBLISH or PUBREL to repeat on the next connection. */
   readonly #inFlight = new Map<number, { packet: Packet; readonly resolve: () => void }>()
-  /** Received at QoS 2, and not yet released. */
+  /** Ids of QoS 2 packets that were received and await their PUBREL. */
   readonly #received = new Set<number>()
   readonly #timer = setInterval(() => this.#tick(), pingEveryMs)
   #socket: Socket | undefined
@@ -36,7 +36,7 @@ export class MqttClient {
   #isOnline = false
   #hasLeft = false
   isSubscribed = false
-  /** Accepted connections. */
+  /** Number of connections that a server accepted. */
   visits = 0
 
   constructor(options: MqttClientOptions) {

@@ -1,4 +1,4 @@
-/** An MQTT client of a chaos run: it publishes steadily, and notes what all such clients publish. */
+/** An MQTT client of a chaos run. It publishes steadily, and records the messages of all MQTT clients. */
 import type { Endpoint } from '@jwp/protocol'
 import { waitUntil } from '@jwp/transport'
 import type { Receipt } from '../../demo/delivery-audit.js'
@@ -16,7 +16,10 @@ export class MqttMember {
   readonly #qos: 1 | 2
   readonly #received: Receipt[] = []
 
-  /** Half use QoS 1, half QoS 2. All are subscribed when it resolves. `perSecond`: of all together. */
+  /**
+   * Connects the clients, half at QoS 1 and half at QoS 2, and resolves once all are subscribed. `perSecond` is their
+   * total rate.
+   */
   static async joinAll(servers: readonly Endpoint[], perSecond: number): Promise<MqttMember[]> {
     const all = Array.from(
       { length: memberCount },

@@ -1,11 +1,11 @@
 /**
- * What persistent MQTT sessions are owed wherever total order holds (docs/build/mqtt.md): every acknowledged message, in
- * its sender's order, and only once if both ends use QoS 2. Judged from the notes of the clients alone.
+ * Checks the guarantee for persistent MQTT sessions while total order holds (docs/build/mqtt.md): every acknowledged
+ * message arrives in its sender's order, and only once if both ends use QoS 2. It uses only the clients' records.
  */
 import { keyOf, type PublisherNotes, type Receipt } from '../../demo/delivery-audit.js'
 import type { ReadingResult } from '../readers/reading-promise.js'
 
-/** Of a client that publishes, and subscribes to all such clients. */
+/** The messages that one MQTT client published and received. */
 export interface MqttNotes extends PublisherNotes {
   readonly qos: 1 | 2
   readonly visits: number
@@ -14,7 +14,7 @@ export interface MqttNotes extends PublisherNotes {
 
 export interface MqttResult extends ReadingResult {
   readonly unacknowledged: number
-  /** Lost, duplicated at QoS 2 or reordered while total order was not guaranteed. */
+  /** Messages lost, duplicated at QoS 2 or reordered while total order was not guaranteed. */
   readonly excused: number
 }
 

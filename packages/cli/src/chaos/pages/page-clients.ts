@@ -1,4 +1,4 @@
-/** Clients that speak over a WebSocket, as pages in browsers do. Their library runs in a thread of its own. */
+/** WebSocket clients that imitate browser pages. The browser build of the client library runs in a worker thread. */
 import { Worker } from 'node:worker_threads'
 import type { Endpoint } from '@jwp/client'
 import type { ClientLine, Hearing, OpenLine } from '../../demo/client-line.js'
@@ -7,7 +7,7 @@ import type { FromPage, ToPage } from './page-messages.js'
 interface Page {
   readonly hearing: Hearing
   server: Endpoint | undefined
-  /** Called once: it is online, or why it is not. */
+  /** Called once, with undefined when the client has connected, or else with the error message. */
   readonly opened: (info: string | undefined) => void
 }
 
@@ -19,7 +19,7 @@ interface OpenSend {
 export class PageClients {
   readonly #thread = new Worker(new URL(import.meta.resolve('#page-thread')))
   readonly #pages: Page[] = []
-  /** By ticket. */
+  /** Pending sends, by ticket number. */
   readonly #sends = new Map<number, OpenSend>()
   #nextTicket = 1
 
@@ -27,7 +27,7 @@ export class PageClients {
     this.#thread.on('message', (message: FromPage) => {
       this.#heard(message)
     })
-    // The run ends whether pages are open or not.
+    // The worker must not keep the process alive.
     this.#thread.unref()
   }
 

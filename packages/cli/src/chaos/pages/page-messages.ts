@@ -1,4 +1,4 @@
-/** What the program and the thread of its pages say to each other. `page`: which of them. */
+/** Messages between the main thread and the WebSocket clients' worker thread. `page` is a client's index. */
 import type { Activity, Endpoint } from '@jwp/client'
 
 export type ToPage =
@@ -7,7 +7,7 @@ export type ToPage =
   | { readonly type: 'leave'; readonly page: number }
 
 export type FromPage =
-  /** `info`: why there is no connection. */
+  /** `info` is the error message if connecting failed. */
   | { readonly type: 'opened'; readonly page: number; readonly info?: string }
   | {
       readonly type: 'broadcast'
@@ -20,8 +20,8 @@ export type FromPage =
       readonly type: 'changed'
       readonly page: number
       readonly what: string
-      /** Where it is connected now. */
+      /** The server that the client is currently connected to. */
       readonly server: Endpoint | undefined
     }
-  /** `info`: why it is not safe. */
+  /** `info` is the error message if the send failed. */
   | { readonly type: 'settled'; readonly page: number; readonly ticket: number; readonly info?: string }

@@ -1,13 +1,13 @@
 /**
- * A thread that looks like a browser to the client library: what servers give out as `/client.js` runs here as it does
- * in a page, over WebSockets. All pages of a run share it.
+ * A worker thread that imitates a browser, and runs the `/client.js` build of the client library over WebSockets. All
+ * WebSocket clients of a run share it.
  */
 import { parentPort } from 'node:worker_threads'
 import { WebSocket } from 'ws'
 import { openLineBy, type ClientLine } from '../../demo/client-line.js'
 import type { FromPage, ToPage } from './page-messages.js'
 
-/** In a browser a failure that nobody listens for is nothing. */
+/** Ignores unhandled error events, as a browser's WebSocket does. */
 class PageSocket extends WebSocket {
   constructor(address: string, protocol: string) {
     super(address, protocol)
@@ -15,7 +15,7 @@ class PageSocket extends WebSocket {
   }
 }
 
-/** A page that was opened as a file: it came from no server. */
+/** Imitates a page opened from a file, which has no origin server. */
 const location = { protocol: 'file:', hostname: '', port: '' }
 Object.assign(globalThis, { WebSocket: PageSocket, location, addEventListener: () => undefined })
 
@@ -28,7 +28,7 @@ const wordsOf = (error: unknown): string => (error instanceof Error ? error.mess
 
 async function openPage({ page, server }: Extract<ToPage, { type: 'open' }>): Promise<void> {
   const changed = (what: string): void => {
-    // The library changes its place after it has told.
+    // The library updates its current server only after emitting the event.
     queueMicrotask(() => {
       tell({ type: 'changed', page, what, server: lines.get(page)?.server })
     })

@@ -1,6 +1,6 @@
 /**
- * A device of a user: reads what its durable filters mean, goes, and comes back at another server. Sometimes it says
- * farewell, and sometimes it is gone at once, as a program that is killed.
+ * A device with durable subscriptions that repeatedly disconnects and returns at a random server. It leaves either
+ * gracefully or abruptly, like a killed program.
  */
 import { connect, type Connection } from '@jwp/client'
 import { Random, type Endpoint } from '@jwp/protocol'
@@ -17,7 +17,7 @@ export interface DeviceOptions {
   readonly device: string
   readonly filters: readonly string[]
   readonly servers: readonly Endpoint[]
-  /** Draws when it goes, how, and where it comes back. */
+  /** Seed for when and how the device disconnects, and which server it returns to. */
   readonly seed: number
 }
 
@@ -28,10 +28,10 @@ interface Presence {
   isGone: boolean
 }
 
-/** For how long it stays, and is away, in milliseconds. */
+/** Ranges of the device's online and offline periods, in milliseconds. */
 const stays = [1_500, 6_000] as const
 const absences = [300, 5_000] as const
-/** A farewell that takes longer, as in a cut, is none. */
+/** A graceful close that takes longer than this, as in a partition, counts as abrupt. */
 const farewellLimitMs = 4_000
 const loginAgainMs = 500
 
@@ -48,7 +48,7 @@ export class Device {
   #missed = 0
   #refusals = 0
 
-  /** Its filters hold when it resolves. The user must be registered. */
+  /** Resolves once the durable subscriptions are active. The user must be registered. */
   static async join(options: DeviceOptions): Promise<Device> {
     const device = new Device(options)
     await device.#come(true)
@@ -61,12 +61,12 @@ export class Device {
     this.#random = new Random(options.seed)
   }
 
-  /** From now on it comes and goes. */
+  /** Starts the cycle of disconnecting and reconnecting. */
   start(): void {
     this.#life = this.#comeAndGo()
   }
 
-  /** Resolves when it is there for good. */
+  /** Stops the cycle, and resolves once the device is online. */
   async stay(): Promise<void> {
     this.#staying.abort()
     await this.#life
@@ -76,7 +76,7 @@ export class Device {
     return this.#missed
   }
 
-  /** Logins with the right secret that were refused. */
+  /** Number of logins that were refused despite valid credentials. */
   get refusals(): number {
     return this.#refusals
   }
@@ -109,7 +109,7 @@ export class Device {
     }
   }
 
-  /** Over sooner when it is to stay. */
+  /** Sleeps for `forMs`, or until `stay` or `leave` is called. */
   #pause(forMs: number): Promise<void> {
     const { signal } = this.#staying
     return new Promise((resolve) => {
@@ -154,7 +154,7 @@ export class Device {
     if (isFirst) await subscription.ready
   }
 
-  /** Undefined: the run is over. */
+  /** Retries until a login succeeds. Returns undefined if the run ends first. */
   async #logIn(): Promise<Connection | undefined> {
     const { login, device, servers } = this.#options
     const { signal } = this.#ending

@@ -5,7 +5,7 @@ import type { Endpoint } from '@jwp/protocol'
 import { keyOf, type Receipt, type ReceiverNotes } from '../../demo/delivery-audit.js'
 
 const retryMs = 100
-/** Messages come all the time, so a silent stream is a lost one. */
+/** Inactivity timeout. Traffic is continuous, so a silent stream has been disconnected. */
 const silenceLimitMs = 3_000
 
 export class EventStreamReader {
@@ -25,7 +25,10 @@ export class EventStreamReader {
     this.#servers = servers
   }
 
-  /** @param mayRepeat a partition has merged: a stream that resumes with an id of the losing side gets messages again */
+  /**
+   * @param mayRepeat drop duplicates, which are allowed after a partition if the stream resumes with an id from the
+   * junior side
+   */
   notes(mayRepeat: boolean): ReceiverNotes {
     const seen = new Set<string>()
     const isFirst = (receipt: Receipt): boolean => seen.size < seen.add(keyOf(receipt)).size

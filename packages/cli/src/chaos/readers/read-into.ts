@@ -1,8 +1,8 @@
-/** Notes what comes of a subscription, until it ends. */
+/** Records a subscription's messages until it ends. */
 import type { Subscription } from '@jwp/client'
 import type { TopicReceipt } from './reading-promise.js'
 
-/** Never rejects. */
+/** Never rejects: errors go to `onFailure`. */
 export async function readInto(
   notes: TopicReceipt[],
   subscription: Subscription,
@@ -11,7 +11,7 @@ export async function readInto(
 ): Promise<void> {
   try {
     for await (const { activity, topic } of subscription) {
-      // What a program had not handled when it was killed is nothing that it had.
+      // After a simulated kill, buffered messages must not count as received.
       if (isGone()) return
       const { from, number } = activity
       notes.push({ publisher: String(from), number: Number(number), topic, atMs: performance.now() })

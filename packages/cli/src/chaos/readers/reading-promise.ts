@@ -1,26 +1,26 @@
 /**
- * What readers of topics are owed (docs/build/topics.md): what their filters mean, all of it, once and in order. That
- * holds for a device over all its visits. Judged from the notes of the clients alone.
+ * Checks the guarantee for topic subscribers (docs/build/topics.md): every matching message arrives once and in order,
+ * for a device across all its connections. It uses only the clients' records.
  */
 import { keyOf, type PublisherNotes, type Receipt } from '../../demo/delivery-audit.js'
 import { areMeant } from './topic-filter.js'
 
 export interface TopicReceipt extends Receipt {
   readonly atMs: number
-  /** As it was told. */
+  /** The topic that the message was delivered with. */
   readonly topic: string | undefined
 }
 
-/** From a login to its end. */
+/** One period online, from login to disconnect. */
 export interface Visit {
   readonly received: readonly TopicReceipt[]
-  /** What came at this moment or later may come again at the next visit; Infinity: nothing may. */
+  /** Messages received from this time on may be redelivered after the next login. Infinity allows no redelivery. */
   readonly mayRepeatFromMs: number
 }
 
 export interface TopicReader {
   readonly name: string
-  /** Confirmed before the first message. */
+  /** The reader's filters, all subscribed before the first message was published. */
   readonly filters: readonly string[]
   readonly visits: readonly Visit[]
 }
@@ -28,25 +28,25 @@ export interface TopicReader {
 export interface ReadingResult {
   readonly readers: number
   readonly visits: number
-  /** Acknowledged messages that a reader's filters mean, added up over the readers. */
+  /** Acknowledged messages that match a reader's filters, summed over all readers. */
   readonly due: number
   readonly delivered: number
   readonly lost: number
   readonly twice: number
   readonly outOfOrder: number
-  /** No filter of the reader means them. */
+  /** Deliveries that match none of the reader's filters. */
   readonly unasked: number
-  /** Came again after a return, as docs/reference/guarantees.md allows. */
+  /** Redeliveries after a reconnect that docs/reference/guarantees.md allows. */
   readonly repeated: number
-  /** The first few flaws, in words. */
+  /** Descriptions of the first few violations. */
   readonly examples: readonly string[]
 }
 
 export interface ReadingRules {
   readonly topicOf: (number: number) => string
-  /** Whether a message has the same place at all clients. */
+  /** Whether the total-order guarantee covers a message. */
   readonly hasOneOrder: (receipt: Receipt) => boolean
-  /** Message by key: its place in the order that all are compared with. */
+  /** Each message's position in the reference order, by message key. */
   readonly places: ReadonlyMap<string, number>
 }
 
@@ -81,7 +81,7 @@ export function judgeReading(
   return { readers: readers.length, visits, ...counts, examples }
 }
 
-/** All that came, by key. */
+/** Checks one reader for duplicates, reordering and unmatched topics. Returns its received messages by key. */
 function judgeVisits(
   { name, filters, visits }: TopicReader,
   { topicOf, hasOneOrder, places }: ReadingRules,
@@ -118,7 +118,7 @@ function judgeVisits(
   return had
 }
 
-/** The order of one reader: that which has had most. */
+/** Builds the reference order from the reader that received the most messages. */
 export function placesOf(readers: readonly TopicReader[]): ReadonlyMap<string, number> {
   let longest = new Map<string, number>()
   for (const { visits } of readers) {

@@ -1,17 +1,17 @@
-/** What is spoken of in a run, and what readers choose of it. */
+/** The topics of a chaos run, and the filters that its subscribers choose from. */
 import type { Random } from '@jwp/protocol'
 
 export const topics = ['team', 'team/red', 'team/red/chat', 'team/blue', 'lamp/hall', 'lamp/red'] as const
 
-/** Each catches some topics and leaves others out. */
+/** Each filter matches some of the topics, but not all. */
 const filters = ['team/red', 'team/+', 'team/#', '+/red', 'lamp/+', '+/+/chat'] as const
 
 export const everyTopic = '#'
 
-/** Publishers go through the topics in turn: the number of a message tells its topic. */
+/** Publishers cycle through the topics, so a message's number determines its topic. */
 export const topicOf = (number: number): string => topics[number % topics.length]!
 
-/** One or two, which may overlap: a message comes once all the same. */
+/** Picks one or two filters. They may overlap, and a message must still arrive only once. */
 export function drawFilters(random: Random): string[] {
   const first = random.pick(filters)
   const second = random.pick(filters)

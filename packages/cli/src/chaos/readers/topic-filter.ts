@@ -1,4 +1,4 @@
-/** Which topics a filter means (docs/build/topics.md), written apart from the servers: their matching is on trial. */
+/** Topic filter matching (docs/build/topics.md), implemented independently of the server's, which is under test. */
 export function isMeant(filter: string, topic: string): boolean {
   const wanted = filter.split('/')
   const levels = topic.split('/')

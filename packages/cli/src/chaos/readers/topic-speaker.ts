@@ -1,4 +1,4 @@
-/** A client that publishes to topics all the time, and notes what comes of those that it has subscribed to. */
+/** A client that publishes steadily to all topics, and records the messages that it receives. */
 import { connect, type Connection, type Subscription } from '@jwp/client'
 import type { Endpoint } from '@jwp/protocol'
 import { followChanges } from '../../demo/client-line.js'
@@ -15,7 +15,7 @@ export class TopicSpeaker {
   readonly #received: TopicReceipt[] = []
   #missed = 0
 
-  /** Its filters hold when it resolves. */
+  /** Connects, and resolves once the subscription is active. */
   static async join(
     name: string,
     server: Endpoint,

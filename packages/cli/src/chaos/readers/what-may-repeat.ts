@@ -1,25 +1,28 @@
 /**
- * How much a device may get again when it returns (docs/reference/guarantees.md, "Users who return"): what the network
- * did not know yet that it had received.
+ * Computes which messages may be redelivered to a returning device (docs/reference/guarantees.md, "Users who return"):
+ * those whose confirmation had not reached the log.
  */
 import { overlap, type Span } from '../span.js'
 
-/** `@jwp/client` confirms what was handled every half a second, and servers say so in the log once a second. */
+/** `@jwp/client` confirms handled messages every 500 ms, and servers log the confirmations once a second. */
 const confirmedWithinMs = 500
 const loggedWithinMs = 1_000
-/** Time on the way, on a machine that has other things to do. */
+/** Allowance for transit time on a busy machine. */
 const slackMs = 500
 
 export interface Absence {
   readonly leftMs: number
   readonly backMs: number
-  /** It was gone at once, without a farewell. */
+  /** Whether the device disconnected without closing gracefully. */
   readonly isAbrupt: boolean
 }
 
-/** What came at this moment or later may come again; Infinity: nothing may. `troubles`: when faults struck. */
+/**
+ * Returns the time from which received messages may be redelivered, or Infinity if none may.
+ * @param troubles the periods during which faults were active
+ */
 export function mayRepeatFrom({ leftMs, backMs, isAbrupt }: Absence, troubles: readonly Span[]): number {
-  // What a dead server knew of its clients is gone, and so is what a cut-off part of the network wrote.
+  // A fault can lose confirmations that a dead server had not logged, or that only one side of a partition has.
   const lateMs = confirmedWithinMs + loggedWithinMs + slackMs
   const felt = troubles.filter((trouble) => overlap(trouble, { fromMs: leftMs - lateMs, toMs: backMs }))
   if (felt.length > 0) return Math.min(leftMs, ...felt.map(({ fromMs }) => fromMs)) - lateMs

@@ -12,7 +12,7 @@ export function ClientFilters({ route }: { readonly route: Route }) {
   const hashWith = (changes: Params): string => changed(route, { ...changes, cursor: undefined })
   const set = (name: string, value: string): void => location.assign(hashWith({ [name]: value || undefined }))
 
-  // Undefined: the field shows the URL's search.
+  // The search text being typed, or undefined to show the one in the URL.
   const [draft, setDraft] = useState<string>()
   useEffect(() => {
     if (draft === undefined) return undefined

@@ -1,4 +1,4 @@
-/** What the list and the detail both show of a client. */
+/** Components shared by the client list and the client detail card. */
 import type { ClientProtocol, ClientSummary } from '@jwp/protocol/internal'
 import { numeral } from '../format.js'
 

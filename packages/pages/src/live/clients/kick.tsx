@@ -13,7 +13,7 @@ interface KickProps {
 }
 
 export function Kick({ client, onKick }: KickProps) {
-  // Fixed when the dialog opens, so that a refresh cannot change which connection is kicked.
+  // The target is captured when the dialog opens, so that a refresh cannot change which connection is kicked.
   const [target, setTarget] = useState<ClientSummary>()
   const [kickedMs, setKickedMs] = useState<number>()
   if (client === undefined && target === undefined && kickedMs === undefined) return null

@@ -3,7 +3,7 @@ import type { ClientSummary, ClusterAnswer } from '@jwp/protocol/internal'
 import { headers } from '../http.js'
 
 export interface Failure extends Partial<ClusterAnswer> {
-  /** 0: there was no response. */
+  /** The HTTP status, or 0 if there was no response. */
   readonly status: number
   readonly error: string
   /** The clients that an ambiguous id may mean. */
@@ -15,7 +15,7 @@ export interface Result<Answer> {
   readonly failure?: Failure | undefined
 }
 
-/** Longer than a server waits for its log or for other servers. */
+/** Request timeout. It exceeds the time that a server waits for a commit or for other servers. */
 const timeoutMs = 30_000
 
 let onRefused: ((error: string) => void) | undefined

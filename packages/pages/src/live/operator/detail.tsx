@@ -6,7 +6,7 @@ import { Text } from './text.js'
 interface DetailProps {
   readonly kind: string
   readonly name: string
-  /** The hash without this card. Undefined: it accompanies the list, and does not take the focus. */
+  /** The URL hash that closes the card. If undefined, the card cannot be closed and does not take the focus. */
   readonly closed: string | undefined
   readonly children: ComponentChildren
 }

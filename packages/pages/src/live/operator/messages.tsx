@@ -12,7 +12,7 @@ import { Payload, Text } from './text.js'
 
 interface MessagesProps {
   readonly title: string
-  /** It must not change: give the component a key. */
+  /** The topic filter. It must stay constant, so key the component by it. */
   readonly filter: string
   readonly everyMs: number
 }
@@ -37,7 +37,7 @@ export function Messages({ title, filter, everyMs }: MessagesProps) {
   }, [isPaused])
 
   const showOlder = async (before: string): Promise<void> => {
-    // New messages would push the older ones out again.
+    // Pause the tail, or new messages would push the older ones out of the list again.
     setPaused(true)
     const { answer, failure } = await get<MessagePage>(urlOf({ before }))
     setFailure(failure)

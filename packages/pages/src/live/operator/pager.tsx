@@ -18,7 +18,7 @@ export function Pager({ of, cursor, next, go }: PagerProps) {
     previous.set(next, cursor)
     go(next)
   }
-  // A disabled button would lose the focus.
+  // Use aria-disabled, because a disabled button would lose the focus.
   return (
     <div class="buttons pager" role="group" aria-label={`Pages of ${of}`}>
       <button

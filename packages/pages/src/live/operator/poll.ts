@@ -19,7 +19,7 @@ export function poll(
     if (document.hidden)
       return document.addEventListener('visibilitychange', () => void run(), { once: true, signal })
     const failure = await step(signal)
-    // A bad request stays bad, and each refused one is logged as a failed login.
+    // Do not retry: an invalid request stays invalid, and each refused one is logged as a failed login.
     if (signal.aborted || failure?.status === 400 || failure?.status === 403) return
     timer = setTimeout(() => void run(), failure === undefined ? everyMs : Math.max(everyMs, listEveryMs))
   }

@@ -9,23 +9,23 @@ export interface Column<Row, Sort extends string = never> {
   readonly sort?: Sort
   /** Aligned to the right, and sorted in descending order at first, as the API does. */
   readonly isNumeric?: boolean
-  /** The width that the table needs to show it, unless it is the sort column. */
+  /** The column is hidden in narrower tables, unless it is the sort column. */
   readonly needs?: 'medium' | 'wide'
 }
 
 interface TableProps<Row> {
   readonly label: string
-  /** The first one names the row, and is the default sort column. */
+  /** The first column is the row header and the default sort column. */
   readonly columns: readonly Column<Row, string>[]
   readonly rows: readonly Row[]
   readonly keyOf: (row: Row, index: number) => string
   readonly isChosen?: (row: Row) => boolean
-  /** Only for a table that can be sorted. */
+  /** The current route, needed only for a sortable table. */
   readonly route?: Route
 }
 
 export function Table<Row>({ label, columns, rows, keyOf, isChosen, route }: TableProps<Row>) {
-  // A row that moves to its new rank loses the focus.
+  // Restore the focus, which a row loses when re-sorting moves it.
   const focused = document.activeElement as HTMLElement | null
   useLayoutEffect(() => {
     if (document.activeElement === document.body) focused?.focus({ preventScroll: true })

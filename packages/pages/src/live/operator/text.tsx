@@ -35,7 +35,7 @@ export function Payload({ of: { data, encoding, bytes, isTruncated } }: { readon
   )
 }
 
-/** One line, for a list. */
+/** Renders a payload on one line, for lists. */
 export function PayloadLine({ of: { data, encoding, bytes } }: { readonly of: PayloadPreview }) {
   return (
     <code class="value">

@@ -5,7 +5,7 @@ import { listEveryMs, poll } from './poll.js'
 
 interface PollOptions {
   readonly everyMs?: number
-  /** A new value asks again at once, for example after an action. */
+  /** Changing this value refetches immediately, for example after an action. */
   readonly revision?: number
 }
 

@@ -14,7 +14,7 @@ const tailEveryMs = 1_000
 interface TopicCardProps {
   readonly route: Route
   readonly name: string
-  /** False: it has wildcards, and the list beside it shows the figures of each match. */
+  /** False for a filter with wildcards, whose per-topic figures are in the list beside the card. */
   readonly isTopic: boolean
   readonly revision: number
   readonly onPublish: () => void

@@ -15,7 +15,7 @@ const everyMs = 10_000
 interface TreeProps {
   readonly route: Route
   readonly revision: number
-  /** Undefined: the first level. The empty string is the parent of `/a`. */
+  /** The parent path, or undefined for the top level. The empty string is the parent of `/a`. */
   readonly parent?: string
 }
 

@@ -1,4 +1,4 @@
-/** The playground: an invented network that one may disturb. */
+/** The playground: a simulated cluster into which the user injects faults. */
 import type { Deed } from '@jwp/simulator/play'
 import { useEffect, useState } from 'preact/hooks'
 import type { Spot } from '../../tree/place-tree.js'
@@ -118,7 +118,7 @@ export function App({ session }: { readonly session: Session }) {
   )
 }
 
-/** The address tells what was done, so that it can be copied at any time. */
+/** Keeps the user's actions in the URL, so that the run can be shared at any time. */
 function useAddress(now: Now | undefined): void {
   const isCatchingUp = now?.isCatchingUp
   const address =

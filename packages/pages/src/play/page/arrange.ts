@@ -1,4 +1,4 @@
-/** What is drawn where: the trees, with their people, and who is dead below them. */
+/** Lays out the playground's diagram: the trees with their clients, and a row of dead servers below. */
 import type { Picture } from '@jwp/simulator/play'
 import { placeTree, type Spot, type TreeNode } from '../../tree/place-tree.js'
 
@@ -8,18 +8,18 @@ export interface DrawnLine {
   readonly from: string
   readonly to: string
   readonly kind: 'tree' | 'person' | 'clock'
-  /** `lost`: one end looks for another place. */
+  /** The link's state. `lost` means that the child or client is dead or looking for another server. */
   readonly is: 'open' | 'cut' | 'mute' | 'slow' | 'lost'
 }
 
 export interface Arrangement {
   readonly spots: ReadonlyMap<string, Spot>
   readonly lines: readonly DrawnLine[]
-  /** Everything is drawn smaller where there is much of it. */
+  /** Scale factor, which shrinks a crowded diagram. */
   readonly scale: number
 }
 
-/** Of one server or person, side by side, in pixels. */
+/** Horizontal space for one server or client at full scale, in pixels. */
 const comfortableWidth = 84
 const deadRow = 40
 
@@ -38,7 +38,7 @@ export function arrange(picture: Picture, width: number, height: number): Arrang
   return { spots, lines: linesOf(picture, standing, root?.name), scale }
 }
 
-/** A dead server keeps its place while somebody still hangs on it. */
+/** A dead server stays in the tree while a child or client is still attached to it. */
 function nodesOf({ servers, clients }: Picture): TreeNode[] {
   const dead = new Set(servers.filter(({ state }) => state === 'dead').map(({ name }) => name))
   const leaned = new Set([
@@ -52,7 +52,7 @@ function nodesOf({ servers, clients }: Picture): TreeNode[] {
   ]
 }
 
-/** How many have nobody below them: these stand side by side. */
+/** Counts the leaves, each of which needs its own column. */
 function widestRow(nodes: readonly TreeNode[]): number {
   const above = new Set(nodes.map(({ parent }) => parent))
   return Math.max(1, nodes.filter(({ id }) => !above.has(id)).length)

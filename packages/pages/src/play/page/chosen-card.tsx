@@ -1,4 +1,4 @@
-/** What one can do with what was clicked on, and what is to be known about it. */
+/** The pop-up card with details and actions for the selected server, client or link. */
 import { serverNameAt, type Deed, type Picture, type SeenClient, type SeenServer } from '@jwp/simulator/play'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Spot } from '../../tree/place-tree.js'
@@ -10,7 +10,7 @@ interface CardProps {
   readonly now: Now
   readonly chosen: Chosen
   readonly spot: Spot
-  /** There is more room at the left of it. */
+  /** Whether the selection is in the right half, so that the card opens to its left. */
   readonly isRight: boolean
   readonly act: (does: Deed, ...to: readonly string[]) => void
   readonly close: () => void
@@ -34,7 +34,7 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
         : chosen.kind === 'line'
           ? `Link between ${chosen.from} and ${chosen.to}`
           : ''
-  // What goes wrong in a drawn world is drawn.
+  // A `jwp sim` replay gets its faults from the seed, and offers no actions.
   const offers = now.place.faults === undefined ? offersFor(chosen, server, person, picture) : []
   return (
     <div
@@ -118,7 +118,7 @@ function offersFor(
     : [['Mend', 'mend', from, to]]
 }
 
-/** What it holds, why it is where it is, and what it waits for. */
+/** A server's log indexes, ancestors, heirs and recent protocol messages. */
 function Closer({ now: { closer } }: { readonly now: Now }) {
   if (closer === undefined) return null
   const { committed, last, applied, pending, above, heirs, story } = closer

@@ -1,18 +1,21 @@
-/** Messages on their way: where each is drawn at a moment. */
+/** Computes the positions of the dots that represent messages in flight. */
 import type { Flight } from '@jwp/simulator/play'
 
 export interface Dot {
   readonly from: string
   readonly to: string
   readonly kind: Flight['kind']
-  /** 0 to 1. */
+  /** Progress along the link, from 0 to 1. */
   readonly way: number
 }
 
-/** Slower than this a message is seen as it travels. Faster, some of them are shown, each for long enough to be seen. */
+/**
+ * Up to this speed, every message is drawn at its true position. Above it, a sample is animated slowly enough to be
+ * seen.
+ */
 const exactPace = 1 / 15
 const shownForMs = 380
-/** Between two dots of one kind on one line. */
+/** Minimum interval between sampled dots of the same kind on the same link. */
 const everyMs = 130
 const mostDots = 300
 
@@ -26,7 +29,7 @@ export class Dots {
   #samples: Sample[] = []
   readonly #sampledMs = new Map<string, number>()
 
-  /** @param nowMs our time */
+  /** @param nowMs real time, from `performance.now()` */
   add(flights: readonly Flight[], pace: number, nowMs: number): void {
     if (pace <= exactPace) {
       this.#flights.push(...flights)
@@ -40,7 +43,7 @@ export class Dots {
     }
   }
 
-  /** @param worldMs the world's time that is shown */
+  /** @param worldMs the simulated time being displayed */
   at(worldMs: number, nowMs: number): Dot[] {
     this.#flights = this.#flights.filter(({ arrivesMs }) => arrivesMs > worldMs).slice(-mostDots)
     this.#samples = this.#samples.filter(({ sinceMs }) => nowMs - sinceMs < shownForMs).slice(-mostDots)

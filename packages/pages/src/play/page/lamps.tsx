@@ -1,4 +1,4 @@
-/** Four promises, watched from outside by the checkers of the simulator. */
+/** Indicator lamps for four guarantees, driven by the simulator's independent checkers. */
 import type { Lamp, Picture } from '@jwp/simulator/play'
 import { lampTitles } from '../plan/words.js'
 
@@ -30,5 +30,5 @@ export function Lamps({ picture: { lamps } }: { readonly picture: Picture }) {
   )
 }
 
-/** Colours alone tell nothing to some people. */
+/** Symbols for users who cannot distinguish the colours. */
 const signs: Readonly<Record<Lamp['state'], string>> = { kept: '✓', open: '~', broken: '!' }

@@ -32,10 +32,10 @@ export function inksOf(element: Element): Inks {
 
 export interface Scenery {
   readonly arrangement: Arrangement
-  /** Where everything is just now, on its way to its place. */
+  /** Current positions, which may still be animating towards those of the arrangement. */
   readonly spots: ReadonlyMap<string, Spot>
   readonly dots: readonly Dot[]
-  /** Nothing moves by itself: a message is shown in the middle of its way. */
+  /** Whether motion is reduced, in which case each message is drawn at the middle of its link. */
   readonly isStill: boolean
 }
 

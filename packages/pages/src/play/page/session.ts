@@ -1,28 +1,28 @@
-/** One page's talk with its world: what was asked for, and the last picture. */
+/** The page's connection to the simulation worker. It holds the requested scenario and the latest snapshot. */
 import type { Deed, Picture, Scene, StoryLine } from '@jwp/simulator/play'
 import { usualScene, type Place } from '../plan/place.js'
 import type { FromWorld, ToWorld } from '../worker/messages.js'
 import { Dots } from './dots.js'
 
-/** Figures are shown so often; what changes the shape of the network, at once. */
+/** How often the counters are re-rendered. Topology changes are rendered immediately. */
 const figuresEveryMs = 120
 
 export interface Now extends FromWorld {
   readonly place: Place
   readonly pace: number
   readonly isRunning: boolean
-  /** What changed the shape of the network last, newest first. */
+  /** Recent topology events, newest first. */
   readonly news: readonly StoryLine[]
 }
 
 const keptNews = 40
 
 export class Session {
-  /** Undefined until the first picture is there. */
+  /** The state to render, or undefined until the first snapshot arrives. */
   now: Now | undefined
-  /** Messages on their way. */
+  /** The animated messages in flight. */
   readonly dots = new Dots()
-  /** Each picture, for what is drawn many times a second. */
+  /** The latest snapshot, unthrottled, for the canvas animation. */
   picture: Picture | undefined
   #place: Place = { scene: usualScene, atMs: undefined, without: undefined, step: undefined }
   #pace = 1 / 20
@@ -37,7 +37,7 @@ export class Session {
   readonly #listeners = new Set<() => void>()
   readonly #fileOf: (place: Place) => string
 
-  /** @param fileOf the worker's file for a place */
+  /** @param fileOf returns the worker script for a scenario */
   constructor(fileOf: (place: Place) => string) {
     this.#fileOf = fileOf
   }
@@ -49,7 +49,7 @@ export class Session {
     }
   }
 
-  /** A place with a moment is shown standing still there. */
+  /** Opens a scenario. If it has `atMs`, the simulation is paused at that time. */
   open(place: Place, pace = this.#pace): void {
     this.#place = place
     this.#pace = pace
@@ -60,7 +60,7 @@ export class Session {
     this.#open(place.scene, place.atMs ?? 0)
   }
 
-  /** The same world again, up to that moment. */
+  /** Replays the current scenario from the start up to `atMs`. */
   goTo(atMs: number, acts = this.#last?.acts ?? []): void {
     const { scene } = this.#place
     this.#news = []
@@ -126,7 +126,7 @@ export class Session {
     this.#toldMs = performance.now()
     this.now = {
       ...this.#last,
-      // Until the world that was asked for shows itself, the picture is of the one before.
+      // Until the requested simulation sends its first snapshot, the previous simulation's is shown.
       isCatchingUp: this.#last.isCatchingUp || this.#last.opening !== this.#opening,
       place: this.#place,
       pace: this.#pace,

@@ -1,4 +1,4 @@
-/** Beside the drawing, when the tour is over: what to do with the whole network, what was done, and what came of it. */
+/** The side panels outside the tour: cluster-wide controls, the user's actions and the resulting events. */
 import type { Act, Deed, Picture } from '@jwp/simulator/play'
 import { missingRules, type MissingRule } from '../plan/missing-rules.js'
 import { usualScene, type Place } from '../plan/place.js'
@@ -16,7 +16,7 @@ interface SideProps {
 const sizes = [1, 3, 7, 15, 30]
 const rates = [0, 10, 50, 500]
 
-/** Of a world that `jwp sim` has drawn, nothing can be changed. */
+/** The panel for a `jwp sim` replay, which is read-only. */
 export function DrawnNetwork({ now: { place } }: { readonly now: Now }) {
   return (
     <section class="card" aria-labelledby="whole">
@@ -148,11 +148,11 @@ function Missing({ rule: { hint, seen }, picture, show }: MissingProps) {
   )
 }
 
-/** An address may ask for what is not offered. */
+/** Adds the current value to the choices, because a URL may specify any value. */
 const withIt = (offers: readonly number[], asked: number): number[] =>
   [...new Set([...offers, asked])].sort((a, b) => a - b)
 
-/** What was asked for last. */
+/** The message rate set by the latest traffic action, if any. */
 function rateAt(nowMs: number, acts: readonly Act[]): number | undefined {
   const last = acts.findLast(({ atMs, does }) => does === 'traffic' && atMs <= nowMs)
   return last && Number(last.to[0])

@@ -1,4 +1,4 @@
-/** The network as a drawing: lines and messages on a canvas, servers and people as buttons above it. */
+/** The cluster diagram: links and messages on a canvas, with servers and clients as buttons above it. */
 import type { SeenClient, SeenServer } from '@jwp/simulator/play'
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { glide } from '../../tree/glide.js'
@@ -11,7 +11,7 @@ import { useSize, walk } from '../../tree/stage.js'
 import { inksOf, paint } from './paint.js'
 import type { Now, Session } from './session.js'
 
-/** What somebody has clicked on: a server, a person, or the line between two. */
+/** The user's selection: a server, a client (`person`) or a link (`line`). */
 export type Chosen =
   | { readonly kind: 'server' | 'person'; readonly name: string }
   | { readonly kind: 'line'; readonly name: string; readonly from: string; readonly to: string }
@@ -21,7 +21,7 @@ interface StageProps {
   readonly now: Now
   readonly chosen: Chosen | undefined
   readonly choose: (chosen: Chosen, spot: Spot, isRight: boolean) => void
-  /** Names that the tour speaks of. */
+  /** Names of the nodes that the tour highlights. */
   readonly pointedAt: readonly string[]
 }
 
@@ -114,7 +114,7 @@ function middleOf({ from, to }: DrawnLine, { spots }: Arrangement): Spot {
   return pointOn(spots.get(from) ?? { x: 0, y: 0 }, spots.get(to) ?? { x: 0, y: 0 }, 0.5)
 }
 
-/** Draws with each frame of the screen, beside what Preact does. */
+/** Redraws the canvas on every animation frame, outside Preact's rendering. */
 function useDrawing(
   session: Session,
   now: Now,

@@ -1,4 +1,4 @@
-/** Time: it can go slower and faster, stand still, and be gone back to. */
+/** Controls for simulated time: speed, pause, single step and rewind. */
 import type { Act } from '@jwp/simulator/play'
 import { useState } from 'preact/hooks'
 import { paceIndex, paces, paceWords } from '../plan/paces.js'
@@ -6,7 +6,7 @@ import { actWords } from '../plan/words.js'
 import { seconds } from './chosen-card.js'
 import type { Now, Session } from './session.js'
 
-/** The bar is at least so long. */
+/** Minimum time span of the slider. */
 const leastSpanMs = 5_000
 
 export function TimeBar({ session, now }: { readonly session: Session; readonly now: Now }) {

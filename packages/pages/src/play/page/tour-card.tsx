@@ -1,4 +1,4 @@
-/** The guide: one sentence, one thing to do, and why it went as it did. */
+/** The current tour step: its instruction, its action button and an explanation of the result. */
 import type { Deed } from '@jwp/simulator/play'
 import { useEffect, useRef } from 'preact/hooks'
 import { tour, tourStateOf } from '../plan/tour.js'

@@ -1,5 +1,5 @@
 /**
- * What the address of the playground holds: a seed and what is done to its world, so that whoever opens it sees the same.
+ * Encodes a scenario's seed and actions in the playground's URL, so that a link reproduces the run:
  * `#seed=1&servers=7&rate=10&acts=500.kill.b_3000.start.b&at=4200`
  */
 import { deeds, mostMessagesPerSecond, mostServers, type Act, type Deed } from '@jwp/simulator/play'
@@ -8,7 +8,7 @@ import { missingRules } from './missing-rules.js'
 import { usualScene, type Place } from './place.js'
 import { tour } from './tour.js'
 
-/** Longer than anybody watches; to get there takes a world some minutes. */
+/** The latest simulated time that a URL may name. Replaying this far already takes minutes. */
 const latestMs = 1_800_000
 const mostActs = 500
 const nameShape = /^[a-z0-9]{1,12}$/
@@ -33,7 +33,7 @@ export function addressOf({ scene, atMs, without, faults, step }: Place): string
   return `#${parts.toString()}`
 }
 
-/** @returns what could be read, and in `trouble` what could not, for people */
+/** @returns the valid part of the URL, and in `trouble` a message for each invalid part */
 export function placeAt(address: string): { readonly place: Place; readonly trouble: readonly string[] } {
   const parts = new URLSearchParams(address.replace(/^#/, ''))
   const trouble: string[] = []

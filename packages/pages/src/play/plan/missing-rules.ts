@@ -1,20 +1,20 @@
 /**
- * Servers that lack one rule: each is a file of its own, made from the code with that rule taken out, and fetched when
- * somebody asks for it. `missing-rules.json` has the change to the code, by the rule's name.
+ * The safety rules that the playground can disable. Each has its own worker bundle, fetched on demand and built with
+ * the patch of the same name in `missing-rules.json`.
  */
 import type { Act } from '@jwp/simulator/play'
 
 export interface MissingRule {
-  /** Name of its file, and in addresses. */
+  /** The rule's id, used in its bundle's file name and in URLs. */
   readonly name: string
-  /** The rule that they do not have. */
+  /** A description of the disabled rule. */
   readonly rule: string
-  /** What shows it, in words, and as it is done for those who want to watch. */
+  /** How to provoke the violation. `acts` does so automatically. */
   readonly hint: string
   readonly acts: readonly Act[]
-  /** Milliseconds of the world in one of ours: the lamp turns red after some seconds. */
+  /** Simulated milliseconds per real millisecond, chosen so that the violation appears within seconds. */
   readonly pace: number
-  /** What has happened when it is red, and why. */
+  /** The explanation shown once a guarantee is violated. */
   readonly seen: string
 }
 

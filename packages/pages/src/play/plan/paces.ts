@@ -1,4 +1,6 @@
-/** How fast the world goes, compared with ours. Messages need hundredths of a second: slowly, one sees them travel. */
+/**
+ * Simulation speeds relative to real time. Messages take hundredths of a second, and are visible only in slow motion.
+ */
 export const paces = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 10, 1 / 4, 1, 5, 20] as const
 
 export function paceWords(pace: number): string {
@@ -6,7 +8,7 @@ export function paceWords(pace: number): string {
   return pace < 1 ? `${Math.round(1 / pace)} × slower` : `${pace} × faster`
 }
 
-/** The place of the nearest one in the list. */
+/** The index of the closest speed in `paces`. */
 export function paceIndex(pace: number): number {
   const distances = paces.map((known) => Math.abs(Math.log(known / pace)))
   return distances.indexOf(Math.min(...distances))

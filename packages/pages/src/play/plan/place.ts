@@ -1,16 +1,16 @@
-/** A world to look at, and from where. */
+/** The simulation that the playground shows, with its start time and tour step. */
 import type { Scene } from '@jwp/simulator/play'
 import type { FaultMix } from '@jwp/simulator/world'
 
 export interface Place {
   readonly scene: Scene
-  /** Shown standing still at that moment; undefined: it runs from the beginning. */
+  /** The simulated time to pause at, or undefined to run from the start. */
   readonly atMs: number | undefined
-  /** Name of the rule that its servers do not have. */
+  /** Name of the safety rule that is disabled, if any. */
   readonly without: string | undefined
-  /** The world is one of `jwp sim`: its seed draws all of it, and what goes wrong. Absent: it is the scene. */
+  /** If set, this is a `jwp sim` run, generated entirely from the seed and this fault mix. */
   readonly faults?: FaultMix
-  /** Of the tour, from 1 on. */
+  /** The tour step, counted from 1, or undefined outside the tour. */
   readonly step: number | undefined
 }
 

@@ -1,7 +1,6 @@
 /**
- * Seven steps from "what is this?" to one's own experiment: each has a world of its own, one sentence, and one thing to do.
- * Where somebody stands is told by what was done to the world, whoever did it: the button of the tour, or a click on the
- * drawing.
+ * The playground's seven-step tour. Each step has its own simulation and tasks. Progress is derived from the recorded
+ * actions, so the tour's button and a click on the diagram count alike.
  */
 import type { Act, Deed, Picture } from '@jwp/simulator/play'
 import { usualScene, type Place } from './place.js'
@@ -11,9 +10,9 @@ export interface Task {
   readonly label: string
   readonly does: Deed
   readonly to: readonly string[]
-  /** How things stand after the task before it. The first task has the text of the step. */
+  /** The text shown before this task. The first task uses the step's text instead. */
   readonly before?: string
-  /** What one sees meanwhile. */
+  /** The text shown while the task takes effect. */
   readonly meanwhile: string
   readonly isDone: (picture: Picture) => boolean
 }
@@ -22,14 +21,14 @@ export interface TourStep {
   readonly title: string
   readonly text: string
   readonly tasks: readonly Task[]
-  /** What has happened, and why. */
+  /** The explanation shown once the step is complete. */
   readonly seen: string
   readonly pace: number
   readonly messagesPerSecond: number
   readonly without?: string
   /**
-   * The world stands still there until something is done. Without the rule it depends on the moment whether a promise
-   * breaks: one kill of the root in seven does no harm, and whoever waited for the red lamp waited for ever.
+   * The simulated time at which to pause until the user acts. With a rule disabled, a violation depends on timing: one
+   * root kill in seven is harmless, and the step would never complete.
    */
   readonly atMs?: number
 }
@@ -166,20 +165,20 @@ export const tour: readonly TourStep[] = [
   },
 ]
 
-/** The world in which a step begins. `step`: from 1 on. */
+/** The initial scenario of a tour step, counted from 1. */
 export function placeOfStep(step: number): Place {
   const { messagesPerSecond, without, atMs } = tour[step - 1]!
   return { scene: { ...usualScene, messagesPerSecond }, atMs, without, step }
 }
 
 export interface TourState {
-  /** The one to do, or under way; undefined: all are done. */
+  /** The next or current task, or undefined if all are done. */
   readonly task: Task | undefined
-  /** It was done, and its consequences are not all there. */
+  /** Whether the task's action was taken but has not had its full effect yet. */
   readonly isUnderWay: boolean
 }
 
-/** A task is done when its act is in the past and shows its effect, or when the next one was done. */
+/** A task is done once its action has taken effect, or once the next task's action was taken. */
 export function tourStateOf({ tasks }: TourStep, acts: readonly Act[], picture: Picture): TourState {
   const wasDone = (task: Task): boolean =>
     acts.some(

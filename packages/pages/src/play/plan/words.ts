@@ -1,4 +1,4 @@
-/** What is done and what is seen, in words: for the list of acts, and for those who do not see the drawing. */
+/** Text descriptions of actions, servers and clients, for the event list and for screen readers. */
 import type { Act, Picture, SeenClient, SeenServer } from '@jwp/simulator/play'
 
 export function actWords({ does, to: [one = '', other = ''] }: Pick<Act, 'does' | 'to'>): string {
@@ -65,7 +65,7 @@ export function clientWords({ name, server, isLoggedIn, isReading }: SeenClient)
   return `${name}, ${where}${isReading ? '' : ', not reading'}`
 }
 
-/** While the promise is kept, and when it is not. */
+/** Each lamp's label while its guarantee holds, and while it does not. */
 export const lampTitles = {
   lost: ['No loss', 'Message lost'],
   twice: ['No duplicates', 'Duplicate delivered'],
@@ -73,7 +73,7 @@ export const lampTitles = {
   root: ['One root', 'No single root'],
 } as const
 
-/** One tree: one root, and every other living server below a living one. */
+/** Whether there is exactly one root, and every other live server has a live parent. */
 export function isWhole({ servers }: Pick<Picture, 'servers'>): boolean {
   const alive = servers.filter(({ state }) => state !== 'dead')
   const names = new Set(alive.map(({ name }) => name))
@@ -83,6 +83,6 @@ export function isWhole({ servers }: Pick<Picture, 'servers'>): boolean {
   )
 }
 
-/** A lamp is red. */
+/** Whether any guarantee has been violated. */
 export const isBroken = ({ lamps }: Pick<Picture, 'lamps'>): boolean =>
   [lamps.lost, lamps.twice, lamps.order, lamps.root].some(({ state }) => state === 'broken')

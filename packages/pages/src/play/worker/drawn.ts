@@ -1,4 +1,4 @@
-/** The worker of worlds that `jwp sim` has drawn. It is fetched only when an address names one. */
+/** The worker that replays `jwp sim` runs. It is fetched only when the URL names one. */
 import { DrawnWorld } from '@jwp/simulator/world'
 import { browserPlatform } from './platform.js'
 import { serveWorlds } from './serve-worlds.js'

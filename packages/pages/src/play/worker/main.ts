@@ -1,4 +1,4 @@
-/** The worker of worlds that people break. */
+/** The worker for interactive simulations. */
 import { PlayWorld } from '@jwp/simulator/play'
 import { browserPlatform } from './platform.js'
 import { serveWorlds } from './serve-worlds.js'

@@ -1,32 +1,32 @@
-/** What the page and the world say to each other. The world runs in a worker, so that the page never waits for it. */
+/** Messages between the page and the simulation, which runs in a worker so that it never blocks the page. */
 import type { FaultMix } from '@jwp/simulator/world'
 import type { Act, CloseLook, Deed, Picture, Scene } from '@jwp/simulator/play'
 
 export type ToWorld =
-  /** From its beginning to that moment, as fast as it can. */
+  /** Starts a simulation, and fast-forwards it to `atMs`. */
   | {
       readonly say: 'open'
       readonly opening: number
       readonly scene: Scene
-      /** Of a drawn world, which takes only the seed from the scene. */
+      /** The fault mix of a `jwp sim` run, which uses only the scene's seed. */
       readonly faults?: FaultMix | undefined
       readonly atMs: number
     }
-  /** Milliseconds of the world in one of ours; 0: it stands still. */
+  /** Sets the simulated milliseconds per real millisecond. 0 pauses. */
   | { readonly say: 'pace'; readonly pace: number }
-  /** To the next moment at which something happens. */
+  /** Advances to the next event. */
   | { readonly say: 'step' }
   | { readonly say: 'act'; readonly does: Deed; readonly to: readonly string[] }
-  /** Undefined: nobody looks closer any more. */
+  /** Selects the server to report details of, or none if `name` is undefined. */
   | { readonly say: 'look'; readonly name: string | undefined }
 
 export interface FromWorld {
-  /** Of which `open`: pictures of the world before may still be on their way. */
+  /** Identifies the `open` request, because snapshots of the previous simulation may still be in flight. */
   readonly opening: number
   readonly picture: Picture
-  /** All that is done to it, past and planned. */
+  /** All of the simulation's actions, past and scheduled. */
   readonly acts: readonly Act[]
   readonly closer: CloseLook | undefined
-  /** It is on its way to the moment that was asked for. */
+  /** Whether the simulation is still fast-forwarding to the requested time. */
   readonly isCatchingUp: boolean
 }

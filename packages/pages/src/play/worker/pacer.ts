@@ -1,10 +1,10 @@
 /**
- * How far the world is to go in each slice of our time. What it did not reach is not made up for: a world that is too big
- * for its pace goes slower, and the page stays quick.
+ * Converts elapsed real time into simulated time. Lag is not made up, so an overloaded simulation slows down and the
+ * page stays responsive.
  */
 export class Pacer {
   #pace = 0
-  /** Parts of a millisecond that are left over. */
+  /** The fraction of a millisecond carried over to the next call. */
   #rest = 0
 
   get pace(): number {
@@ -16,7 +16,7 @@ export class Pacer {
     this.#rest = 0
   }
 
-  /** @returns whole milliseconds of the world */
+  /** @returns the whole simulated milliseconds that correspond to `forMs` of real time */
   due(forMs: number): number {
     const ms = this.#rest + forMs * this.#pace
     const whole = Math.floor(ms)

@@ -1,4 +1,4 @@
-/** What the cores borrow of a browser. */
+/** The platform functions that the cores need, implemented for browsers. */
 import type { Platform } from '@jwp/protocol'
 import { sha256Hex } from './sha256.js'
 

@@ -1,17 +1,17 @@
-/** The worker's loop: runs a world in short slices, and sends a picture after each. */
+/** The worker's loop: runs the simulation in short time slices, and posts a snapshot after each. */
 import type { WatchedWorld } from '@jwp/simulator/play'
 import type { FromWorld, ToWorld } from './messages.js'
 import { Pacer } from './pacer.js'
 
-/** One frame of a screen. */
+/** A slice lasts one display frame. */
 const sliceMs = 16
-/** Of a slice the world gets so much; a browser leaves a timer 4 ms at least. */
+/** Simulation budget per slice. Browsers delay a timer by at least 4 ms. */
 const workMs = 12
-/** Faster than real time nobody follows single messages: there are fewer pictures, and more of the world. */
+/** A larger budget above real-time speed, where throughput matters more than frequent snapshots. */
 const longWorkMs = 36
-/** The world goes on by so much before somebody looks at the watch. */
+/** Simulated time to advance between checks of the budget. */
 const strideMs = 4
-/** A step ends here if nothing happens. */
+/** A single step ends after this much simulated time, even without an event. */
 const longestStepMs = 200
 
 const page = self as unknown as {
@@ -29,7 +29,7 @@ let looksAt: string | undefined
 let lastSliceMs = performance.now()
 const pacer = new Pacer()
 
-/** @param make a world for what the page has asked for */
+/** @param make creates the simulation for an `open` request */
 export function serveWorlds(make: WorldMaker): void {
   makeWorld = make
   page.onmessage = ({ data }) => {
@@ -53,7 +53,7 @@ function hear(data: ToWorld): void {
       step()
       break
     case 'act':
-      // While it catches up, how far it has come depends on the machine: the act belongs to the moment asked for.
+      // Progress during a fast-forward depends on the machine, so schedule the action at the target time.
       world?.plan({ atMs: Math.max(world.atMs, catchUpToMs), does: data.does, to: data.to })
       break
     case 'look':

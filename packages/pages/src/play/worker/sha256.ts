@@ -1,12 +1,12 @@
 /**
- * SHA-256, for names and ids of an invented world: nothing is secret there, but a seed must tell the same story as in Node. A
- * library would be a sixtieth of the whole playground.
+ * A minimal SHA-256 for simulated names and ids. It protects no secrets, but a seed must give the same run as in Node.
+ * A library would add a sixtieth to the playground's size.
  */
 const primes = Array.from({ length: 312 }, (_, n) => n).filter(
   (n) => n > 1 && !Array.from({ length: n }, (_, k) => k).some((k) => k > 1 && n % k === 0),
 )
 
-/** The first 32 bits behind the point. */
+/** The first 32 bits of the fractional part. */
 const fraction = (root: number): number => ((root - Math.floor(root)) * 2 ** 32) | 0
 const roundWords = primes.map((prime) => fraction(Math.cbrt(prime)))
 const firstState = primes.slice(0, 8).map((prime) => fraction(Math.sqrt(prime)))
