@@ -1,4 +1,4 @@
-/** A loop that waits for an answer while more comes than there is room for: the answer stands behind all that. */
+/** A loop awaits a response that is queued behind more messages than the receive queue can hold. */
 import test from 'ava'
 import type { Connection } from '@jwp/client'
 import { addressOf, join, start } from './support/real-tree.js'
@@ -11,7 +11,7 @@ const texts = Array.from({ length: 5_000 }, (_, k) => k)
 
 for (const window of [undefined, 5])
   for (const [what, wait] of Object.entries(waits))
-    test(`a loop may wait for ${what} ${window === undefined ? '' : 'with a window '}and gets the rest then`, async (t) => {
+    test(`a loop with a full queue can await ${what} ${window === undefined ? '' : 'with a window '}and still gets all later messages`, async (t) => {
       const server = await start()
       t.teardown(() => server.kill())
       const servers = addressOf(server)

@@ -1,9 +1,9 @@
-/** Options that make no sense: words that name the option, from every public function, and nothing is done. */
+/** Every public function rejects an invalid option with a message that names it, and has no effect. */
 import test from 'ava'
 import { BadOption, connect, register } from '@jwp/client'
 import { ScriptedServer } from './support/scripted-server.js'
 
-/** As a program in JavaScript would call it. */
+/** Calls `connect` without type checking, as plain JavaScript would. */
 const connectWith = (...args: unknown[]): Promise<unknown> =>
   (connect as (...args: unknown[]) => Promise<unknown>)(...args)
 const registerWith = (...args: unknown[]): Promise<unknown> =>
@@ -56,7 +56,7 @@ const wrong: readonly (readonly [options: unknown, says: RegExp])[] = [
 ]
 
 for (const [options, says] of wrong) {
-  test(`connect(${options === undefined ? '' : JSON.stringify(options)})`, async (t) => {
+  test(`connect(${options === undefined ? '' : JSON.stringify(options)}) throws BadOption`, async (t) => {
     await t.throwsAsync(connectWith(options), { instanceOf: BadOption, message: says })
   })
 }
@@ -71,12 +71,12 @@ const wrongToRegister: readonly (readonly [options: unknown, says: RegExp])[] = 
 ]
 
 for (const [options, says] of wrongToRegister) {
-  test(`register(${options === undefined ? '' : JSON.stringify(options)})`, async (t) => {
+  test(`register(${options === undefined ? '' : JSON.stringify(options)}) throws BadOption`, async (t) => {
     await t.throwsAsync(registerWith(options), { instanceOf: BadOption, message: says })
   })
 }
 
-test('send and close name their bad options in the same way, and have done nothing', async (t) => {
+test('send and close reject an invalid option by name, and have no effect', async (t) => {
   const server = await ScriptedServer.start()
   t.teardown(() => server.stop())
   const connection = await connect({ servers: server.address })
@@ -100,7 +100,7 @@ test('send and close name their bad options in the same way, and have done nothi
   t.is(server.heardCommands('ACTIVITY_MESSAGE').length, 1)
 })
 
-test('one server alone need not be in a list', async (t) => {
+test('the servers option accepts a single address without an array', async (t) => {
   const server = await ScriptedServer.start()
   t.teardown(() => server.stop())
   const connection = await connect({ servers: `127.0.0.1:${server.address.port}` })

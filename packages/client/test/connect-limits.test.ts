@@ -5,7 +5,7 @@ import { CoreBench, dialledIn, linesIn, serverAt } from './support/core-bench.js
 
 const limits = { connectWithinMs: 1_000, connectAtMostMs: 4_000 }
 
-test('the limit of a server doubles with each attempt that ran out, up to the longest', (t) => {
+test("a server's connect timeout doubles after each timed-out attempt, up to the maximum", (t) => {
   const connectLimits = new ConnectLimits(limits)
   const waits = [1, 2, 3, 4].map(() => {
     const limitMs = connectLimits.of(serverAt(1))
@@ -16,7 +16,7 @@ test('the limit of a server doubles with each attempt that ran out, up to the lo
   t.is(connectLimits.of(serverAt(2)), 1_000, 'another server')
 })
 
-test('an answer tells how far away it is', (t) => {
+test("a server's response time sets its next connect timeout", (t) => {
   const connectLimits = new ConnectLimits(limits)
   connectLimits.answered(serverAt(1), 900)
   t.is(connectLimits.of(serverAt(1)), 1_800)
@@ -25,7 +25,7 @@ test('an answer tells how far away it is', (t) => {
   t.is(connectLimits.of(serverAt(1)), 1_000)
 })
 
-test('servers without end cost no memory without end, and what is told of one is kept till then', (t) => {
+test('connect timeouts are remembered for 256 servers, and cleared beyond that', (t) => {
   const connectLimits = new ConnectLimits(limits)
   for (let port = 1; port <= 256; port++) connectLimits.ranOut(serverAt(port))
   t.is(connectLimits.of(serverAt(1)), 2_000)
@@ -36,7 +36,7 @@ test('servers without end cost no memory without end, and what is told of one is
   )
 })
 
-/** From when the server is dialled until the client gives up, or is connected after `answersInMs`. */
+/** Simulates a dial that takes `answersInMs`. Returns 'connected', or the time after which the client gave up. */
 function dial(bench: CoreBench, answersInMs: number): number | 'connected' {
   const fromMs = bench.nowMs
   const limitMs = bench.core.nextDeadlineMs()! - fromMs
@@ -46,7 +46,7 @@ function dial(bench: CoreBench, answersInMs: number): number | 'connected' {
   return 'connected'
 }
 
-test('a client gets to a server to which a connection takes more than its first limit', (t) => {
+test('a client reaches a server that takes longer to connect than the initial timeout', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1)] })
   bench.give({ type: 'start' })
   t.deepEqual(dialledIn(bench.take()), [1])

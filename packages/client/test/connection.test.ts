@@ -1,4 +1,4 @@
-/** The connection that programs hold, against servers that do odd things on purpose. */
+/** Tests the public `Connection` against scripted servers, some of which misbehave. */
 import test, { type ExecutionContext } from 'ava'
 import { getEventListeners } from 'node:events'
 import { setImmediate as nextTurn } from 'node:timers/promises'
@@ -44,7 +44,7 @@ test('publishes, gets a receipt and its own broadcast', async (t) => {
   t.deepEqual(connection.server, { hostname: '127.0.0.1', port: server.address.port })
 })
 
-test('goes on at another server where it stopped', async (t) => {
+test('a connection resumes at its position on another server after a failover', async (t) => {
   const [first, second] = [await serve(t), await serve(t)]
   const connection = await join(t, [first, second])
   const numbers: number[] = []
@@ -86,14 +86,14 @@ test('a reader that is slow pauses the socket, and gets everything', async (t) =
   const connection = await join(t, [server], { maxBuffered: 16 })
   const iterator = connection[Symbol.asyncIterator]()
   const text = 'x'.repeat(10_000)
-  // Far more than sockets buffer: a client that went on reading would take it all.
+  // Far more than socket buffers hold, so the server blocks only if the client stops reading.
   const count = 5_000
   for (let n = 1; n <= count; n++) server.broadcast(server.connections[0]!, { n, text })
   await until(() => server.connections[0]!.blocked, 'the server to be blocked')
   for (let n = 1; n <= count; n++) t.is(((await iterator.next()).value as Broadcast).n, n)
 })
 
-test('a program that publishes and waits inside a slow loop is answered', async (t) => {
+test('a send that is awaited inside a slow loop is acknowledged', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server], { maxBuffered: 8 })
   const count = 200
@@ -132,7 +132,7 @@ test('a program that leaves a loop can publish as before, and begin another loop
   t.true(latest?.own)
 })
 
-test('a line that is longer by what the server adds to it is taken in', async (t) => {
+test("a line that exceeds the publish limit only by the server's added fields is delivered", async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   const broadcasts: Broadcast[] = []
@@ -157,7 +157,7 @@ for (const [what, activity] of Object.entries({
   'no object': [] as unknown as Record<string, unknown>,
   'what JSON makes a text of': new Date() as unknown as Record<string, unknown>,
 })) {
-  test(`an activity with ${what} is refused here and costs nothing`, async (t) => {
+  test(`an activity with ${what} is rejected locally, and the connection stays open`, async (t) => {
     const server = await serve(t)
     const connection = await join(t, [server])
     await t.throwsAsync(() => connection.send(activity), { instanceOf: NotPublished })
@@ -177,7 +177,7 @@ test('closing waits for messages, then logs out', async (t) => {
   await t.throwsAsync(() => connection.send({}), { instanceOf: NotPublished })
 })
 
-test('closing at once tells that a message may have been published', async (t) => {
+test('an immediate close rejects a pending send with MaybePublished', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   server.onLine = () => undefined
@@ -188,7 +188,7 @@ test('closing at once tells that a message may have been published', async (t) =
   await rejected
 })
 
-test('a refused login throws, in the words of the server', async (t) => {
+test("a refused login throws LoginFailed with the server's message", async (t) => {
   const server = await serve(t, (_line, connection) => {
     connection.writeCommand({ command: 'LOGIN_FAILED', info: 'wrong secret for aaron' })
     connection.close()
@@ -199,7 +199,7 @@ test('a refused login throws, in the words of the server', async (t) => {
   })
 })
 
-test('a name without a secret, and an address that is none, are told at once', async (t) => {
+test('a username without a password, or an invalid address, is rejected immediately', async (t) => {
   await t.throwsAsync(async () => connect({ servers: ['localhost:1'], username: 'aaron' }), {
     instanceOf: TypeError,
     message: /secret/,
@@ -208,7 +208,7 @@ test('a name without a secret, and an address that is none, are told at once', a
     await t.throwsAsync(async () => connect({ servers: [address] }), { instanceOf: TypeError })
 })
 
-test('a signal ends the attempt to connect, and the connection', async (t) => {
+test('an abort signal cancels a connection attempt, and closes an open connection', async (t) => {
   const silent = await serve(t, () => undefined)
   const giveUp = new AbortController()
   const attempt = connect({ servers: [silent.address], signal: giveUp.signal })
@@ -225,7 +225,7 @@ test('a signal ends the attempt to connect, and the connection', async (t) => {
   t.is(connection.server, undefined)
 })
 
-test('a signal that outlives its connections does not hold them', async (t) => {
+test('closing a connection removes its listener from the abort signal', async (t) => {
   const server = await serve(t)
   const { signal } = new AbortController()
   const connection = await join(t, [server], { signal })
@@ -250,7 +250,7 @@ test('a program that publishes from a listener keeps the order of its messages',
   )
 })
 
-test('a server that is no JWP server is left for one that is', async (t) => {
+test('the client skips a server that does not speak JWP', async (t) => {
   const wrongServer = await serve(t, (_line, connection) => {
     connection.write(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
   })
@@ -267,7 +267,7 @@ async function deadAddress(): Promise<{ host: string; port: number }> {
   return address
 }
 
-test('without a server that answers, connect gives up in words, and nothing was published', async (t) => {
+test('connect throws NotConnected with the reason if no server answers', async (t) => {
   const error = await t.throwsAsync(connect({ servers: [await deadAddress()], withinMs: 50 }), {
     instanceOf: NotConnected,
   })
@@ -277,7 +277,7 @@ test('without a server that answers, connect gives up in words, and nothing was 
   )
 })
 
-test('a message that is not acknowledged in time: taken back if it has not left, perhaps published if it has', async (t) => {
+test('a timed-out send is NotPublished if it was still queued, and MaybePublished if it was sent', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server], { limits: { windowSize: 1 } })
   server.onLine = () => undefined
@@ -290,7 +290,7 @@ test('a message that is not acknowledged in time: taken back if it has not left,
   t.true(second.status === 'rejected' && second.reason instanceof NotPublished)
   t.true(third.status === 'rejected' && third.reason instanceof NotPublished)
 
-  // What has left goes its way, what was taken back is not heard of, and its number is not missing.
+  // The sent message is still published. The cancelled one is not, and leaves no gap in the ids.
   server.onLine = answerWell
   server.dropConnections()
   t.like(await connection.send({ text: 'goes on' }), { id: 2 })
@@ -300,7 +300,7 @@ test('a message that is not acknowledged in time: taken back if it has not left,
   )
 })
 
-test('close waits for what was sent, but not for ever', async (t) => {
+test('close waits for pending sends only until its timeout', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server])
   server.onLine = () => undefined
@@ -310,7 +310,7 @@ test('close waits for what was sent, but not for ever', async (t) => {
   await failed
 })
 
-test('what waits for a reader is bounded in bytes, too', async (t) => {
+test('maxBufferedBytes bounds the queue of unread broadcasts', async (t) => {
   const server = await serve(t)
   const connection = await join(t, [server], { maxBufferedBytes: 100_000 })
   const iterator = connection[Symbol.asyncIterator]()

@@ -39,7 +39,7 @@ function joined() {
   })
   return {
     ...{ give, hear, logIn },
-    /** @param n of the first message */
+    /** @param n the sequence number of the first job's message */
     jobs: (id: number, first: number, count: number, n = 100 * id + first, lease = 'first') => [
       ...hear({ command: 'JOBS', id, first, count, attempt: 1, lease }),
       ...Array.from({ length: count }, (_, k) => hear(line(n + k))).flat(),

@@ -1,4 +1,4 @@
-/** What the README says of defaults is what holds. */
+/** Checks the defaults that the README documents. */
 import { readFile } from 'node:fs/promises'
 import test from 'ava'
 import { connectDefaults } from '@jwp/client'
@@ -9,7 +9,7 @@ const inWords = (value: unknown): string => {
   return value % 1_048_576 === 0 ? `${value / 1_048_576} MiB` : value.toLocaleString('en')
 }
 
-test('the table of options in the README tells the defaults', async (t) => {
+test("the README's table of options matches the defaults", async (t) => {
   const readme = await readFile(new URL('../../README.md', import.meta.url), 'utf8')
   const rows = readme
     .split('\n')
@@ -18,7 +18,7 @@ test('the table of options in the README tells the defaults', async (t) => {
   for (const [option, value] of Object.entries(connectDefaults)) {
     const row = rows.find(([, names]) => names?.split(', ').includes(option))
     const place = row?.[1]?.split(', ').indexOf(option) ?? -1
-    // A row of two options has their two defaults, or one of the first.
+    // A row with two options lists both defaults, or only the first option's.
     const told = row?.[2]?.split(/, (?=\D)|(?<=\d), /)[place]
     t.is(told, inWords(value), option)
   }

@@ -1,4 +1,4 @@
-/** A client that names its device says so at each login, and to no server that would take it for all of them. */
+/** A client sends its device name with each login, and avoids servers that do not support devices. */
 import test from 'ava'
 import { connect, register, type Connection } from '@jwp/client'
 import { startServer } from '@jwp/server'
@@ -25,7 +25,7 @@ test('each login names the device', (t) => {
   t.is(moveOn(bench, {})['device'], 'phone')
 })
 
-test('a server that does not know devices is left', (t) => {
+test('a client with a device name leaves a server that does not support devices', (t) => {
   const bench = new CoreBench(options)
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
@@ -35,7 +35,7 @@ test('a server that does not know devices is left', (t) => {
   t.like(event, { event: { event: 'offline', info: 'it does not support devices' } })
 })
 
-test('what one device has handled is still owed to the other', async (t) => {
+test("a message that one device has handled stays in the other device's backlog", async (t) => {
   const server = await startServer({
     listenPort: 0,
     clock: { host: '127.0.0.1', port: 1 },

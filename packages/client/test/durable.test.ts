@@ -10,7 +10,7 @@ const phone = { username: 'aaron', secret: 'horse', device: 'phone' }
 const subscribe = (bench: CoreBench, ...filters: string[]): void =>
   bench.give({ type: 'subscribe', filters, durable: true })
 
-test('what the device has already is not asked for, and what it has not is', (t) => {
+test('the client requests only the durable filters that the device does not have yet', (t) => {
   const bench = new CoreBench(phone)
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
@@ -25,7 +25,7 @@ test('what the device has already is not asked for, and what it has not is', (t)
   t.deepEqual(bench.takeAll('subscribed'), [{ type: 'subscribed', filters: ['d'] }])
 })
 
-test('what the log has not got is said again at the next server, beginnings and ends', (t) => {
+test('unconfirmed durable subscribes and unsubscribes are resent to the next server', (t) => {
   const bench = new CoreBench(phone)
   bench.logIn()
   subscribe(bench, 'a', 'b')
@@ -42,7 +42,7 @@ test('what the log has not got is said again at the next server, beginnings and 
   ])
 })
 
-test('a subscription that is not durable ends without taking from the device what it keeps', (t) => {
+test("ending a non-durable subscription keeps the device's durable filter", (t) => {
   const bench = new CoreBench(phone)
   bench.logIn({ durable: ['a'] })
   bench.give({ type: 'subscribe', filters: ['a', 'b'], subscription: 1 })
@@ -54,7 +54,7 @@ test('a subscription that is not durable ends without taking from the device wha
   t.deepEqual(linesIn(bench.take()), [{ command: 'UNSUBSCRIBE', filters: ['a'] }])
 })
 
-test('a reason is given for what the device does not get', (t) => {
+test("a denied durable filter is reported with the server's reason", (t) => {
   const bench = new CoreBench(phone)
   bench.logIn()
   subscribe(bench, 'a', 'b')
@@ -72,7 +72,7 @@ function texts(subscription: Subscription): string[] {
   return heard
 }
 
-test('the next program of a device has its rooms again, and what was said in them, once', async (t) => {
+test("a device's next run gets its durable filters back, and each missed message once", async (t) => {
   const server = await start()
   t.teardown(() => server.kill())
   const device = { servers: [addressOf(server)], ...phone }
@@ -109,7 +109,7 @@ test('the next program of a device has its rooms again, and what was said in the
   await Promise.all([third.close(), publisher.close()])
 })
 
-test('a loop that is left is gone on with by the next one', async (t) => {
+test('a second loop over a durable subscription continues where the first one stopped', async (t) => {
   const server = await start()
   t.teardown(() => server.kill())
   const servers = [addressOf(server)]
@@ -129,7 +129,7 @@ test('a loop that is left is gone on with by the next one', async (t) => {
   await Promise.all([connection.close(), publisher.close()])
 })
 
-test('who has no device is told so before anything happens', async (t) => {
+test('a durable subscription without a device throws BadOption', async (t) => {
   const server = await start()
   t.teardown(() => server.kill())
   const connection = await connect({ servers: [addressOf(server)] })

@@ -1,6 +1,6 @@
 /**
- * Whatever connections, servers and roots do: what was published is in the log once, every `publish` is answered
- * once, and everything in the log is delivered once, in each sender's order.
+ * Under any connection, server or root failure, each published message is logged once, each `publish` is answered once,
+ * and each logged message is delivered once, in its publisher's order.
  */
 import test from 'ava'
 import fc from 'fast-check'
@@ -103,7 +103,7 @@ for (const ackLevel of ['held', 'logged', 'everywhere'] satisfies AckLevel[]) {
   })
 }
 
-test('a session that the network has lost is replaced, and nothing of others is lost or doubled', (t) => {
+test("a session that the cluster has lost is replaced, and other publishers' messages are neither lost nor duplicated", (t) => {
   const run = fc.property(fc.array(step, { minLength: 30, maxLength: 200 }), (steps) => {
     const client = new ClientInModel(serverCount, 'logged', { keptAfterLogged: 1, windowSize: 5 })
     const counters = { others: 0 }
@@ -152,14 +152,14 @@ function check(client: ClientInModel, others: number): void {
 }
 
 function checkOthers(client: ClientInModel, others: number): void {
-  // What was in the log before this client came may come again, if its place changed since: the client never had it.
+  // A message logged before this client's first login may be delivered if its log position has changed since.
   const theirs = numbersOf(client, 'other')
   const first = theirs[0] ?? others + 1
   if (first > hadBefore(client) + 1) throw new Error(`the first message that came of the other is ${first}`)
   same(theirs, numbers(first, others), 'messages of the other publisher')
 }
 
-/** If all of them were in the log before this client came, it gets none. */
+/** The client gets none of the other publisher's messages if all were logged before its first login. */
 const hasOthers = (client: ClientInModel, others: number): boolean =>
   (numbersOf(client, 'other').at(-1) ?? hadBefore(client)) === others
 

@@ -1,4 +1,4 @@
-/** What comes between `connect` and the first reader waits for it: in a bounded memory, and not for ever. */
+/** Broadcasts that arrive between `connect` and the first reader are queued, within memory and time limits. */
 import test, { type ExecutionContext } from 'ava'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { connect, type Broadcast, type Connection, type ConnectOptions } from '@jwp/client'
@@ -20,10 +20,10 @@ async function begin(
 
 const numbersUpTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1)
 
-test('the first example: publishes, waits for the receipt, and reads its own message', async (t) => {
+test('a program that publishes, awaits the receipt and only then reads gets its own message', async (t) => {
   const { connection } = await begin(t)
   await connection.send({ text: 'hello' })
-  // Whatever else a program does before it reads.
+  // Stands in for other work that a program does before it reads.
   for (let turn = 0; turn < 50; turn++) await nextTurn()
   for await (const { activity } of connection) {
     t.is(activity['text'], 'hello')
@@ -31,7 +31,7 @@ test('the first example: publishes, waits for the receipt, and reads its own mes
   }
 })
 
-test('a listener that comes late is a first reader, too, and each message comes to it once and in order', async (t) => {
+test('a listener that is added late gets the queued broadcasts once and in order', async (t) => {
   const { server, connection } = await begin(t)
   for (const n of [1, 2, 3]) server.broadcast(server.connections[0]!, { n })
   await connection.send({ text: 'after the three' })
@@ -42,7 +42,7 @@ test('a listener that comes late is a first reader, too, and each message comes 
   t.deepEqual(heard, ['other 1', 'other 2', 'other 3', 'me 1', 'other 4'])
 })
 
-test('a listener that hears one leaves the others to the next reader', async (t) => {
+test('a `once` listener leaves the remaining queued broadcasts to the next reader', async (t) => {
   const { server, connection } = await begin(t)
   for (const n of [1, 2, 3]) server.broadcast(server.connections[0]!, { n })
   await connection.send({ text: 'after the three' })
@@ -54,7 +54,7 @@ test('a listener that hears one leaves the others to the next reader', async (t)
   }
 })
 
-test('with no room left the server waits for the first reader, which gets everything', async (t) => {
+test('a full queue applies backpressure until the first reader starts, and loses nothing', async (t) => {
   const { server, connection } = await begin(t, { maxBuffered: 16 })
   const text = 'x'.repeat(10_000)
   // Far more than sockets buffer.
@@ -66,7 +66,7 @@ test('with no room left the server waits for the first reader, which gets everyt
   t.deepEqual(heard, numbersUpTo(count))
 })
 
-test('a program that publishes before it reads is answered, however much waits, and gets everything afterwards', async (t) => {
+test('sends before the first read are acknowledged despite a full queue, and no broadcast is lost', async (t) => {
   const { server, connection } = await begin(t, { maxBuffered: 4 })
   for (let n = 1; n <= 100; n++) server.broadcast(server.connections[0]!, { n })
   for (let i = 0; i < 20; i++) await connection.send({ text: `before the loop ${i}` })
@@ -78,7 +78,7 @@ test('a program that publishes before it reads is answered, however much waits, 
   t.deepEqual(heard, numbersUpTo(100))
 })
 
-test('what was kept for a user who was away waits for the first reader', async (t) => {
+test("a returning user's backlog is kept for the first reader", async (t) => {
   const server = await ScriptedServer.start((line, connection, server) => {
     answerWell(line, connection, server)
     if (line['command'] === 'LOGIN') for (const n of [1, 2, 3]) server.broadcast(connection, { n })
@@ -92,7 +92,7 @@ test('what was kept for a user who was away waits for the first reader', async (
   t.deepEqual(heard, [1, 2, 3])
 })
 
-test('a first reader is told once exactly what was dropped before it came', (t) => {
+test('the first reader is told once which broadcasts were dropped before it started', (t) => {
   const unread = new Unread()
   t.true(unread.isAwaited)
   unread.giveUp()
@@ -102,7 +102,7 @@ test('a first reader is told once exactly what was dropped before it came', (t) 
   t.is(unread.readerCame(), undefined, 'what comes between two loops does not count as missed')
 })
 
-test('the wait for a first reader ends once, and not after one has come', async (t) => {
+test('the first-reader timeout fires only if no reader has started', async (t) => {
   const awaited = new Unread()
   const come = new Unread()
   come.begin(1, () => t.fail('it had come'))
@@ -113,7 +113,7 @@ test('the wait for a first reader ends once, and not after one has come', async 
   t.false(come.isWaitOver)
 })
 
-test('what is dropped gives its room back', (t) => {
+test("dropping queued items frees the queue's capacity", (t) => {
   const pauses: boolean[] = []
   const queue = new BroadcastQueue<number>(
     { maxWaiting: 2, maxBytes: 100 },

@@ -1,4 +1,4 @@
-/** What a client's core does when the network has forgotten: broadcasts that it never saw, or its own messages. */
+/** How the client's core behaves when the cluster no longer has broadcasts that it missed, or its own messages. */
 import { asEpoch, asPublisherId } from '@jwp/protocol'
 import test from 'ava'
 import {
@@ -13,7 +13,7 @@ import {
 
 const logins = (bench: CoreBench) => linesIn(bench.take()).filter(({ command }) => command === 'LOGIN')
 
-test('after a gap it knows where in the log it is, and shows that to the next server', (t) => {
+test('after a gap, the client sends the correct lineage to the next server', (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   // Two whole terms lie in the gap: only the server can know where they ended.
@@ -33,7 +33,7 @@ test('after a gap it knows where in the log it is, and shows that to the next se
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, [...lineage.slice(0, 3), ['4.d#1', 91]])
 })
 
-test('a server that dies right after it has told of a gap has told enough', (t) => {
+test('GAP alone gives the client its lineage, even if the server dies right after it', (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   const lineage = [
@@ -47,7 +47,7 @@ test('a server that dies right after it has told of a gap has told enough', (t) 
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, lineage)
 })
 
-test('a gap that leads back is a cut: of the new log it confirms what is handled, no less and no more', (t) => {
+test('a gap that moves backwards is a truncation, after which the client confirms exactly what it has handled', (t) => {
   const bench = new CoreBench({ limits: { confirmEvery: 1 } })
   bench.logIn({ at: 50, lineage: [['1.a#1', 50]] })
   bench.say(broadcastLine({ epoch: '1.a#1', index: 51, n: 1 }))
@@ -75,7 +75,7 @@ function benchWithForgottenMessages(): { bench: CoreBench; open: number } {
   return { bench, open }
 }
 
-/** Servers that have nothing of this session let it in, one after the other, until it is given up. */
+/** Logs in at servers that have none of the session's messages until the client abandons the session. */
 function beRefusedUntilRenewal(bench: CoreBench) {
   const failures: (readonly [ticket: number, mayHaveHappened: boolean])[] = []
   for (let attempt = 0; attempt < 100; attempt++) {
@@ -113,14 +113,14 @@ test('one server that lags is no reason to give up a session', (t) => {
   )
 })
 
-test('when all servers lack what is no longer kept, a new session goes on where the old one was', (t) => {
+test('if all servers lack messages that the client no longer stores, a new session resumes at the old log position', (t) => {
   const { bench, open } = benchWithForgottenMessages()
   const unsent = bench.publish({ text: 'never sent' })
   const { login: renewing, failures } = beRefusedUntilRenewal(bench)
   t.is(renewing['command'], 'LOGIN')
   t.deepEqual(failures, [[open, true]], 'what was sent may have happened, what was not is kept')
 
-  // The new session begins at the end of the log: without coming back, what lies between would be missed.
+  // A new session starts at the end of the log, so the client must reconnect and resume to miss nothing.
   bench.say(
     welcomeLine({ session: 'cd'.repeat(16), publisher: 'me again', at: 40, lineage: [['1.root#1', 40]] }),
   )
@@ -151,7 +151,7 @@ test('when all servers lack what is no longer kept, a new session goes on where 
   )
 })
 
-test('an activity that cannot be taken is missed once, and counts as seen', (t) => {
+test('an unreadable activity is reported once as missed, and counts as seen', (t) => {
   const place = (index: number) => ({
     epoch: asEpoch('1.a#1'),
     index,
@@ -181,7 +181,7 @@ test('an activity that cannot be taken is missed once, and counts as seen', (t) 
   }
 })
 
-test('a line without a place that cannot be read is left, and its server with it', (t) => {
+test('an unreadable line without a log position makes the client leave the server', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.take()

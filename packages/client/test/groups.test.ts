@@ -170,7 +170,7 @@ test('bad arguments and refusals are clear errors, and the connection goes on', 
   await t.notThrowsAsync(producer.send({}))
 })
 
-test('a server without groups is named as the problem', async (t) => {
+test('consume fails with a clear error if the server does not support groups', async (t) => {
   const server = await ScriptedServer.start()
   t.teardown(() => server.stop())
   const connection = await join(t, { servers: [server.address] })

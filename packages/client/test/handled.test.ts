@@ -1,4 +1,4 @@
-/** What a client confirms: what its program has handled, now and then, and never more. */
+/** A client periodically confirms what its program has handled, and never more. */
 import test from 'ava'
 import fc from 'fast-check'
 import { broadcastLine, CoreBench, dialledIn, linesIn, welcomeLine } from './support/core-bench.js'
@@ -20,7 +20,7 @@ const hear = (bench: CoreBench, ...indexes: number[]): void => {
   for (const index of indexes) bench.say(broadcastLine({ index, n: index }))
 }
 
-test('what waits in our queue is not confirmed, and what is handled is, half a second later', (t) => {
+test('queued messages are not confirmed, and handled ones are after half a second', (t) => {
   const bench = named()
   hear(bench, 5, 6, 7)
   bench.advance(900)
@@ -34,18 +34,18 @@ test('what waits in our queue is not confirmed, and what is handled is, half a s
   t.deepEqual(confirmed(bench), [], 'once')
 })
 
-test('when everything is handled, what was no broadcast is, too', (t) => {
+test('once all broadcasts are handled, the confirmation also covers entries that were not delivered', (t) => {
   const bench = named()
   hear(bench, 5)
   bench.give({ type: 'handled', epoch, index: 5 })
   bench.say({ command: 'EPOCH', epoch: '2.b#1', index: 6 })
-  // A repetition after a cut: it is not handed out again, and must not come to our successor.
+  // A duplicate after a truncation. It is not delivered again, and the next run must not get it either.
   bench.say(broadcastLine({ epoch: '2.b#1', index: 7, n: 5 }))
   bench.advance(500)
   t.deepEqual(confirmed(bench), [7])
 })
 
-test('many are confirmed sooner, and anonymous clients never wait for a time', (t) => {
+test('reaching confirmEvery confirms immediately, and anonymous clients have no confirmation timer', (t) => {
   const bench = named({ confirmEvery: 3 })
   hear(bench, 5, 6, 7, 8)
   bench.give({ type: 'handled', epoch, index: 7 })
@@ -62,7 +62,7 @@ test('many are confirmed sooner, and anonymous clients never wait for a time', (
   t.deepEqual(confirmed(anonymous), [3])
 })
 
-test('a client that ends in order confirms first what it has handled', (t) => {
+test('a graceful close confirms the handled messages before LOGOUT', (t) => {
   const bench = named()
   hear(bench, 5, 6)
   bench.give({ type: 'handled', epoch, index: 5 })
@@ -77,7 +77,7 @@ test('a client that ends in order confirms first what it has handled', (t) => {
   )
 })
 
-test('after a change of servers it says at once what it has handled, which is less than what it has seen', (t) => {
+test('after a failover, the client immediately confirms its handled position, which is behind its received one', (t) => {
   const bench = named()
   hear(bench, 5, 6, 7)
   bench.give({ type: 'handled', epoch, index: 6 })
@@ -92,7 +92,7 @@ test('after a change of servers it says at once what it has handled, which is le
   t.deepEqual(confirmed(bench), [7])
 })
 
-test('what was cut after it came confirms nothing of what came instead', (t) => {
+test('handling a truncated message does not confirm the entry that replaced it', (t) => {
   const bench = named()
   hear(bench, 5, 6, 7)
   bench.say({ command: 'EPOCH', epoch: '2.b#1', index: 6 })
@@ -105,7 +105,7 @@ test('what was cut after it came confirms nothing of what came instead', (t) => 
   t.deepEqual(confirmed(bench), [7])
 })
 
-test('nothing unhandled is ever confirmed, and everything handled is in the end', (t) => {
+test('unhandled messages are never confirmed, and all handled ones eventually are', (t) => {
   const step = fc.oneof(
     fc.constant('hear' as const),
     fc.constant('handle' as const),
@@ -145,7 +145,7 @@ test('nothing unhandled is ever confirmed, and everything handled is in the end'
   )
 })
 
-test('what was to be confirmed and is cut leaves no deadline behind', (t) => {
+test('truncating the unconfirmed entries clears the confirmation deadline', (t) => {
   const bench = named()
   hear(bench, 5)
   bench.give({ type: 'handled', epoch, index: 5 })
@@ -165,7 +165,7 @@ for (const line of [
   { command: 'PRESENCE', username: 'ben', online: true, timestamp: 1, epoch, index: 6 },
   { command: 'EPOCH', epoch: '2.b#1', index: 6 },
 ])
-  test(`the place of ${line.command} is confirmed half a second later, also if nothing follows`, (t) => {
+  test(`the log position of ${line.command} is confirmed after half a second, even if nothing follows`, (t) => {
     const bench = new CoreBench({ username: 'aaron', secret: 'x', presence: true })
     bench.logIn({ lineage: [[epoch, 4]], at: 4 })
     bench.say(line)

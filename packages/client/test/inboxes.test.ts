@@ -1,4 +1,4 @@
-/** What is for one reader alone, and questions that get an answer. */
+/** Direct messages to a user's inbox, and request-reply. */
 import test, { type ExecutionContext } from 'ava'
 import {
   BadOption,
@@ -28,7 +28,7 @@ async function twoServers(t: ExecutionContext): Promise<[string, string]> {
   return servers.map(addressOf) as [string, string]
 }
 
-test.serial('a direct message reaches its user, at each of the programs, and nobody else', async (t) => {
+test.serial("a direct message reaches all of its user's connections and no other user", async (t) => {
   const [home, other] = await twoServers(t)
   const join = async (username: string, servers: string): Promise<Connection> => {
     await register({ servers, username, secret: 'horse' }).catch(() => undefined)
@@ -54,7 +54,7 @@ test.serial('a direct message reaches its user, at each of the programs, and nob
   await Promise.all([ann.close(), phone.close(), bob.close()])
 })
 
-test.serial('a request gets its own answer, over the death of a server', async (t) => {
+test.serial('each request gets its own reply across a server crash', async (t) => {
   const servers = await startTree(3)
   t.teardown(() => {
     for (const server of servers) server.kill()
@@ -82,7 +82,7 @@ test.serial('a request gets its own answer, over the death of a server', async (
   await asker.close()
 })
 
-test.serial('a request that nobody answers says so, and whether it was published', async (t) => {
+test.serial('an unanswered request fails with an error that says whether it was published', async (t) => {
   const [home] = await twoServers(t)
   const asker = await connect({ servers: home })
   await t.throwsAsync(asker.request('nobody', {}, { withinMs: 2_000 }), {
@@ -93,14 +93,14 @@ test.serial('a request that nobody answers says so, and whether it was published
   await t.throwsAsync(asker.request('a', {}, { withinMs: -1 }), { instanceOf: BadOption })
   await t.throwsAsync(asker.respond({ publisher: 'root#1', n: 1 }, {}), { instanceOf: BadOption })
   const open = asker.request('nobody', {}, { withinMs: Infinity })
-  // By then the request is on its way as well.
+  // Once this send is acknowledged, the request has been sent too.
   await asker.send({})
   await asker.close()
   await t.throwsAsync(open, { instanceOf: NotAnswered, message: /the connection was closed/ })
   await t.throwsAsync(asker.request('nobody', {}, { withinMs: 50 }), { instanceOf: NotPublished })
 })
 
-test.serial('a request that surely reaches nobody says that it was not published', async (t) => {
+test.serial('a request that was certainly not published rejects with NotPublished', async (t) => {
   const closed = await start(undefined, { access: 'closed' })
   const open = await start()
   t.teardown(() => closed.kill())

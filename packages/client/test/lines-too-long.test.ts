@@ -1,4 +1,4 @@
-/** A line that no client takes, as an older server may still keep one: passed once, on the same connection. */
+/** An older server may store a line that is too long for clients. The client skips it once, without reconnecting. */
 import { connect } from '@jwp/client'
 import test from 'ava'
 import { until } from '@jwp/transport'
@@ -19,7 +19,7 @@ test('a line of 4.4 MB is one gap, and what follows it arrives', async (t) => {
   const other = (index: number) => broadcastLine({ index, publisher: 'other', n: index })
   line!.writeCommand({ ...other(1), activity: { text: 'before' } })
   line!.writeCommand({ ...other(2), activity: long })
-  // Not too long, and no JSON.
+  // Within the length limit, but invalid JSON.
   line!.write(Buffer.from(`${JSON.stringify(other(3)).replace('"activity":{', '"activity":{oh no,')}\n`))
   line!.writeCommand({ ...other(4), activity: { text: 'after' } })
   await until(() => got.length === 2 || losses.length > 0, 'what follows')

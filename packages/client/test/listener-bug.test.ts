@@ -5,22 +5,25 @@ import { until } from '@jwp/transport'
 import { addressOf, notes, start } from './support/real-tree.js'
 import { ScriptedServer } from './support/scripted-server.js'
 
-test.serial('what a listener throws is the program to hear of, and disturbs nothing else', async (t) => {
-  const server = await ScriptedServer.start()
-  t.teardown(() => server.stop())
-  const connection = await connect({ servers: [server.address] })
-  const unexpected = new Promise<unknown>((resolve) => {
-    process.setUncaughtExceptionCaptureCallback(resolve)
-  })
-  connection.once('broadcast', () => {
-    throw new Error('a bug in the listener')
-  })
-  t.like(await connection.send({ text: 'one' }), { id: 1 })
-  t.like(await unexpected, { message: 'a bug in the listener' })
-  process.setUncaughtExceptionCaptureCallback(null)
-  t.like(await connection.send({ text: 'two' }), { id: 2 })
-  await connection.close()
-})
+test.serial(
+  "a listener's exception surfaces as an uncaught exception, and the connection keeps working",
+  async (t) => {
+    const server = await ScriptedServer.start()
+    t.teardown(() => server.stop())
+    const connection = await connect({ servers: [server.address] })
+    const unexpected = new Promise<unknown>((resolve) => {
+      process.setUncaughtExceptionCaptureCallback(resolve)
+    })
+    connection.once('broadcast', () => {
+      throw new Error('a bug in the listener')
+    })
+    t.like(await connection.send({ text: 'one' }), { id: 1 })
+    t.like(await unexpected, { message: 'a bug in the listener' })
+    process.setUncaughtExceptionCaptureCallback(null)
+    t.like(await connection.send({ text: 'two' }), { id: 2 })
+    await connection.close()
+  },
+)
 
 test.serial('listeners that throw stop neither loops nor close', async (t) => {
   const server = await start()

@@ -1,4 +1,4 @@
-/** How a client logs in, and with what of the session before. */
+/** How a client logs in, and what it sends to resume a session. */
 import test from 'ava'
 import {
   broadcastLine,
@@ -10,7 +10,7 @@ import {
   welcomeLine,
 } from './support/core-bench.js'
 
-test('the first login asks for the features and shows no session', (t) => {
+test("the first login requests the client's features and names no session", (t) => {
   const bench = new CoreBench({ username: 'aaron', secret: 'horse', ackLevel: 'held' })
   bench.give({ type: 'start' })
   t.deepEqual(dialledIn(bench.take()), [1])
@@ -44,7 +44,7 @@ test('the first login asks for the features and shows no session', (t) => {
   ])
 })
 
-test('the next login shows the session and what was seen, hidden entries included', (t) => {
+test('a later login sends the session and the received lineage, including hidden entries', (t) => {
   const bench = new CoreBench()
   bench.logIn({ at: 3, lineage: [['1.a#1', 3]] })
   bench.say(broadcastLine({ epoch: '1.a#1', index: 5, n: 1 }))
@@ -61,7 +61,7 @@ test('the next login shows the session and what was seen, hidden entries include
   })
 })
 
-test('an EPOCH below what was seen takes it back', (t) => {
+test("an EPOCH below the client's position truncates its lineage", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (let n = 1; n <= 5; n++) bench.say(broadcastLine({ epoch: '1.a#1', index: n, n }))
@@ -74,7 +74,7 @@ test('an EPOCH below what was seen takes it back', (t) => {
   ])
 })
 
-test('an EPOCH of the term before takes back all of the term after it', (t) => {
+test('an EPOCH of the previous term removes the whole later term from the lineage', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (const index of [1, 2, 3]) bench.say(broadcastLine({ epoch: '1.a#1', index, n: index }))
@@ -85,7 +85,7 @@ test('an EPOCH of the term before takes back all of the term after it', (t) => {
   t.deepEqual((login['resume'] as { lineage: unknown }).lineage, [['1.a#1', 2]])
 })
 
-test('a new session goes on where the old one was, even at the beginning of the log', (t) => {
+test("a new session resumes at the old one's position, even at the start of the log", (t) => {
   const bench = new CoreBench({ limits: { keptAfterLogged: 0 } })
   bench.logIn()
   for (let i = 0; i < 3; i++) bench.publish({ i })
@@ -105,7 +105,7 @@ test('a new session goes on where the old one was, even at the beginning of the 
   t.like(nextLogin(), { resume: { publisher: 'me again', lineage: [] } })
 })
 
-test('a refused login ends the client with the words of the server', (t) => {
+test("a refused login stops the client with the server's message", (t) => {
   const bench = new CoreBench({ username: 'aaron', secret: 'wrong' })
   const ticket = bench.publish({})
   bench.give({ type: 'start' })
@@ -123,7 +123,7 @@ test('a refused login ends the client with the words of the server', (t) => {
   t.is(bench.core.nextDeadlineMs(), undefined)
 })
 
-test('the code of a refusal decides, whatever its text says', (t) => {
+test("a refusal's code takes precedence over its text", (t) => {
   const stopsAfter = (code: string, info: string): unknown[] => {
     const bench = new CoreBench()
     bench.give({ type: 'start' })
@@ -144,7 +144,7 @@ test('an undecided login is tried again', (t) => {
   t.deepEqual(dialledIn(bench.take()), [2])
 })
 
-test('a server that speaks no version that we know, or names none, is no server for us: the end, in words', (t) => {
+test("the client stops with an explanation if the server's protocol version is unsupported or missing", (t) => {
   for (const [version, words] of [
     [undefined, 'the server the unversioned protocol of JWP release fe26327'],
     [2, 'the server version 2'],

@@ -1,4 +1,4 @@
-/** Where a client goes when its server is gone, sends it away, falls silent or makes no sense. */
+/** Which server a client tries next after a disconnect, a redirect, a timeout or a protocol error. */
 import test from 'ava'
 import {
   CoreBench,
@@ -11,7 +11,7 @@ import {
   welcomeLine,
 } from './support/core-bench.js'
 
-test('after a lost connection the next server is the nearest that the last one named, at once', (t) => {
+test('after a lost connection, the client immediately dials the nearest server that the last one listed', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'disconnected' })
@@ -22,7 +22,7 @@ test('after a lost connection the next server is the nearest that the last one n
   t.deepEqual(dialledIn(bench.take()), [2], 'then the seeds; the lost server is the last of the round')
 })
 
-test('a server that was learned of, and names only others, is tried again when those are gone', (t) => {
+test('a discovered server that lists only other servers is retried when those fail', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1)] })
   bench.logIn({ servers: [serverAt(11)] })
   bench.give({ type: 'disconnected' })
@@ -39,7 +39,7 @@ test('a server that was learned of, and names only others, is tried again when t
   t.deepEqual([...new Set(tried)].sort(), [1, 11, 12])
 })
 
-test('when all have failed there is a pause, and it grows', (t) => {
+test('the backoff grows with each round in which all servers fail', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1)] })
   bench.give({ type: 'start' })
   const pauses: number[] = []
@@ -101,7 +101,7 @@ test('servers that redirect to each other are not followed for ever', (t) => {
   t.true(dials <= 25, `${dials} attempts within 300 ms`)
 })
 
-test('a redirect is followed with the session, its port a number or a string', (t) => {
+test('a redirect resumes the session, and accepts a port given as a string', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say({ command: 'REDIRECT', hostname: 'jwp.test', port: '77' })
@@ -122,7 +122,7 @@ test('the end of the connection that brought a redirect does not abandon the nex
   t.like(lines(bench)[0], { command: 'LOGIN' })
 })
 
-test('a server that gets nothing into the log is left, and the messages go to the next', (t) => {
+test('the client leaves a server that commits nothing, and resends its messages to the next', (t) => {
   const bench = new CoreBench({ limits: { ackWaitMs: 5_000, pingEveryMs: 1_000 } })
   bench.logIn()
   bench.publish({})
@@ -139,7 +139,7 @@ test('a server that gets nothing into the log is left, and the messages go to th
   t.deepEqual(ids(bench), [1])
 })
 
-test('a silent server is asked, then left', (t) => {
+test('the client pings a silent server, and leaves it if there is no answer', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.advance(1_000)
@@ -166,12 +166,12 @@ test('on a high-latency link a PING is given four round trips', (t) => {
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
 
-test('a client that slept gives up no server', (t) => {
+test('a client whose process was suspended does not time out its server', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({})
   bench.take()
-  // The lid was closed: one late tick, with the server's answers still in the socket.
+  // As after a laptop's sleep: one late tick, with the server's answers still in the socket.
   bench.nowMs += 3_600_000
   bench.give({ type: 'tick' })
   t.false(bench.take().some(({ type }) => type === 'disconnect'))
@@ -188,7 +188,7 @@ for (const [what, line] of Object.entries({
   'a broadcast without a log index': { command: 'ACTIVITY_BROADCAST', activity: {} },
   'a redirect without a valid address': { command: 'REDIRECT', hostname: 'jwp.test', port: 70_000 },
 })) {
-  test(`a server that says ${what} is left for another`, (t) => {
+  test(`the client fails over when the server sends ${what}`, (t) => {
     const bench = new CoreBench()
     bench.logIn()
     bench.give({ type: 'command', value: line })
@@ -199,14 +199,14 @@ for (const [what, line] of Object.entries({
   })
 }
 
-test('commands of newer servers are passed over', (t) => {
+test('the client ignores commands that it does not expect, as from a newer server', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say({ command: 'PRESENCE', username: 'aaron', online: true })
   t.deepEqual(bench.take(), [])
 })
 
-test('a redirect to a server that is dead by now: on to the others at once', (t) => {
+test('after a redirect to a dead server, the client tries the others without a backoff', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1), serverAt(2)] })
   bench.logIn()
   bench.advance(2_000)
@@ -220,7 +220,7 @@ test('a redirect to a server that is dead by now: on to the others at once', (t)
   t.like(lines(bench)[0], { command: 'LOGIN', resume: { publisher: 'me' } })
 })
 
-test('a redirect, at login or later, is no loss of a server; a target that is not there is one', (t) => {
+test('a redirect is not reported as going offline, but an unreachable redirect target is', (t) => {
   const bench = new CoreBench()
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
@@ -237,7 +237,7 @@ test('a redirect, at login or later, is no loss of a server; a target that is no
   )
 })
 
-test('the server that asks whether we are there is answered; while we do not read, we say so by ourselves', (t) => {
+test("the client answers the server's PING, and sends its own while reading is paused", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say({ command: 'PING', nonce: 7 })
@@ -249,7 +249,7 @@ test('the server that asks whether we are there is answered; while we do not rea
   t.deepEqual(said[0], { command: 'PING' })
 })
 
-test('when the way to the servers may be open again, a pause is over', (t) => {
+test('a hint that the network is back ends the reconnect backoff', (t) => {
   const bench = new CoreBench({ seeds: [serverAt(1)] })
   bench.give({ type: 'start' })
   for (let round = 0; round < 8; round++) {
@@ -264,7 +264,7 @@ test('when the way to the servers may be open again, a pause is over', (t) => {
   t.deepEqual(bench.take(), [], 'it is dialling already')
 })
 
-test('a client that is online asks its server then, once', (t) => {
+test('a hint that the network is back makes an online client ping its server once', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.take()
@@ -274,7 +274,7 @@ test('a client that is online asks its server then, once', (t) => {
   t.deepEqual(bench.take(), [])
 })
 
-test('pauses are short again after ten seconds online, not before', (t) => {
+test('the reconnect backoff resets after ten seconds online, and not earlier', (t) => {
   for (const [onlineMs, isShort] of [
     [2_000, false],
     [10_000, true],

@@ -1,4 +1,4 @@
-/** Which users are online, as a client is told: each change once, whichever server says so. */
+/** The client reports each presence change once, whichever server sends it. */
 import test from 'ava'
 import { CoreBench, eventsIn, linesIn, welcomeLine } from './support/core-bench.js'
 
@@ -16,7 +16,7 @@ const news = (bench: CoreBench): unknown[] =>
     event.event === 'presence' ? [[event.username, event.online, event.timestamp]] : [],
   )
 
-test('it is asked for only when it is wanted', (t) => {
+test('LOGIN requests the presence feature only if the option is set', (t) => {
   for (const wanted of [true, false]) {
     const bench = new CoreBench({ presence: wanted })
     bench.give({ type: 'start' })
@@ -26,7 +26,7 @@ test('it is asked for only when it is wanted', (t) => {
   }
 })
 
-test('a list is where it begins, and changes are told once', (t) => {
+test("the online users start from the login's list, and each change is reported once", (t) => {
   const bench = new CoreBench({ presence: true })
   bench.logIn({ online: ['ann', 'bob'] })
   t.deepEqual([...bench.core.online], ['ann', 'bob'])
@@ -37,7 +37,7 @@ test('a list is where it begins, and changes are told once', (t) => {
     ['ann', false, 8192],
   ])
   t.deepEqual([...bench.core.online], ['bob', 'cid'])
-  // Its place counts as seen: the next server need not go back to before it.
+  // A presence event advances the log position, so the next server need not resend it.
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'connected' })
   const [login] = linesIn(bench.take())
@@ -52,7 +52,7 @@ test('a list is where it begins, and changes are told once', (t) => {
   t.deepEqual(news(bench), [], 'known already')
 })
 
-test('a list that is cut says nothing of those who are not on it, and memory has a bound', (t) => {
+test('a truncated list does not mark unlisted users offline, and at most 4,096 names are stored', (t) => {
   const bench = new CoreBench({ presence: true })
   bench.logIn({ online: ['ann'] })
   bench.say({ command: 'ONLINE', online: ['bob'], onlineMore: true })
@@ -64,7 +64,7 @@ test('a list that is cut says nothing of those who are not on it, and memory has
   t.is(bench.core.online.size, 4_096)
 })
 
-test('a line that is no presence is left with its server', (t) => {
+test('a malformed PRESENCE makes the client leave the server', (t) => {
   for (const line of [{ username: 7 }, { online: 'yes' }, { index: 0 }, { epoch: 'x' }, { timestamp: -1 }]) {
     const bench = new CoreBench({ presence: true })
     bench.logIn({ online: [] })
@@ -73,7 +73,7 @@ test('a line that is no presence is left with its server', (t) => {
   }
 })
 
-test('what was kept for us too shortly is a gap', (t) => {
+test('an expired backlog is reported as a gap at login', (t) => {
   const bench = new CoreBench({ username: 'ann', secret: 'x' })
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })

@@ -1,4 +1,4 @@
-/** Requests without measure, and answers that nobody has asked for: who has nothing to do with it does not notice. */
+/** Floods of requests and unsolicited replies do not affect uninvolved clients. */
 import test from 'ava'
 import { BadOption, connect, type Broadcast, type Connection } from '@jwp/client'
 import { answerTopicOf } from '@jwp/protocol'
@@ -18,48 +18,56 @@ async function echo(connection: Connection, topic: string, seen: Broadcast[] = [
   await requests.ready
 }
 
-test.serial('10,000 requests at once get their own answers, whoever else answers or asks', async (t) => {
-  const servers = await startTree(2)
-  t.teardown(() => {
-    for (const server of servers) server.kill()
-  })
-  const [home, other] = servers.map(addressOf) as [string, string]
-  const [asker, neighbour] = [await connect({ servers: home }), await connect({ servers: home })]
-  const [echoes, stranger] = [await connect({ servers: other }), await connect({ servers: other })]
-  const seen: Broadcast[] = []
-  await echo(echoes, 'echo', seen)
-  const heard = notes(neighbour)
+test.serial(
+  '10,000 concurrent requests get their own replies, despite unanswered requests and unsolicited replies',
+  async (t) => {
+    const servers = await startTree(2)
+    t.teardown(() => {
+      for (const server of servers) server.kill()
+    })
+    const [home, other] = servers.map(addressOf) as [string, string]
+    const [asker, neighbour] = [await connect({ servers: home }), await connect({ servers: home })]
+    const [echoes, stranger] = [await connect({ servers: other }), await connect({ servers: other })]
+    const seen: Broadcast[] = []
+    await echo(echoes, 'echo', seen)
+    const heard = notes(neighbour)
 
-  const unanswered = Array.from({ length: many }, (_, k) =>
-    asker.request('nobody', { k }, { withinMs: Infinity }).catch((error: unknown) => error),
-  )
-  const answers = Array.from({ length: many }, (_, k) => asker.request('echo', { k }, { withinMs: Infinity }))
-  await until(() => seen.length > 0, 'a request')
-  const { publisher } = seen[0]!
-  // Numbers that the asker has not reached, and names that are none.
-  const unasked = Array.from({ length: many }, (_, k) =>
-    stranger.send({ k: 'stolen' }, { topic: answerTopicOf(publisher, 1_000_000 + k)! }),
-  )
-  for (const end of ['', '/x', '/-1', '/1e99', '/0'])
-    unasked.push(
-      stranger.send({ k: 'stolen' }, { topic: `${answerTopicOf(publisher, 0)!.slice(0, -2)}${end}` }),
+    const unanswered = Array.from({ length: many }, (_, k) =>
+      asker.request('nobody', { k }, { withinMs: Infinity }).catch((error: unknown) => error),
     )
-  await neighbour.send({ text: 'still here' })
-  t.deepEqual(heard, ['still here'])
+    const answers = Array.from({ length: many }, (_, k) =>
+      asker.request('echo', { k }, { withinMs: Infinity }),
+    )
+    await until(() => seen.length > 0, 'a request')
+    const { publisher } = seen[0]!
+    // Replies to message ids that the requester has not used yet, and to malformed ids.
+    const unasked = Array.from({ length: many }, (_, k) =>
+      stranger.send({ k: 'stolen' }, { topic: answerTopicOf(publisher, 1_000_000 + k)! }),
+    )
+    for (const end of ['', '/x', '/-1', '/1e99', '/0'])
+      unasked.push(
+        stranger.send({ k: 'stolen' }, { topic: `${answerTopicOf(publisher, 0)!.slice(0, -2)}${end}` }),
+      )
+    await neighbour.send({ text: 'still here' })
+    t.deepEqual(heard, ['still here'])
 
-  const got = (await Promise.all(answers)).map(({ activity }) => activity['k'])
-  t.deepEqual(
-    got,
-    Array.from({ length: many }, (_, k) => k),
-  )
-  await Promise.all(unasked)
-  t.is((await asker.request('echo', { k: 'last' })).activity['k'], 'last')
-  await Promise.all([asker, neighbour, echoes, stranger].map((each) => each.close()))
-  const errors = new Set((await Promise.all(unanswered)).map(String))
-  t.deepEqual([...errors], ['NotAnswered: the request can no longer be answered: the connection was closed'])
-})
+    const got = (await Promise.all(answers)).map(({ activity }) => activity['k'])
+    t.deepEqual(
+      got,
+      Array.from({ length: many }, (_, k) => k),
+    )
+    await Promise.all(unasked)
+    t.is((await asker.request('echo', { k: 'last' })).activity['k'], 'last')
+    await Promise.all([asker, neighbour, echoes, stranger].map((each) => each.close()))
+    const errors = new Set((await Promise.all(unanswered)).map(String))
+    t.deepEqual(
+      [...errors],
+      ['NotAnswered: the request can no longer be answered: the connection was closed'],
+    )
+  },
+)
 
-test.serial('an answer to nothing that can be answered fails at its sender, and in words', async (t) => {
+test.serial('responding to a message that is not a request throws BadOption', async (t) => {
   const [server] = await startTree(1)
   t.teardown(() => server!.kill())
   const connection = await connect({ servers: addressOf(server!) })

@@ -1,4 +1,4 @@
-/** How many of a client's own messages are kept and under way, counted in bytes. */
+/** The byte limits on a client's stored and in-flight outgoing messages. */
 import { defaultClientLimits } from '@jwp/client/core'
 import test from 'ava'
 import fc from 'fast-check'
@@ -25,7 +25,7 @@ test('one message may be larger than every limit, but only one', (t) => {
   t.is(own.takeForWindow().length, 1)
 })
 
-test('whatever happens, what is under way is bounded, nothing is forgotten before it is safe, and no number is missing', (t) => {
+test('for any sequence of events, in-flight messages are bounded, unsettled ones are kept, and ids have no gaps', (t) => {
   const step = fc.oneof(
     fc.record({ do: fc.constant('add' as const), bytes: fc.integer({ min: 1, max: 80 }) }),
     fc.record({ do: fc.constant('withdraw' as const), back: fc.nat(30) }),

@@ -1,11 +1,14 @@
-/** What a client's core asks of the past, what it does with it, and how it goes on with it at another server. */
+/**
+ * How the client's core requests retained and replayed messages, delivers them, and continues a replay after a
+ * failover.
+ */
 import test from 'ava'
 import { broadcastLine, CoreBench, eventsIn, linesIn, moveOn } from './support/core-bench.js'
 
 const epoch = '1.root#1'
 const place = (index: number): object => ({ epoch, index })
 
-/** Subscribed to `a` with the last 3, and told at place 9 that they come. */
+/** A client that has subscribed to `a`, and whose server has announced a replay at log index 9. */
 function reading(from?: { last: number }): CoreBench {
   const bench = new CoreBench()
   bench.logIn()
@@ -21,7 +24,7 @@ const past = (index: number, n: number, mark: 'replayed' | 'retained'): object =
   [mark]: true,
 })
 
-/** What a subscription gets, and when it begins. */
+/** The subscription's deliveries, and its `ready` and `began` effects. */
 const got = (bench: CoreBench): string[] =>
   bench.take().flatMap((effect) => {
     if (effect.type === 'ready' || effect.type === 'began') return [`${effect.type} ${effect.subscription}`]
@@ -30,7 +33,7 @@ const got = (bench: CoreBench): string[] =>
     return [`${mark ?? 'new'} ${n} for ${effect.subscription ?? 'all'}`]
   })
 
-test('a subscription gets what was said before, and begins after it', (t) => {
+test('a subscription gets its replayed and retained messages before it goes live', (t) => {
   const bench = reading({ last: 3 })
   t.deepEqual(got(bench), ['ready 1'])
   bench.say(past(4, 2, 'replayed'))
@@ -40,7 +43,7 @@ test('a subscription gets what was said before, and begins after it', (t) => {
   t.deepEqual(got(bench), ['replayed 2 for 1', 'retained 1 for 1', 'began 1', 'new 3 for all'])
 })
 
-test('expired successors of a cursor are a gap, and those of a time only a warning', (t) => {
+test('expired messages in a replay are a gap if it starts at a cursor, and only a warning if at a time', (t) => {
   const reported = (from: { time: number; cursor?: string }, answer: object, end: object): string[] => {
     const bench = new CoreBench()
     bench.logIn()
@@ -57,7 +60,7 @@ test('expired successors of a cursor are a gap, and those of a time only a warni
   t.deepEqual(reported({ time: 1 }, expired, {}), ['warning'])
 })
 
-test('each subscription asks for itself, and where there is nothing it begins at once', (t) => {
+test('each subscription sends its own SUBSCRIBE, and goes live immediately if there is no replay', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (const subscription of [1, 2]) bench.give({ type: 'subscribe', filters: ['a'], subscription })
@@ -71,14 +74,14 @@ test('each subscription asks for itself, and where there is nothing it begins at
   t.deepEqual(linesIn(bench.take()), [{ command: 'SUBSCRIBE', filters: ['a'], id: 2 }])
 })
 
-test('what is past moves neither the place that a client shows, nor what it confirms', (t) => {
+test("a retained message does not move the client's log position", (t) => {
   const bench = reading()
   bench.say(past(3, 1, 'retained'))
   const { resume } = moveOn(bench, { lineage: [[epoch, 9]], at: 9 })
   t.deepEqual((resume as { lineage: unknown }).lineage, [[epoch, 9]])
 })
 
-test('what was replayed does not come again as new when the log is cut below it', (t) => {
+test('a replayed message is not delivered again as live after a truncation below it', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(8, 2, 'replayed'))
   bench.say({ command: 'REPLAYED', filters: ['a'], id: 1 })
@@ -89,14 +92,14 @@ test('what was replayed does not come again as new when the log is cut below it'
   t.deepEqual(got(bench), ['new 3 for all'])
 })
 
-test('another server goes on after the last that was replayed, and nothing comes twice', (t) => {
+test('after a failover, a replay continues from the last replayed message without duplicates', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(4, 2, 'replayed'))
   bench.say(past(6, 4, 'replayed'))
   t.is(moveOn(bench, {})['subscribe'], undefined, 'what is new must not come before the rest')
   t.deepEqual(linesIn(bench.take()), [{ command: 'SUBSCRIBE', filters: ['a'], id: 1, from: place(6) }])
   bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 1, replay: true, ...place(12) })
-  // The other log had the place elsewhere.
+  // The new server's log has message 4 at a different index.
   bench.say(past(5, 4, 'replayed'))
   bench.say(past(11, 5, 'replayed'))
   bench.say(past(2, 1, 'retained'))
@@ -109,7 +112,7 @@ for (const [asked, next] of [
   [undefined, place(9)],
   [{ last: 3 }, { last: 3, ...place(9) }],
 ] as const)
-  test(`whatever is said after ${JSON.stringify(asked)} was confirmed comes, also if the server is lost then`, (t) => {
+  test(`after a failover, a subscription from ${JSON.stringify(asked)} requests everything published since it was confirmed`, (t) => {
     const bench = reading(asked)
     moveOn(bench, {})
     t.deepEqual(
@@ -118,7 +121,7 @@ for (const [asked, next] of [
     )
   })
 
-test('what is past and cannot be read is told, and moves nothing', (t) => {
+test('an unreadable retained message causes a warning, and does not move the log position', (t) => {
   const bench = reading()
   bench.take()
   const line = { ...place(3), publisher: 'other', n: 1, past: 'retained' }
@@ -129,7 +132,7 @@ test('what is past and cannot be read is told, and moves nothing', (t) => {
   t.deepEqual((moveOn(bench, {})['resume'] as { lineage: unknown }).lineage, [[epoch, 9]])
 })
 
-test('a subscription that ends before its past has come leaves no trace', (t) => {
+test('a subscription that ends during its replay gets no further messages', (t) => {
   const bench = reading({ last: 3 })
   bench.give({ type: 'unsubscribe', filters: ['a'], subscription: 1 })
   t.deepEqual(linesIn(bench.take()), [{ command: 'UNSUBSCRIBE', filters: ['a'] }])
@@ -138,7 +141,7 @@ test('a subscription that ends before its past has come leaves no trace', (t) =>
   t.deepEqual(got(bench), [])
 })
 
-test('what of the past was thrown away, for want of room, is asked for again', (t) => {
+test('replayed messages that were dropped from a full queue are requested again', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(4, 2, 'replayed'))
   bench.give({ type: 'reading', paused: true })
@@ -155,7 +158,7 @@ test('what of the past was thrown away, for want of room, is asked for again', (
   )
 })
 
-test('what was forbidden when it was said, and is retained and allowed now, comes from another server, too', (t) => {
+test('a message that the replay omitted is still delivered as retained after a failover', (t) => {
   const bench = reading({ last: 3 })
   bench.say(past(4, 1, 'replayed'))
   bench.say(past(6, 3, 'replayed'))
@@ -166,7 +169,7 @@ test('what was forbidden when it was said, and is retained and allowed now, come
   t.deepEqual(got(bench), ['retained 2 for 1'])
 })
 
-test('a server is asked for no more at a time than it takes, and then for the rest', (t) => {
+test('at most 1,024 subscriptions are pending at a server, and the rest follow as those complete', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (let subscription = 1; subscription <= 1_030; subscription++)

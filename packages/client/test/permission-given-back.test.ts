@@ -1,4 +1,7 @@
-/** A permission to read is withdrawn and given back: a subscription gets a message only if it may read it both then and now. */
+/**
+ * Read permission is revoked and restored. A subscription gets a message only if it has permission both at publication
+ * and at delivery.
+ */
 import test from 'ava'
 import { NotAllowed, register, type Subscription } from '@jwp/client'
 import type { RunningServer } from '@jwp/server'
@@ -25,7 +28,7 @@ async function readUpTo(subscription: Subscription, last: string): Promise<unkno
   return heard
 }
 
-test('a durable subscription goes on by itself when its permission is back', async (t) => {
+test('a durable subscription resumes automatically when its permission is restored', async (t) => {
   const server = await start(undefined, { operatorToken })
   t.teardown(() => server.kill())
   const servers = addressOf(server)
@@ -57,7 +60,7 @@ test('a durable subscription goes on by itself when its permission is back', asy
   t.deepEqual(await readUpTo(again, 'four'), ['four'], 'its backlog was forbidden when it logged in')
 })
 
-test('whoever subscribes to what the device keeps waits for the permission as well, and ends nobody else', async (t) => {
+test('further subscriptions to a denied durable filter also wait for permission, and do not end the first', async (t) => {
   const server = await start(undefined, { operatorToken })
   t.teardown(() => server.kill())
   const servers = addressOf(server)
@@ -85,7 +88,7 @@ test('a subscriber that reconnects after its permission was withdrawn gets nothi
   const room = reader.subscribe('room')
   await room.ready
   const texts = Array.from({ length: 3 }, (_, k) => `${k}`)
-  // It has room for one, so it does not read on, and does not notice yet that its server is dead.
+  // The reader buffers one message and then pauses, so it does not yet notice that its server is dead.
   for (const text of texts) await say(text)
   home.kill()
   await say('last')

@@ -1,4 +1,4 @@
-/** What becomes of what a client publishes: sent once more where it lacks, settled once, or surely not published. */
+/** A published message is resent to servers that lack it, and settles or fails exactly once. */
 import test from 'ava'
 import {
   broadcastLine,
@@ -32,7 +32,7 @@ test('what is published before the first login is sent after it, in order', (t) 
   )
 })
 
-test('an activity is what it was when it was published', (t) => {
+test('mutating an activity after publishing it does not change the message', (t) => {
   const bench = new CoreBench()
   const activity = { text: 'before' }
   bench.publish(activity)
@@ -42,7 +42,7 @@ test('an activity is what it was when it was published', (t) => {
   t.deepEqual(messages(bench)[0]!['activity'], { text: 'before' })
 })
 
-test('the next server is sent what it lacks, even of what was acknowledged', (t) => {
+test('the next server is resent the messages that it lacks, even acknowledged ones', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (let i = 0; i < 5; i++) bench.publish({ i })
@@ -52,7 +52,7 @@ test('the next server is sent what it lacks, even of what was acknowledged', (t)
   t.deepEqual(ids(bench), [3, 4, 5])
 })
 
-test('the number that the next server expects acknowledges all before it', (t) => {
+test('the message id that the next server expects acknowledges all earlier messages', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   const tickets = [bench.publish({}), bench.publish({})]
@@ -85,7 +85,7 @@ test('every message settles though nothing is kept after it is logged', (t) => {
   t.is(bench.takeAll('settled').length, 5)
 })
 
-test('a server that acknowledges what was never sent settles nothing of it', (t) => {
+test('an acknowledgement for ids that were never sent does not settle later messages', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({})
@@ -101,7 +101,7 @@ test('a server that acknowledges what was never sent settles nothing of it', (t)
   )
 })
 
-test('a message that cannot be queued surely was not published', (t) => {
+test('a message that cannot be queued fails as certainly not published', (t) => {
   const bench = new CoreBench({ limits: { maxWaiting: 2 } })
   bench.publish({})
   bench.publish({})
@@ -109,7 +109,7 @@ test('a message that cannot be queued surely was not published', (t) => {
   t.like(bench.takeAll('failed'), [{ ticket: refused, mayHaveHappened: false }])
 })
 
-test('no more than the window is under way, and it moves on with what is logged', (t) => {
+test('at most one window of messages is in flight, and the window advances as they are logged', (t) => {
   const bench = new CoreBench({ limits: { windowSize: 3 } })
   bench.logIn()
   for (let i = 0; i < 6; i++) bench.publish({ i })
@@ -118,7 +118,7 @@ test('no more than the window is under way, and it moves on with what is logged'
   t.deepEqual(ids(bench), [4, 5])
 })
 
-test('closing waits for what is under way', (t) => {
+test('a graceful close waits for messages in flight', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({})
@@ -151,7 +151,7 @@ test('closing at once says of each message whether it may have been published', 
   t.like(bench.takeAll('failed'), [{ ticket: after, mayHaveHappened: false }])
 })
 
-test('each message settles with its place in the log, by whatever line that is learned', (t) => {
+test('each message settles with its log position, whichever command reports it', (t) => {
   const bench = new CoreBench({ broadcasts: false })
   bench.logIn()
   for (let i = 0; i < 6; i++) bench.publish({ i })
@@ -168,7 +168,7 @@ test('each message settles with its place in the log, by whatever line that is l
     [2, at(20)],
     [3, { epoch: '1.root#1', index: 21, timestamp: 4096 * 20 + 1 }],
   ])
-  // Our own one comes back before its acknowledgement, and another one that we do not take was before it.
+  // Message 5 is delivered before its acknowledgement, while message 4 is not delivered to this client at all.
   bench.say(broadcastLine({ publisher: 'me', index: 31, n: 5 }))
   t.deepEqual(settled(), [])
   bench.say({ command: 'ACTIVITY_ACK', id: 5, level: 'logged', places: [{ id: 4, count: 2, ...at(30) }] })
@@ -184,7 +184,7 @@ const noRoom = {
   info: 'a new session cannot publish: it is full',
 }
 
-test('a session that has no room fails its messages for certain, and numbers the next one 1 again', (t) => {
+test('a session refused with no-room fails its messages as not published, and restarts its ids at 1', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   const tickets = [bench.publish({ a: 1 }), bench.publish({ a: 2 })]
@@ -205,7 +205,7 @@ test('a session that has no room fails its messages for certain, and numbers the
   t.like(messages(bench), [{ id: 1, activity: { a: 3 } }])
 })
 
-test('that refusal is not certain for a message that an earlier server has got', (t) => {
+test('a no-room refusal does not fail a message that was already sent to an earlier server', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({ a: 1 })

@@ -1,16 +1,16 @@
-/** What a client's core takes in when its reader is behind. */
+/** Flow control in the client's core when the program reads too slowly. */
 import test from 'ava'
 import { broadcastLine, CoreBench, dialledIn, linesIn, welcomeLine } from './support/core-bench.js'
 
 const types = (bench: CoreBench): string[] => bench.take().map(({ type }) => type)
 
-test('with no room the socket is paused, and the silence counts against no server', (t) => {
+test('a full queue pauses the socket, and the heartbeat timeout with it', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'reading', paused: true })
   t.deepEqual(types(bench), ['pause'])
   bench.advance(3_600_000)
-  // It only says now and then that it is still there.
+  // The paused client only sends periodic PINGs.
   t.deepEqual([...new Set(types(bench))], ['send'])
   bench.give({ type: 'reading', paused: false })
   t.deepEqual(types(bench), ['resume'])
@@ -18,7 +18,7 @@ test('with no room the socket is paused, and the silence counts against no serve
   t.deepEqual(types(bench), ['deliver'])
 })
 
-test('a client that waits for an acknowledgement reads on, and fetches again what had no room', (t) => {
+test('a client that awaits an acknowledgement keeps reading, and later refetches the messages that it dropped', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say(broadcastLine({ index: 1, n: 1 }))
@@ -58,7 +58,7 @@ test('a client that waits for an acknowledgement reads on, and fetches again wha
   )
 })
 
-test('a held socket is read again when something is published', (t) => {
+test('publishing resumes a paused socket', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'reading', paused: true })
@@ -67,7 +67,7 @@ test('a held socket is read again when something is published', (t) => {
   t.deepEqual(types(bench), ['send', 'resume'])
 })
 
-test('the next connection is held, too, while there is no room', (t) => {
+test('a new connection is also paused while the queue is full', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({})

@@ -1,4 +1,4 @@
-/** The client against servers of the real kind: they are killed while people talk. */
+/** Tests the client against real servers, which are killed while messages flow. */
 import test from 'ava'
 import { connect, LoginFailed, register, RegisterFailed, type Broadcast, type Receipt } from '@jwp/client'
 import { startServer, type RunningServer } from '@jwp/server'
@@ -64,7 +64,7 @@ test.serial('a lone server that comes back at its port gets what was published m
   await connection.close()
 })
 
-test.serial('a server that leaves in order hands its clients on', async (t) => {
+test.serial('a server that leaves gracefully moves its clients to another server', async (t) => {
   const servers = await startTree(3)
   t.teardown(() => {
     for (const server of servers) server.kill()
@@ -181,7 +181,7 @@ test.serial('a reader that is slow gets everything, though it publishes within i
 })
 
 test.serial(
-  'send tells where readers find the message, also when its server dies before it can answer',
+  'a receipt has the log position that subscribers see, even if the server dies before acknowledging',
   async (t) => {
     const servers = await startTree(3)
     t.teardown(() => {
@@ -207,12 +207,15 @@ test.serial(
   },
 )
 
-test.serial('who asks for held, and does not take its own topic, sends more than a window', async (t) => {
-  const servers = await startTree(2)
-  t.teardown(() => {
-    for (const server of servers) server.kill()
-  })
-  const publisher = await join(t, { servers: [addressOf(servers[1]!)], ackLevel: 'held' })
-  await Promise.all(Array.from({ length: 1_000 }, (_, n) => publisher.send({ n }, { topic: 'unread' })))
-  t.is(publisher.server?.port, servers[1]!.port)
-})
+test.serial(
+  'a client with ack level held can send more than a window to a topic that it does not subscribe to',
+  async (t) => {
+    const servers = await startTree(2)
+    t.teardown(() => {
+      for (const server of servers) server.kill()
+    })
+    const publisher = await join(t, { servers: [addressOf(servers[1]!)], ackLevel: 'held' })
+    await Promise.all(Array.from({ length: 1_000 }, (_, n) => publisher.send({ n }, { topic: 'unread' })))
+    t.is(publisher.server?.port, servers[1]!.port)
+  },
+)

@@ -1,8 +1,8 @@
-/** What a client hands on of what it hears. */
+/** Which received messages the client delivers to the program. */
 import test from 'ava'
 import { broadcastLine, CoreBench, eventsIn, moveOn } from './support/core-bench.js'
 
-test('what came before a change of servers does not come again', (t) => {
+test('messages delivered before a failover are not delivered again', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   for (const n of [1, 2, 3]) bench.say(broadcastLine({ index: n, n }))
@@ -18,7 +18,7 @@ test('what came before a change of servers does not come again', (t) => {
   )
 })
 
-test('publishers that were silent for long are forgotten, those that speak are not', (t) => {
+test('deduplication remembers an active publisher while it evicts idle ones', (t) => {
   const bench = new CoreBench({ limits: { maxPublishers: 10 } })
   bench.logIn()
   let index = 0
@@ -32,7 +32,7 @@ test('publishers that were silent for long are forgotten, those that speak are n
   t.is(bench.takeAll('deliver').length, 0)
 })
 
-test('a gap is told', (t) => {
+test('a GAP command is reported as a gap event', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say({ command: 'GAP', from: 5, to: 9, missed: 4, lineage: [['1.root#1', 9]] })

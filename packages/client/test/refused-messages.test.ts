@@ -1,4 +1,6 @@
-/** Servers refuse one message: its sender learns whether it surely was not published, and goes on. */
+/**
+ * When a server refuses a message, the sender learns whether it may still be published, and the connection continues.
+ */
 import test, { type ExecutionContext } from 'ava'
 import { connect, MaybePublished, MessageRefused, NotPublished } from '@jwp/client'
 import type { ClientEffect } from '@jwp/client/core'
@@ -13,7 +15,7 @@ const acknowledgement = (id: number, places: readonly object[] = []): object => 
   ...{ id, places },
 })
 
-/** The numbers that it sends, those that it withdraws with a minus. */
+/** The message ids that the client has sent, with withdrawn ones negated. */
 const numbers = (bench: CoreBench): unknown[] =>
   linesIn(bench.take())
     .filter(({ command }) => command === 'ACTIVITY_MESSAGE' || command === 'WITHDRAW')
@@ -47,7 +49,7 @@ test('a refused message fails once, its number is withdrawn, and the others sett
   t.false(after.some(({ type }) => type === 'failed'))
 })
 
-test('the next server gets the withdrawn number, and not the message; one that cannot take it is left', (t) => {
+test('the next server gets WITHDRAW instead of the refused message, and a server without that feature is skipped', (t) => {
   const bench = benchWith(3)
   bench.say(refusal(2))
   bench.take()
@@ -59,7 +61,7 @@ test('the next server gets the withdrawn number, and not the message; one that c
   t.deepEqual(numbers(bench), [-2, 3])
 })
 
-test('what an earlier server had, too, may be published by that: its place tells, or nothing does', (t) => {
+test('a refused message that an earlier server also got settles if it has a log position, and is otherwise in doubt', (t) => {
   for (const isPublished of [true, false]) {
     const bench = benchWith(1)
     moveOn(bench, { features, expect: 1 })
@@ -90,7 +92,7 @@ test('an acknowledged message that servers lack and refuse is never withdrawn: o
     const effects = refuseAtNext()
     t.deepEqual(linesIn(effects), [])
     t.true(effects.some(({ type }) => type === 'disconnect'))
-    // What it has dialled already must be seen by the next round.
+    // Fail the dial in progress, so that the next iteration sees a fresh one.
     if (dialledIn(effects).length > 0) bench.give({ type: 'connect-failed', info: 'not there' })
   }
   const effects = refuseAtNext()

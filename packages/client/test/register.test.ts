@@ -17,7 +17,7 @@ test('a name is registered', async (t) => {
   t.deepEqual(server.heard, [{ command: 'REGISTER', ...aaron }])
 })
 
-test('a name that is taken fails in the words of the server', async (t) => {
+test("registering a taken name fails with the server's message", async (t) => {
   const info = 'aaron is already registered with the system'
   const server = await answering('REGISTER_FAILED', info)
   t.teardown(() => server.stop())
@@ -25,7 +25,7 @@ test('a name that is taken fails in the words of the server', async (t) => {
   await t.throwsAsync(failing, { instanceOf: RegisterFailed, message: info })
 })
 
-test('a server that is not there is passed over', async (t) => {
+test('register skips an unreachable server', async (t) => {
   const dead = await ScriptedServer.start()
   const alive = await answering('REGISTER_SUCCESS', 'register success for aaron')
   t.teardown(() => alive.stop())
@@ -35,7 +35,7 @@ test('a server that is not there is passed over', async (t) => {
   t.is(alive.heard.length, 1)
 })
 
-test('a server that dies before its answer leaves it open', async (t) => {
+test('register reports an unknown outcome if the server dies before answering', async (t) => {
   const server = await ScriptedServer.start((_line, _connection, dying) => {
     dying.dropConnections()
   })

@@ -1,4 +1,4 @@
-/** What timed out is garbage, whether or not a server is there. */
+/** Timed-out operations can be garbage-collected, even while the client is offline. */
 import test from 'ava'
 import { until } from '@jwp/transport'
 import { setFlagsFromString } from 'node:v8'

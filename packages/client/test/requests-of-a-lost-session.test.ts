@@ -1,10 +1,13 @@
-/** A network that has lost everything: the session begins anew, and with it the numbers under which answers come. */
+/**
+ * When the cluster loses all its state, the client starts a new session, and the message ids that address replies
+ * restart too.
+ */
 import test from 'ava'
 import { NotAnswered, type Broadcast } from '@jwp/client'
 import { until } from '@jwp/transport'
 import { addressOf, join, start } from './support/real-tree.js'
 
-test('requests of a session that has to begin anew fail as not answered, and later ones are answered', async (t) => {
+test('requests of a replaced session fail with NotAnswered, and later requests are answered', async (t) => {
   const first = await start()
   t.teardown(() => first.kill())
   const servers = addressOf(first)
@@ -14,7 +17,7 @@ test('requests of a session that has to begin anew fail as not answered, and lat
   let between: Promise<Broadcast> | undefined
   asker.on('warning', (text) => {
     warnings.push(text)
-    // It has no session at this moment, and so no inbox.
+    // The client has no session at this moment, and so no inbox.
     between ??= asker.request('kettle', {}, { withinMs: 60_000 })
   })
   for (let k = 0; k < 10; k++) await asker.send({ k })

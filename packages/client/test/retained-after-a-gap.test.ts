@@ -12,7 +12,7 @@ test('a subscriber that was offline beyond the retention gets the current retain
   await publisher.send({ k: 'on' }, { topic: 'lamp/a', retain: true })
   const account = { servers, username: 'ann' }
   await register({ ...account, secret: 'horse' })
-  // A reconnect waits for the password, and so for the test.
+  // A reconnect waits for this promise, which lets the test keep the client offline.
   let secret = Promise.resolve('horse')
   const relay = await start(server, { retentionMs: 1_000 })
   const reader = await join(t, { ...account, servers: addressOf(relay), secret: () => secret })

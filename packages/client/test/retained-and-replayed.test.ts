@@ -1,4 +1,4 @@
-/** What was said before a program subscribed, from servers of the real kind: they are killed while it is read. */
+/** Retained and replayed messages from real servers, which are killed during the replay. */
 import test from 'ava'
 import { BadOption, type Broadcast, type Subscription } from '@jwp/client'
 import type { RunningServer } from '@jwp/server'
@@ -13,12 +13,12 @@ async function read(subscription: Subscription, count: number): Promise<string[]
   return heard
 }
 
-test.serial('who comes later gets what is retained, or was said before, and then what is new', async (t) => {
+test.serial('a late subscriber gets the retained or replayed messages, and then live ones', async (t) => {
   const servers = await startTree(2)
   t.teardown(() => {
     for (const server of servers) server.kill()
   })
-  // What is acknowledged is known to the other server as well, which is asked for it next.
+  // This ack level ensures that the other server has a message before it is asked to replay it.
   const ackLevel = 'everywhere'
   const [here, there] = await Promise.all(
     servers.map((server) => join(t, { servers: addressOf(server), ackLevel })),
@@ -48,35 +48,38 @@ test.serial('who comes later gets what is retained, or was said before, and then
   t.deepEqual(await read(cleared, 1), ['new room four'])
 })
 
-test.serial('what is past comes once and in order, while servers are killed and others talk', async (t) => {
-  const servers = await startTree(3)
-  const [, a, b] = servers as [RunningServer, RunningServer, RunningServer]
-  t.teardown(() => {
-    for (const server of servers) server.kill()
-  })
-  const publisher = await join(t, { servers: addressOf(b), ackLevel: 'everywhere' })
-  const expected = Array.from({ length: 400 }, (_, k) => `room ${k + 1}`)
-  const say = (from: number, to: number): Promise<unknown> =>
-    Promise.all(expected.slice(from, to).map((text) => publisher.send({ text }, { topic: 'room' })))
-  await say(0, 300)
-  const reader = await join(t, { servers: addressOf(a), maxBuffered: 10 })
-  const heard: Broadcast[] = []
-  for await (const broadcast of reader.subscribe('room', { from: { last: 250 } })) {
-    heard.push(broadcast)
-    if (heard.length === 40) {
-      a.kill()
-      await say(300, 400)
+test.serial(
+  'a replay arrives once and in order while a server is killed and publishing continues',
+  async (t) => {
+    const servers = await startTree(3)
+    const [, a, b] = servers as [RunningServer, RunningServer, RunningServer]
+    t.teardown(() => {
+      for (const server of servers) server.kill()
+    })
+    const publisher = await join(t, { servers: addressOf(b), ackLevel: 'everywhere' })
+    const expected = Array.from({ length: 400 }, (_, k) => `room ${k + 1}`)
+    const say = (from: number, to: number): Promise<unknown> =>
+      Promise.all(expected.slice(from, to).map((text) => publisher.send({ text }, { topic: 'room' })))
+    await say(0, 300)
+    const reader = await join(t, { servers: addressOf(a), maxBuffered: 10 })
+    const heard: Broadcast[] = []
+    for await (const broadcast of reader.subscribe('room', { from: { last: 250 } })) {
+      heard.push(broadcast)
+      if (heard.length === 40) {
+        a.kill()
+        await say(300, 400)
+      }
+      if (heard.length === 350) break
     }
-    if (heard.length === 350) break
-  }
-  t.deepEqual(
-    heard.map(({ activity }) => activity['text']),
-    expected.slice(50),
-  )
-  t.true(heard.slice(0, 250).every(({ past }) => past === 'replayed'))
-})
+    t.deepEqual(
+      heard.map(({ activity }) => activity['text']),
+      expected.slice(50),
+    )
+    t.true(heard.slice(0, 250).every(({ past }) => past === 'replayed'))
+  },
+)
 
-test('what cannot be asked is refused in words', async (t) => {
+test('an invalid `from`, or `retain` without a topic, throws BadOption', async (t) => {
   const [server] = await startTree(1)
   t.teardown(() => server!.kill())
   const connection = await join(t, { servers: addressOf(server!) })

@@ -16,7 +16,7 @@ const removals = (bench: CoreBench) =>
     .flatMap(({ broadcast: { topic, removed } }) => (removed ? `${topic} ${removed}` : []))
 const checkOf = (bench: CoreBench) => lines(bench).find(({ command }) => command === 'CHECK_RETAINED')!
 
-/** The values are at the indexes from 2 on. */
+/** A client that watches for removals and has one retained value per topic, at log indexes from 2 on. */
 function watching(topics: string[]): CoreBench {
   const bench = new CoreBench()
   bench.logIn(at(1))

@@ -231,7 +231,7 @@ test('a device with a backlog sees the current members, and misses no message of
   await first.close()
   const theirs = (await join(t, { servers })).presence<number>('room')
   for (let k = 0; k < 20; k++) {
-    // The server is the publisher of these, as it is of members.
+    // The server itself is the publisher of HTTP messages, as it is of room members.
     await fetch(`http://${servers}/publish?topic=news`, {
       method: 'POST',
       headers: json,

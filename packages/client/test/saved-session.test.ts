@@ -1,4 +1,4 @@
-/** A program saves its session, and a later one goes on there. */
+/** A program saves its session, and a later process resumes it. */
 import test from 'ava'
 import { BadOption, connect, type Connection, type Subscription } from '@jwp/client'
 import { sessionFromText, textOfSession } from '@jwp/client/core'
@@ -6,7 +6,7 @@ import { until } from '@jwp/transport'
 import { broadcastLine, CoreBench, linesIn, welcomeLine } from './support/core-bench.js'
 import { addressOf, notes, startTree } from './support/real-tree.js'
 
-test('what is saved is what the program has handled, and the next one shows it', (t) => {
+test('a saved session holds the handled position, which the next process sends at login', (t) => {
   const first = new CoreBench()
   first.logIn({ publisher: 'me.1' })
   for (let n = 1; n <= 3; n++) first.say(broadcastLine({ epoch: '1.a#1', index: n, n }))
@@ -34,7 +34,7 @@ test('what is saved is what the program has handled, and the next one shows it',
   t.is((linesIn(next.take())[0] as unknown as { id: number }).id, 1, 'it has numbers of its own')
 })
 
-test('a text that is no session is refused, whatever it is', async (t) => {
+test('an invalid saved session is rejected', async (t) => {
   for (const text of ['', 'null', '[]', '7', '{"jwpSession":1}', '{"jwpSession":2,"token":"a"}'])
     t.is(sessionFromText(text), undefined, text)
   for (const resume of ['', '{}'])
@@ -45,7 +45,7 @@ const texts = async (subscription: Subscription, heard: string[]): Promise<void>
   for await (const { activity } of subscription) heard.push(String(activity['text']))
 }
 
-test.serial('the next program has what was said meanwhile, of its topics as well, once', async (t) => {
+test.serial('a resumed session gets the broadcasts and topic messages that it missed, once', async (t) => {
   const servers = await startTree(2)
   t.teardown(() => {
     for (const server of servers) server.kill()
@@ -83,7 +83,7 @@ test.serial('the next program has what was said meanwhile, of its topics as well
   await Promise.all([second.close(), speaker.close()])
 })
 
-test.serial('a session that goes on elsewhere ends here', async (t) => {
+test.serial('resuming a session elsewhere closes the first connection with SessionTakenOver', async (t) => {
   const [server] = await startTree(1)
   t.teardown(() => server!.kill())
   const first = await connect({ servers: addressOf(server!) })

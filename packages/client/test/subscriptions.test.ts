@@ -1,4 +1,4 @@
-/** Subscriptions over servers of the real kind: they are killed while people talk. */
+/** Tests subscriptions against real servers, which are killed while messages flow. */
 import test, { type ExecutionContext } from 'ava'
 import { BadOption, connect, NotAllowed, type Connection, type Subscription } from '@jwp/client'
 import { startServer, type RunningServer } from '@jwp/server'
@@ -80,7 +80,7 @@ test('a subscription ends with its loop, and the loop with its subscription', as
   await connection.close()
 })
 
-test('a program that reads topics alone is not held up by what else comes', async (t) => {
+test('a program that reads only topics is not blocked by unread broadcasts', async (t) => {
   const connection = await alone(t)
   const { heard } = texts(connection.subscribe('a'))
   for (let n = 1; n <= 50; n++) await connection.send({ n })
@@ -112,7 +112,7 @@ test('a subscription ends with its connection', async (t) => {
   await t.throwsAsync(connection.subscribe('b').ready, { message: 'the connection was closed' })
 })
 
-test('what is no filter and no topic is refused in words', async (t) => {
+test('an invalid filter or topic throws BadOption with the reason', async (t) => {
   const connection = await alone(t)
   const instanceOf = BadOption
   t.throws(() => connection.subscribe('a+'), {
@@ -130,7 +130,7 @@ test('what is no filter and no topic is refused in words', async (t) => {
 })
 
 test.serial(
-  'a subscription ends with NotAllowed when its permission is withdrawn, and all the rest goes on',
+  'a subscription ends with NotAllowed when its permission is revoked, and the others continue',
   async (t) => {
     const operatorToken = 'only operators know this'
     const server = await startServer({

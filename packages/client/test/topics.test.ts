@@ -1,4 +1,4 @@
-/** What a client's core tells servers of its topics, and when. */
+/** Which subscription commands the client's core sends, and when. */
 import test from 'ava'
 import { broadcastLine, CoreBench, linesIn, welcomeLine } from './support/core-bench.js'
 
@@ -6,7 +6,7 @@ const subscribe = (bench: CoreBench, ...filters: string[]): void => bench.give({
 const unsubscribe = (bench: CoreBench, ...filters: string[]): void =>
   bench.give({ type: 'unsubscribe', filters })
 
-/** A bench that has lost its server, and has asked the next one to let it in. */
+/** Disconnects, reconnects and returns the LOGIN command. */
 function movedOn(bench: CoreBench): Readonly<Record<string, unknown>> {
   bench.give({ type: 'disconnected' })
   bench.take()
@@ -14,7 +14,7 @@ function movedOn(bench: CoreBench): Readonly<Record<string, unknown>> {
   return linesIn(bench.take())[0]!
 }
 
-test('a server is told once of a filter, whoever wants it, and at each login', (t) => {
+test('a filter shared by several subscriptions is sent once, and again at each login', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   subscribe(bench, 'a', 'b')
@@ -25,7 +25,7 @@ test('a server is told once of a filter, whoever wants it, and at each login', (
   t.deepEqual(movedOn(bench)['subscribe'], ['b'])
 })
 
-test('what is chosen in the middle of a login is said after it', (t) => {
+test('subscription changes during a login are sent after it', (t) => {
   const bench = new CoreBench()
   subscribe(bench, 'a', 'b')
   bench.give({ type: 'start' })
@@ -41,7 +41,7 @@ test('what is chosen in the middle of a login is said after it', (t) => {
   ])
 })
 
-test('the program hears when its filters hold', (t) => {
+test('the core reports when the server has confirmed a filter', (t) => {
   const bench = new CoreBench()
   const held = (): string[] => bench.takeAll('subscribed').flatMap(({ filters }) => filters)
   bench.logIn()
@@ -59,7 +59,7 @@ test('the program hears when its filters hold', (t) => {
   t.deepEqual(held(), ['a', 'b'])
 })
 
-test('a client goes on from where it was told to be, and an old place takes nothing back', (t) => {
+test("AT advances the client's log position, and an older AT does not move it back", (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.say(broadcastLine({ index: 4, n: 1 }))
@@ -78,14 +78,14 @@ test('an activity is published with its topic, and received with it', (t) => {
   t.is(bench.takeAll('deliver')[0]?.broadcast.topic, 'team/red')
 })
 
-test('a topic that is none is published nowhere', (t) => {
+test('publishing to an invalid topic fails locally', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   bench.give({ type: 'publish', ticket: 1, activity: {}, topic: 'a/#' })
   t.like(bench.take()[0], { type: 'failed', mayHaveHappened: false, info: 'a topic must not contain + or #' })
 })
 
-test('where topics are unknown, a message for a few does not go to everybody', (t) => {
+test('a message with a topic is never sent to a server without topics, which would broadcast it', (t) => {
   const old = welcomeLine({ features: ['ack', 'resume', 'servers'] })
   const bench = new CoreBench()
   bench.give({ type: 'start' })
@@ -108,14 +108,14 @@ test('where topics are unknown, a message for a few does not go to everybody', (
   t.true(effects.some(({ type }) => type === 'disconnect'))
 })
 
-test('a client that takes no broadcasts says so', (t) => {
+test('LOGIN has broadcasts: false if the client opts out of broadcasts', (t) => {
   const bench = new CoreBench({ broadcasts: false })
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })
   t.is(linesIn(bench.take())[0]!['broadcasts'], false)
 })
 
-test('filters that may not be read are given up, and not asked for again', (t) => {
+test('denied filters are dropped, and not requested again at the next login', (t) => {
   const bench = new CoreBench()
   bench.logIn()
   subscribe(bench, 'a', 'b')

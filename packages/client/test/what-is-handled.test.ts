@@ -1,4 +1,4 @@
-/** What counts as handled by a program: what its loop has gone on from, and what its listeners have returned from. */
+/** A message counts as handled when a loop requests the next one, or when its listeners return. */
 import test, { type ExecutionContext } from 'ava'
 import { connect, type Broadcast, type Connection } from '@jwp/client'
 import { asEpoch } from '@jwp/protocol'
@@ -26,7 +26,7 @@ const say = (server: ScriptedServer, ...numbers: number[]): void => {
 const confirmed = (server: ScriptedServer): number =>
   Math.max(0, ...server.heardCommands('DELIVERED').map(({ index }) => index as number))
 
-test('a loop has handled what it has gone on from', async (t) => {
+test('a message is confirmed when the loop requests the next one', async (t) => {
   const { server, connection } = await begin(t)
   const iterator = connection[Symbol.asyncIterator]()
   say(server, 1, 2, 3)
@@ -40,7 +40,7 @@ test('a loop has handled what it has gone on from', async (t) => {
   await until(() => confirmed(server) === 2, 'the second to be confirmed')
 })
 
-test('listeners have handled what they have returned from', async (t) => {
+test('a message is confirmed when its listeners have returned', async (t) => {
   const { server, connection } = await begin(t)
   const heard: number[] = []
   connection.on('broadcast', ({ n }) => heard.push(n))
@@ -49,7 +49,7 @@ test('listeners have handled what they have returned from', async (t) => {
   t.deepEqual(heard, [1, 2])
 })
 
-test('who ends in order has had what it holds, and not what it never asked for', async (t) => {
+test("a graceful close confirms the loop's current message, but not unread ones", async (t) => {
   const { server, connection } = await begin(t)
   const iterator = connection[Symbol.asyncIterator]()
   say(server, 1, 2, 3)
@@ -60,7 +60,7 @@ test('who ends in order has had what it holds, and not what it never asked for',
   t.is(confirmed(server), 2)
 })
 
-test('a program that leaves the loop and ends has had what the loop had', async (t) => {
+test('closing after a break confirms exactly the messages that the loop received', async (t) => {
   const { server, connection } = await begin(t)
   say(server, 1, 2, 3)
   for await (const { n } of connection) if (n === 2) break
@@ -69,7 +69,7 @@ test('a program that leaves the loop and ends has had what the loop had', async 
   t.is(confirmed(server), 2)
 })
 
-test('what waits for a first reader is not handled, and is when the program ends without one', async (t) => {
+test('broadcasts queued for a first reader are confirmed only when the program closes without reading', async (t) => {
   const { server, connection } = await begin(t)
   say(server, 1, 2)
   await connection.send({ text: 'after both' })
@@ -78,7 +78,7 @@ test('what waits for a first reader is not handled, and is when the program ends
   await until(() => confirmed(server) === 3, 'all to be confirmed')
 })
 
-test('a program hears how much is lost when its login was told so', async (t) => {
+test('messages that LOGIN_SUCCESS reports as missed cause a gap event', async (t) => {
   const server = await ScriptedServer.start((_, connection) => {
     connection.writeCommand(welcomeLine({ lineage: [['1.root#1', 9]], at: 9, missed: 3 }))
   })

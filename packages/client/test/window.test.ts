@@ -1,8 +1,8 @@
-/** A client that cannot stop its socket: what it returns, and what it keeps when its program has no room. */
+/** Window-based flow control, for a client that cannot pause its socket. */
 import test from 'ava'
 import { broadcastLine, CoreBench, linesIn, welcomeLine } from './support/core-bench.js'
 
-/** What it returns, one number for each line that says so. */
+/** The credit returned by each RECEIVED command. */
 const returned = (bench: CoreBench): unknown[] =>
   linesIn(bench.take())
     .filter(({ command }) => command === 'RECEIVED')
@@ -12,7 +12,7 @@ const hear = (bench: CoreBench, from: number, to: number): void => {
   for (let index = from; index <= to; index++) bench.say(broadcastLine({ index, n: index }))
 }
 
-test('it returns half of its window at a time while there is room', (t) => {
+test('the client returns credit half a window at a time while its queue has capacity', (t) => {
   const bench = new CoreBench({ window: 4 })
   bench.logIn()
   hear(bench, 1, 1)
@@ -21,7 +21,7 @@ test('it returns half of its window at a time while there is room', (t) => {
   t.deepEqual(returned(bench), [2, 2])
 })
 
-test('without room it keeps what was on its way, does not stop the socket, and returns it later', (t) => {
+test('with a full queue, the client keeps messages in transit, does not pause the socket, and returns credit later', (t) => {
   const bench = new CoreBench({ window: 4 })
   bench.logIn()
   bench.take()
@@ -36,7 +36,7 @@ test('without room it keeps what was on its way, does not stop the socket, and r
   t.deepEqual(returned(bench), [4])
 })
 
-test('a connection that begins without room brings nothing that is kept: it is fetched again', (t) => {
+test('a connection that starts with a full queue drops its messages, and reconnects to refetch them', (t) => {
   const bench = new CoreBench({ window: 4 })
   bench.logIn()
   bench.give({ type: 'reading', paused: true })
@@ -50,7 +50,7 @@ test('a connection that begins without room brings nothing that is kept: it is f
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
 
-test('a server that knows no windows is not told of them, and the socket is stopped', (t) => {
+test('with a server that does not support windows, the client pauses the socket and sends no RECEIVED', (t) => {
   const bench = new CoreBench({ window: 2 })
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })

@@ -1,4 +1,4 @@
-/** The clock's promise: every timestamp once, ever rising, through restarts, wall clocks that jump, and slow disks. */
+/** Timestamps are unique and increasing, despite restarts, wall-clock jumps and slow disks. */
 import test from 'ava'
 import { maxGrantCount, ticksPerMs, timestampAtUnixMs, type ClockMessage } from '@jwp/protocol'
 import { ClockCore, defaultClockCoreOptions, type ClockEffect } from '@jwp/clock-server/core'
@@ -14,7 +14,7 @@ function answers(effects: readonly ClockEffect[]): ClockMessage[] {
   return effects.flatMap((effect) => (effect.type === 'answer' ? [effect.message] : []))
 }
 
-/** A clock whose disk obeys at once. */
+/** Sends a request, and completes any disk write immediately. */
 function ask(core: ClockCore, request: ReturnType<typeof time>, nowMs: number): ClockMessage[] {
   const effects = [...core.handle({ type: 'request', asker: 1, request }, nowMs)]
   for (const effect of [...effects]) {
@@ -25,7 +25,7 @@ function ask(core: ClockCore, request: ReturnType<typeof time>, nowMs: number): 
   return answers(effects)
 }
 
-test('nothing is served above what is on disk', (t) => {
+test('no timestamp above the persisted ceiling is issued', (t) => {
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   const effects = core.handle({ type: 'request', asker: 1, request: time(1, 5) }, someday)
   t.deepEqual(
@@ -38,7 +38,7 @@ test('nothing is served above what is on disk', (t) => {
   t.deepEqual(answers(served), [{ type: 'GRANT', nonce: 1, start: timestampAtUnixMs(someday), count: 5 }])
 })
 
-test('a grant is above what the asker has, and above everything before', (t) => {
+test("a grant is above the request's atLeast and above all earlier grants", (t) => {
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   const ahead = timestampAtUnixMs(someday + 60_000)
   t.deepEqual(ask(core, time(1, 3, ahead), someday), [
@@ -49,14 +49,14 @@ test('a grant is above what the asker has, and above everything before', (t) => 
   ])
 })
 
-test('what it granted is never ahead, whatever its calendar says later', (t) => {
+test('a granted timestamp is never rejected as too far ahead, even after the wall clock goes back', (t) => {
   const inThreeDays = someday + 3 * 86_400_000
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   const [far] = ask(core, time(1, 3), inThreeDays)
   if (far?.type !== 'GRANT') return t.fail(JSON.stringify(far))
   const last = far.start + 2
   t.deepEqual(ask(core, time(2, 1, last), someday), [{ type: 'GRANT', nonce: 2, start: last + 1, count: 1 }])
-  // Neither is what another run of it has granted: its file says so.
+  // The same holds for an earlier run's grants, which the stored ceiling covers.
   const { ceiling } = core.state
   const again = new ClockCore({ ...defaultClockCoreOptions, ceiling })
   const [granted] = ask(again, time(3, 1, last + 1), someday)
@@ -65,7 +65,7 @@ test('what it granted is never ahead, whatever its calendar says later', (t) => 
   t.like(ask(again, time(4, 1, beyond), someday)[0], { type: 'TIME_REFUSED' })
 })
 
-test('requests that make no sense are refused in words, and nothing is granted', (t) => {
+test('an invalid request is refused with a reason, and nothing is granted', (t) => {
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   const dayAhead = timestampAtUnixMs(someday + 2 * 86_400_000)
   const cases: readonly [ReturnType<typeof time>, RegExp][] = [
@@ -85,7 +85,7 @@ test('requests that make no sense are refused in words, and nothing is granted',
   t.is(core.state.served, 0)
 })
 
-test('a disk that does not answer is asked once, and what waits is bounded', (t) => {
+test('a stalled disk gets one write, and the queue of waiting requests is bounded', (t) => {
   const core = new ClockCore({ ceiling: 0, ceilingStepMs: 1_000, maxWaiting: 3 })
   const persists: ClockEffect[] = []
   const refused: ClockMessage[] = []

@@ -39,13 +39,13 @@ async function start(t: ExecutionContext, file: string, listenPort = 0): Promise
   return clock
 }
 
-test('a note after the end is nothing to stumble over: a signal may come in the last milliseconds', async (t) => {
+test('logging a note after the clock has stopped does not throw, since a signal may arrive that late', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   await clock.stop()
   t.notThrows(() => {
     clock.note('too late')
   })
-  // The logger would say so in an event of its own, which ends the process.
+  // A write to the closed logger would emit an error event asynchronously, which ends the process.
   await new Promise(setImmediate)
 })
 
@@ -106,7 +106,7 @@ test('servers get batches that never overlap, over several links', async (t) => 
   }
 })
 
-test('a restart goes on above everything that was served', async (t) => {
+test('a restarted clock continues above every timestamp that it has issued', async (t) => {
   const file = join(folder(t), 'clock.json')
   const first = await start(t, file)
   const [before] = await answersTo(await dial(t, first.port), [
@@ -122,7 +122,7 @@ test('a restart goes on above everything that was served', async (t) => {
   t.true(after!.start > before!.start + before!.count - 1)
 })
 
-test('a file that is a link is kept where it leads, and one that leads nowhere is refused', async (t) => {
+test('a symlinked clock file is written at its target, and a dangling symlink is refused', async (t) => {
   const elsewhere = join(folder(t), 'ceiling.json')
   const link = join(folder(t), 'clock.json')
   symlinkSync(elsewhere, link)
@@ -150,7 +150,7 @@ test('GET_TIME is answered to any client, in both dialects', async (t) => {
   }
 })
 
-test('everything else is refused in words', async (t) => {
+test('any JSON line other than GET_TIME is refused with a reason', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const cases: readonly [string, RegExp][] = [
     ['{"command":"LOGIN"}\n', /GET_TIME only/],
@@ -165,7 +165,7 @@ test('everything else is refused in words', async (t) => {
   }
 })
 
-test('a peer that speaks nonsense loses its link, and others lose nothing', async (t) => {
+test('a peer that sends an invalid message loses its link, and other links keep working', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const good = await dial(t, clock.port)
   const bad = await dial(t, clock.port)
@@ -181,7 +181,7 @@ test('a peer that speaks nonsense loses its link, and others lose nothing', asyn
   t.is(grant!.type, 'GRANT')
 })
 
-test('a frame of more questions than a server has is refused in words, and costs others nothing', async (t) => {
+test('a frame with too many requests is refused, and other links keep working', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const [bad, good] = [await dial(t, clock.port), await dial(t, clock.port)]
   const closed = new Promise<void>((resolve) => {
@@ -200,7 +200,7 @@ test('a frame of more questions than a server has is refused in words, and costs
   t.is(grant!.type, 'GRANT')
 })
 
-test('HTTP tells its health and state', async (t) => {
+test('the clock serves /healthz, /status and /metrics', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const at = (path: string): Promise<Response> => fetch(`http://127.0.0.1:${clock.port}${path}`)
   t.is((await at('/healthz')).status, 200)
@@ -216,7 +216,7 @@ test('HTTP tells its health and state', async (t) => {
   t.is((await at('/nothing')).status, 404)
 })
 
-test('a peer that asks on and on without reading the answers is cut off, and no other is', async (t) => {
+test('a peer that keeps sending requests without reading the answers is disconnected, and no other is', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const good = await dial(t, clock.port)
   const relay = await DeafRelay.before(t, clock.port)
@@ -224,7 +224,7 @@ test('a peer that asks on and on without reading the answers is cut off, and no 
   relay.stopReading()
   const servers = (): number => (clock.status() as { servers: number }).servers
   t.is(servers(), 2)
-  // Bounded: the answers to so many questions are several times what is kept for one link.
+  // The loop's bound produces several times more answers than one link buffers.
   for (let batch = 0; batch < 2_000 && servers() === 2; batch++) {
     for (let nonce = 0; nonce < 500; nonce++)
       link.send({ type: 'TIME', versions: [1, 1], nonce, count: 0, atLeast: 0 })
@@ -257,13 +257,13 @@ test('two clocks never share a file', async (t) => {
   t.regex(error?.message ?? '', /another --file/)
 })
 
-test('the lock of a clock that was killed is no obstacle', async (t) => {
+test('the stale lock file of a killed clock does not prevent a start', async (t) => {
   const file = join(folder(t), 'clock.json')
   writeFileSync(`${file}.lock`, '999999999 1')
   await t.notThrowsAsync(start(t, file))
 })
 
-test('a port in use is told', async (t) => {
+test('a clock whose port is taken fails with port-in-use', async (t) => {
   const place = folder(t)
   const first = await start(t, join(place, 'a.json'))
   const error = await t.throwsAsync(

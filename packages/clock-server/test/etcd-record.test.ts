@@ -1,4 +1,6 @@
-/** What can be at the other end of `--peers`, besides an etcd that is well. (With a real one: `test/scenarios/clocks.system.test.ts`.) */
+/**
+ * `--peers` endpoints that are not a healthy etcd. Tests with a real one are in `test/scenarios/clocks.system.test.ts`.
+ */
 import test, { type ExecutionContext } from 'ava'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -73,13 +75,13 @@ const cases: readonly [string, RequestListener, RegExp][] = [
 ]
 
 for (const [what, listener, words] of cases) {
-  test(`${what} is told in words, and is no empty place`, async (t) => {
+  test(`${what} causes a descriptive error, and is not read as a missing record`, async (t) => {
     const error = await t.throwsAsync(at([await serve(t, listener)]).read(), { instanceOf: EtcdTrouble })
     t.regex(error.message, words)
   })
 }
 
-test('one that hangs is given up, and the next member is asked', async (t) => {
+test('a call to a hanging etcd member times out, and the next call goes to the next member', async (t) => {
   const hanging = await serve(t, () => undefined)
   const well = await serve(t, saying(kvs(record)))
   const etcd = at([hanging, well], 1_000)
@@ -88,7 +90,7 @@ test('one that hangs is given up, and the next member is asked', async (t) => {
   t.deepEqual(await etcd.read(), { revision: 7, record }, 'and stays the one')
 })
 
-test('members of two etcds are not taken for one', async (t) => {
+test('an endpoint from a different etcd cluster is rejected', async (t) => {
   let answers = 0
   const first = await serve(t, (request, response) => {
     if (++answers > 1) request.socket.destroy()
@@ -104,7 +106,7 @@ test('members of two etcds are not taken for one', async (t) => {
   })
 })
 
-test('a write that is refused shows what is there; one that is done, its revision', async (t) => {
+test('a refused write returns the current record, and a successful one its revision', async (t) => {
   const refused = { header, responses: [{ response_range: JSON.parse(kvs(record)) as unknown }] }
   const refusing = at([await serve(t, saying(JSON.stringify(refused)))])
   t.deepEqual(await refusing.write(3, record), { instead: { revision: 7, record } })

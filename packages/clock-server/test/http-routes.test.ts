@@ -1,9 +1,9 @@
-/** What a clock says over HTTP when it cannot say all. */
+/** The clock's HTTP routes when the metrics library fails to load. */
 import test from 'ava'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { httpRoutes } from '#dist/shell/http-routes.js'
 
-test('metrics that cannot be loaded get an answer all the same, and are tried again', async (t) => {
+test('/metrics answers 503 if its library cannot be loaded, and tries again later', async (t) => {
   let tries = 0
   const http = httpRoutes({
     status: () => ({}),
@@ -37,7 +37,7 @@ test('metrics that cannot be loaded get an answer all the same, and are tried ag
       )
     })
   t.is(await ask(), 503)
-  // The same answer serves for a moment.
+  // The response is cached briefly, so repeat until a second attempt is made.
   while (tries < 2) t.is(await ask(), 503)
   t.is(tries, 2)
 })

@@ -1,4 +1,4 @@
-/** `startClock` is checked by the list of options. */
+/** `startClock` validates its options against their definitions. */
 import test from 'ava'
 import { CannotStartClock, startClock } from '@jwp/clock-server'
 
@@ -15,7 +15,7 @@ const table: readonly (readonly [options: object, says: string])[] = [
 ]
 
 for (const [options, says] of table) {
-  test(`startClock says: ${says}`, async (t) => {
+  test(`startClock rejects an invalid option: ${says}`, async (t) => {
     const started = startClock({ listenPort: 0, log: { silent: true }, ...options })
     const error = await t.throwsAsync(started, { instanceOf: CannotStartClock })
     t.is(error.code, 'bad-option')

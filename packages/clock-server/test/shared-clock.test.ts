@@ -1,4 +1,4 @@
-/** Several clocks: one leads, and whatever happens no timestamp comes twice, and they rise. */
+/** Replicated clocks elect one leader, and their timestamps stay unique and increasing under any fault. */
 import test from 'ava'
 import fc from 'fast-check'
 import { Leadership, SharedClock, type LeadershipInput, type SharedClockEffect } from '@jwp/clock-server/core'
@@ -6,19 +6,19 @@ import { ClockParliament, leaseMs, someday, timestampAt } from './support/clock-
 
 const equal = [1, 1, 1]
 
-/** Three clocks of which one leads; it comes first. */
+/** Three clocks that have elected a leader. */
 function settled(): { clocks: ClockParliament; leader: number; others: number[] } {
   const clocks = new ClockParliament(equal)
   clocks.run(2 * leaseMs)
   const [leader] = clocks.leaders()
-  // What is given is ahead of the time: else the ceiling alone would stop a leader whose lease is over.
+  // Push the ceiling ahead of real time. Otherwise the ceiling alone would stop a leader whose lease has expired.
   clocks.ask(leader!, 5, timestampAt(clocks.nowMs + 10 * leaseMs))
   clocks.run(100)
   const others = [...clocks.members.keys()].filter((i) => i !== leader)
   return { clocks, leader: leader!, others }
 }
 
-test('one of them leads, for as long as nothing happens', (t) => {
+test('without faults, the same clock stays the leader', (t) => {
   const { clocks, leader } = settled()
   clocks.run(20_000)
   t.deepEqual(clocks.leaders(), [leader])
@@ -27,7 +27,7 @@ test('one of them leads, for as long as nothing happens', (t) => {
   t.true(clocks.grants.length > 1_500, 'and it answers all the time')
 })
 
-test('the others say who it is, and give nothing', (t) => {
+test("a standby answers with the leader's address and grants nothing", (t) => {
   const { clocks, leader, others } = settled()
   const { core } = clocks.members[others[0]!]!
   const request = { type: 'TIME', nonce: 9, count: 1, atLeast: 0 } as const
@@ -41,7 +41,7 @@ test('the others say who it is, and give nothing', (t) => {
   ])
 })
 
-test('a leader that dies is replaced when its lease is over, not before, and the next goes on above it', (t) => {
+test('a dead leader is replaced only after its lease expires, and the next one continues above its ceiling', (t) => {
   const { clocks, leader, others } = settled()
   clocks.members[leader]!.isPaused = true
   const diedMs = clocks.nowMs
@@ -53,7 +53,7 @@ test('a leader that dies is replaced when its lease is over, not before, and the
   t.deepEqual(clocks.broken, [])
 })
 
-test('however often they take turns, they do not run ahead of the time', (t) => {
+test('repeated leader changes do not push timestamps ahead of real time', (t) => {
   const clocks = new ClockParliament(equal)
   for (let turn = 0; turn < 10; turn++) {
     clocks.run(3 * leaseMs)
@@ -64,7 +64,7 @@ test('however often they take turns, they do not run ahead of the time', (t) => 
   t.deepEqual(clocks.broken, [])
 })
 
-test('a leader that goes in order is replaced at once', (t) => {
+test('a leader that shuts down gracefully is replaced immediately', (t) => {
   const { clocks, leader, others } = settled()
   clocks.release(leader)
   clocks.members[leader]!.isPaused = true
@@ -75,7 +75,7 @@ test('a leader that goes in order is replaced at once', (t) => {
   t.deepEqual(clocks.broken, [])
 })
 
-test('a leader that was stopped for longer than its lease gives nothing any more, from the first question', (t) => {
+test('a leader that was paused for longer than its lease grants nothing when it wakes', (t) => {
   const { clocks, leader } = settled()
   clocks.members[leader]!.isPaused = true
   clocks.run(3 * leaseMs)
@@ -88,7 +88,7 @@ test('a leader that was stopped for longer than its lease gives nothing any more
   t.deepEqual(clocks.broken, [])
 })
 
-test('without the store the leader serves until its lease is over, says so, and goes on when it is back', (t) => {
+test('without the store, the leader serves until its lease expires and reports that, and service resumes with the store', (t) => {
   const { clocks, leader } = settled()
   const all = [...clocks.members.keys()]
   clocks.run(leaseMs / 2, { cut: all })
@@ -103,7 +103,7 @@ test('without the store the leader serves until its lease is over, says so, and 
   t.deepEqual(clocks.broken, [])
 })
 
-test('a request that waits for the ceiling is sent on when the lease is over', (t) => {
+test('a request that waits for the ceiling gets NOT_LEADER when the lease expires', (t) => {
   const core = new SharedClock({ id: 'a', place: { host: 'a', port: 1 }, leaseMs })
   const at = (ms: number): { steadyMs: number; unixMs: number } => ({
     steadyMs: ms,
@@ -120,7 +120,7 @@ test('a request that waits for the ceiling is sent on when the lease is over', (
   t.deepEqual(answers(core.handle({ type: 'tick' }, at(5_000))), [{ type: 'NOT_LEADER', nonce: 3 }])
 })
 
-test('an answer of the store that comes late makes no lease longer', (t) => {
+test('a delayed answer from the store does not extend the lease', (t) => {
   const { clocks, leader, others } = settled()
   clocks.nowMs += leaseMs / 2
   clocks.tick(leader)
@@ -134,7 +134,7 @@ test('an answer of the store that comes late makes no lease longer', (t) => {
   t.deepEqual(clocks.broken, [])
 })
 
-test('a machine that was asleep knows by its calendar that the lease is over', (t) => {
+test('a leader whose machine slept detects the expired lease by its wall clock', (t) => {
   const { clocks, leader, others } = settled()
   clocks.members[leader]!.isPaused = true
   const before = clocks.nowMs
@@ -146,7 +146,7 @@ test('a machine that was asleep knows by its calendar that the lease is over', (
   t.deepEqual(clocks.broken, [])
 })
 
-test('and one whose calendar was set back knows it by its watch', (t) => {
+test('a leader whose wall clock was set back detects the expired lease by its monotonic clock', (t) => {
   const { clocks, leader } = settled()
   clocks.members[leader]!.isPaused = true
   clocks.run(2 * leaseMs)
@@ -156,7 +156,7 @@ test('and one whose calendar was set back knows it by its watch', (t) => {
   t.deepEqual(clocks.broken, [])
 })
 
-test('a leader that does not know that it leads begins above all that was given, too', (t) => {
+test('a clock that misses the answer to its takeover write still starts above all earlier grants', (t) => {
   const { clocks, leader, others } = settled()
   clocks.members[leader]!.isPaused = true
   const [next, third] = others as [number, number]
@@ -174,7 +174,7 @@ test('a leader that does not know that it leads begins above all that was given,
   t.deepEqual(clocks.broken, [])
 })
 
-test('a store that forgets everything does not make those who live repeat anything', (t) => {
+test('running clocks repeat no timestamp when the store loses its data', (t) => {
   const { clocks } = settled()
   for (let round = 0; round < 3; round++) {
     clocks.view = { revision: 0, record: undefined }
@@ -184,7 +184,7 @@ test('a store that forgets everything does not make those who live repeat anythi
   t.deepEqual(clocks.broken, [])
 })
 
-test('and those who are left begin above what they have seen, if the leader is gone as well', (t) => {
+test('if the store loses its data and the leader dies, a standby starts above the last ceiling that it saw', (t) => {
   const { clocks, leader } = settled()
   clocks.run(leaseMs)
   clocks.members[leader]!.isPaused = true
@@ -194,7 +194,7 @@ test('and those who are left begin above what they have seen, if the leader is g
   t.deepEqual(clocks.broken, [])
 })
 
-test('a leader whose watch is slow, and a standby whose watch is fast, do not serve at one time', (t) => {
+test('a leader with a slow monotonic clock and a standby with a fast one never serve at the same time', (t) => {
   const clocks = new ClockParliament([0.955, 1.045, 1.045])
   while (!clocks.isLeading(0)) clocks.run(10, { cut: [1, 2] })
   clocks.run(leaseMs)
@@ -202,7 +202,7 @@ test('a leader whose watch is slow, and a standby whose watch is fast, do not se
   clocks.run(100)
   t.deepEqual(clocks.leaders(), [0])
   for (let k = 0; k < 30; k++) {
-    // Cut off at another moment of its renewals each time.
+    // Partition the leader at a different point in its renewal cycle each time.
     clocks.run(2 * leaseMs + 10 * k, { cut: [0] })
     t.false(clocks.isLeading(0))
     const next = clocks.leaders()[0]!
@@ -280,7 +280,7 @@ const steps = (more: fc.WeightedArbitrary<(clocks: ClockParliament) => void>[]) 
     { maxLength: 60 },
   )
 
-/** The machine sleeps: its watch stands still, its calendar does not. */
+/** The machine sleeps: its monotonic clock stops while its wall clock continues. */
 const sleep = weigh(
   2,
   fc
@@ -331,19 +331,19 @@ function judge(
 
 const nearlyEqual = { min: 0.955, max: 1.045 }
 
-test('timestamps rise for all servers, whichever clock sleeps and whatever is lost or late, in any order', (t) => {
+test('timestamps increase across all servers, despite sleeping clocks and lost or delayed store calls', (t) => {
   judge(t, nearlyEqual, [sleep])
 })
 
-test('so they do with calendars that jump', (t) => {
+test('timestamps increase across all servers when wall clocks jump', (t) => {
   judge(t, nearlyEqual, [calendarJumps])
 })
 
-test('with watches of any speed too none comes twice, and each asker sees them rise', (t) => {
+test('with arbitrary clock drift, timestamps stay unique and increase for each client', (t) => {
   judge(t, { min: 0.2, max: 5 }, [sleep, calendarJumps], ['rises'])
 })
 
-test('what a leader granted whose calendar was three days ahead is never ahead, whichever clock leads later', (t) => {
+test('timestamps granted while wall clocks were three days fast are accepted by every later leader', (t) => {
   const threeDaysMs = 3 * 86_400_000
   const clocks = new ClockParliament(equal)
   for (const member of clocks.members) member.calendarOffMs = threeDaysMs
@@ -351,7 +351,7 @@ test('what a leader granted whose calendar was three days ahead is never ahead, 
   const [leader] = clocks.leaders()
   const last = clocks.ask(leader!, 5)
   if (last === undefined) return t.fail('nothing was granted')
-  // The calendars are set right.
+  // Correct the wall clocks.
   for (const member of clocks.members) member.calendarOffMs = 0
   clocks.run(3 * leaseMs)
   t.truthy(clocks.ask(clocks.leaders()[0]!, 1, last), 'the same clock goes on')
@@ -365,7 +365,7 @@ test('what a leader granted whose calendar was three days ahead is never ahead, 
   t.deepEqual(clocks.broken, [])
 })
 
-test('each reason why the store does not serve is said once, until it serves again', (t) => {
+test('each distinct store error is reported once per outage', (t) => {
   const place = { host: 'localhost', port: 3779 }
   const leadership = new Leadership({ id: 'one', place, leaseMs })
   let nowMs = 0

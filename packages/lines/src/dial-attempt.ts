@@ -1,14 +1,14 @@
-/** Dialling once, whatever is spoken then. */
+/** Types and helpers for a single connection attempt, independent of the protocol. */
 
-/** Why nothing opened. `refused`: nothing listens there, so the process is dead. */
+/** Why a connection attempt failed. `refused` means that nothing listens on the port, so the process is dead. */
 export type DialFailure = 'refused' | 'unreachable'
 
 export interface DialAttempt {
-  /** Gives up; nothing is reported afterwards. What is open is not touched. */
+  /** Cancels the attempt, after which no callback is called. A connection that has already opened stays open. */
   cancel(): void
 }
 
-/** It cannot be dialled at all, which is reported like any other failure. */
+/** Reports an invalid target asynchronously, like any other dial failure. */
 export function failLater(
   outcome: { onFailure(why: DialFailure, info: string): void },
   info: string,

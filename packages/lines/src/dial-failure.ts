@@ -7,19 +7,19 @@ export interface DialTarget {
   readonly host: string
   /** TCP port, 1 to 65535. */
   readonly port: number
-  /** Address of ours that the connection starts from; any by default. Only the target's addresses of its family are tried. */
+  /** The local address to connect from (default: any). Only target addresses of the same family are tried. */
   readonly from?: string | undefined
-  /** Undefined: plain. */
+  /** TLS settings, or undefined for plain TCP. */
   readonly tls?: DialTls | undefined
 }
 
-/** How a process opens all its connections. */
+/** The local address and TLS settings that a process uses for all outgoing connections. */
 export type DialIdentity = Pick<DialTarget, 'from' | 'tls'>
 
-/** This machine cannot use that family of addresses at all: says nothing about the other end. */
+/** Errors meaning that this machine cannot use the address family. They say nothing about the peer. */
 const noSuchFamily = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']
 
-/** Several addresses of one host fail together; the process is dead only if none of them may hide it. */
+/** A host may have several addresses. The process counts as dead only if all usable ones refuse the connection. */
 export function failureOf(error: Error | undefined): DialFailure {
   const telling = codesOf(error).filter((code) => !noSuchFamily.includes(code))
   return telling.length > 0 && telling.every((code) => code === 'ECONNREFUSED') ? 'refused' : 'unreachable'
@@ -42,7 +42,7 @@ export function failureInfo({ host, port }: DialTarget, error: Error | undefined
   return `${place}: ${error.message}`
 }
 
-/** Undefined: it can be dialled. */
+/** Why the host or port is invalid, or undefined if both are valid. */
 export function flawOf({ host, port }: DialTarget): string | undefined {
   if (host === '' || host.length > 255 || /[\s\u0000-\u001f]/.test(host))
     return `${JSON.stringify(host)} is not a host`

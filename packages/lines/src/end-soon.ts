@@ -1,23 +1,23 @@
 import type { Socket } from 'node:net'
 
-/** A peer that has not taken all that was written may take this many times the patience. */
+/** The hard limit for a peer that has not read all output, as a multiple of `limitMs`. */
 const mostPeriods = 15
 
 /**
- * Ends a socket that has its last words written already. A peer that reads them, however slowly, gets time to. Once the
- * system has all of them, one that does not end its own side for `patienceMs` is cut off: they still reach it.
+ * Ends a socket after its final write, and gives a slow peer time to read. Once the kernel has accepted all output, a
+ * peer that does not close its side within `limitMs` is disconnected; the output still reaches it.
  */
 export function endSoon(socket: Socket, limitMs: number): void {
   socket.end()
-  // Silence is no proof while something is unsent: the system takes the next bytes only when a large part of what it
-  // holds has been read, which a slow line, or a reader without a processor, does not do in one period.
+  // Inactivity proves nothing while output is unsent: the kernel accepts more only after much of its buffer has
+  // drained, which can take longer than one period on a slow link or with a starved reader.
   socket.setTimeout(limitMs)
   socket.on('timeout', () => {
     if (socket.writableLength === 0) socket.destroy()
     else socket.setTimeout(limitMs)
   })
   const limit = setTimeout(() => socket.destroy(), mostPeriods * limitMs)
-  // A process that is otherwise done does not stay for this.
+  // This timer must not keep the process alive.
   limit.unref()
   socket.once('close', () => {
     clearTimeout(limit)

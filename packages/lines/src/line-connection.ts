@@ -1,6 +1,6 @@
 /**
- * One end of a connection that speaks JSON lines. What comes in is parsed line by line; what goes out is finished
- * lines, and the same buffer may be written to many connections.
+ * One end of a JSON-lines connection. Input is parsed line by line. Output is already encoded, so one buffer can be
+ * written to many connections.
  */
 import { isUtf8 } from 'node:buffer'
 import type { Socket } from 'node:net'
@@ -25,91 +25,94 @@ import type { TurnReader, TurnShare } from './turn-share.js'
 import { WriteUtfSplitter } from './write-utf-splitter.js'
 
 export interface LineConnectionOptions {
-  /** How the other end frames what it sends; what we send is plain lines in the first two. */
+  /** How the peer frames its input. With `lines` and `write-utf`, output is plain lines. */
   readonly dialect: 'lines' | 'write-utf' | 'mqtt'
-  /** Longest line taken in, in bytes. Each connection may hold one such line. Default: 1 MiB. */
+  /** The maximum length of an incoming line, in bytes. Each connection may buffer one such line. Default: 1 MiB. */
   readonly maxLineBytes?: number
-  /**
-   * Take a line above the limit as one that could not be read, of which the end is known, and go on behind it. Default:
-   * the connection cannot be understood any more.
-   */
+  /** Report an over-long line as unreadable, with its tail, and continue after it. By default it ends all parsing. */
   readonly passesLongLines?: boolean
   /**
-   * Send buffer above which `onBlocked` is called, in bytes. Raise: fewer pauses. Lower: less memory per slow
-   * reader. Default: 1 MiB.
+   * The send buffer size above which `onBlocked` is called, in bytes. A higher value means fewer pauses but more memory
+   * per slow reader. Default: 1 MiB.
    */
   readonly highWaterBytes?: number
   /**
-   * How long the other end still gets answers after it has said that it will send no more (`printf … | nc`), in
-   * milliseconds. Raise: slower answers reach it. Lower: a client that died is noticed sooner. Default: 1,000, since
-   * the answer to what was published last may take so long on a busy machine.
+   * How long a peer that has half-closed (`printf … | nc`) still gets answers, in milliseconds. A higher value lets
+   * slower answers through; a lower one detects a dead client sooner. Default: 1,000, since the last acknowledgement
+   * may take that long on a busy machine.
    */
   readonly halfOpenMs?: number
   /**
-   * After `close()`, a client that has been sent all and does not end its side for so long is cut off, in milliseconds;
-   * one that leaves us with unsent bytes gets 15 times as long. Raise: for worse lines. Lower: the dead hold their sockets
-   * less long. Default: 2,000.
+   * After `close()`, how long to wait for the peer to close its side, in milliseconds. A peer with unsent output gets
+   * 15 times as long. Raise it for slow links; lower it to free dead peers' sockets sooner. Default: 2,000.
    */
   readonly lingerMs?: number
-  /** Default: the lines come as they are. */
+  /** An outer framing, such as WebSocket. Default: none. */
   readonly framing?: LineFraming | undefined
-  /** Shares the turns of the event loop with others. Undefined: with none, what comes is handled at once. */
+  /** The scheduler that shares event-loop time between connections. Without it, input is handled immediately. */
   readonly turns?: TurnShare | undefined
-  /** With `turns`: handling the input threw, and the connection is closed. Absent: the exception is thrown on. */
+  /**
+   * With `turns`, called when an input handler throws, after which the connection is closed. If absent, the exception
+   * is rethrown.
+   */
   readonly onError?: ((error: unknown) => void) | undefined
 }
 
 /**
- * Answers that are not read, in send buffers' high-water marks: beyond, the questions are not read any more.
- * Broadcasts stop at one, so that only answers come to so much.
+ * Reading stops when unsent output exceeds this many high-water marks. Broadcasts stop at one mark, so only answers to
+ * the peer's own requests can reach it.
  */
 const mostUnsentMarks = 8
 
 const littleBytes = 1_024
 
 const lineFeed = 0x0a
-/** One for all. */
+/** An empty list shared by all connections. */
 const none: readonly Buffer[] = []
 
 export class LineConnection implements TurnReader {
   /**
-   * One line, parsed: any JSON value. Set it before the turn ends in which the connection was given to you: what
-   * comes while it is unset is lost. `bytes`: its length on the wire. `line`: valid during the call.
+   * Called with each line's JSON value and its length on the wire. `line` is valid only during the call. Set this in
+   * the turn in which you get the connection: lines that arrive while it is unset are lost.
    */
   onValue: ((value: unknown, bytes: number, line?: Buffer) => void) | undefined
-  /** Instead of `onValue`, for servers: an activity stays as the bytes that came. */
+  /** For servers, replaces `onValue` and leaves each activity as unparsed bytes. */
   onClientLine: ((line: ClientLine) => void) | undefined
-  /** Beside `onClientLine`, for lines of the usual kind: as many as came together. Undefined: they come one by one. */
+  /**
+   * A fast path beside `onClientLine`, which gets consecutive ordinary publish lines as one batch. If unset, they are
+   * passed one by one.
+   */
   onActivityLines: ((lines: ActivityLines) => void) | undefined
   /**
-   * A line that could not be read; the words are the protocol's. The connection is still open: answer, then close. `line`:
-   * what it was, or its end if it was too long; undefined if there is nothing to be read behind it.
+   * Called for an unparseable line, with error text suitable for the peer. The connection is still open, so the handler
+   * can answer and then close. `line` is the line, or its tail if it was too long, or undefined if the stream cannot
+   * continue.
    */
   onGarbled: ((info: string, line: Buffer | undefined) => void) | undefined
-  /** Instead of all of these, for a protocol without lines. */
+  /** Receives raw bytes instead of the line handlers, for a protocol without lines. */
   onBytes: ((bytes: Buffer) => void) | undefined
   /** The socket has read something, which may be less than a line. */
   onRead: (() => void) | undefined
-  /** They have said that they will send no more. `onClosed` follows soon. */
+  /** Called when the peer has finished sending. `onClosed` follows soon. */
   onEnded: (() => void) | undefined
   /**
-   * Once, when the other end or the network has ended the connection. `isReset`: not in order, as when its process is killed
-   * while something lies unread in its socket.
+   * Called once when the peer or the network ends the connection. `isReset` means an abrupt end, as when the peer is
+   * killed with unread data in its socket.
    */
   onClosed: ((isReset: boolean) => void) | undefined
-  /** Once, after `close()`: how the connection has ended at last. */
+  /** Called once after a local `close()`, when the socket has finally closed. */
   onOver: ((isReset: boolean) => void) | undefined
-  /** More waits to be sent than the high-water mark; write nothing long before `onDrained`. */
+  /** Called when unsent output exceeds the high-water mark. Avoid large writes until `onDrained`. */
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
   readonly dialect: LineConnectionOptions['dialect']
   readonly remoteHost: string
-  /** By which address of this machine it has reached us. */
+  /** The local address to which the peer connected. */
   readonly reachedAt: string
   readonly certificate: PeerCertificate | undefined
   readonly #socket: Socket
   readonly #splitter: Splitter
-  /** The same, if the other end sends plain lines. */
+  /** The same object as `#splitter`, if the dialect is `lines`. */
   readonly #lineSplitter: LineSplitter | undefined
   readonly #maxLineBytes: number
   readonly #passesLongLines: boolean
@@ -117,16 +120,16 @@ export class LineConnection implements TurnReader {
   readonly #halfOpenMs: number
   readonly #lingerMs: number
   #blocked = false
-  /** It asks, and takes no answers in. */
+  /** Reading is suspended because the peer sends requests without reading the answers. */
   #isChoked = false
   #isPaused = false
   #closed = false
   readonly #turns: TurnShare | undefined
   readonly #onError: LineConnectionOptions['onError']
   readonly #framing: LineFraming | undefined
-  /** What has come in frames and was not taken out of them. */
+  /** Received chunks that have not been unframed yet. */
   #framed: Buffer[] = []
-  /** What has come and was not looked at. */
+  /** Received chunks that have not been split into lines yet. */
   #chunks: Buffer[] = []
   /** Complete lines of a chunk that were not handled yet, from `#handed` on. */
   #waiting: readonly Buffer[] = none
@@ -137,7 +140,7 @@ export class LineConnection implements TurnReader {
   #hasEnded = false
   #farewell: NodeJS.Timeout | undefined
 
-  /** Idle for so long, the system looks whether the other end is still there: ten times, a second apart. */
+  /** Enables TCP keep-alive: after this idle time, the kernel probes the peer ten times, a second apart. */
   keepAlive(idleMs: number): void {
     this.#socket.setKeepAlive(true, idleMs)
   }
@@ -195,22 +198,22 @@ export class LineConnection implements TurnReader {
     return this.#blocked
   }
 
-  /** Written, and not taken by the system yet. */
+  /** Bytes written that the kernel has not accepted yet. */
   get unsentBytes(): number {
     return this.#socket.writableLength
   }
 
-  /** False: the socket is paused, and `readBytes` may grow without `onRead`. */
+  /** False while the socket is paused, when `readBytes` may grow without `onRead`. */
   get isReading(): boolean {
     return !this.#socket.isPaused()
   }
 
-  /** Since the connection opened. */
+  /** Bytes read since the connection opened. */
   get readBytes(): number {
     return this.#socket.bytesRead
   }
 
-  /** Finished lines, as bytes. The buffer is not copied: do not change it afterwards. */
+  /** Writes encoded, newline-terminated lines. The buffer is not copied, so do not change it afterwards. */
   write(lines: Uint8Array): void {
     if (this.#closed) return
     this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
@@ -256,17 +259,17 @@ export class LineConnection implements TurnReader {
     clearTimeout(this.#farewell)
     if (this.#framing !== undefined) this.#socket.write(this.#framing.farewell())
     endSoon(this.#socket, this.#lingerMs)
-    // Reading on keeps the system from answering their next line with a reset, which would take our last words with it.
+    // Keep reading, or the kernel would answer the peer's next line with a reset, which could discard our final output.
     this.#socket.resume()
   }
 
-  /** Like `close`, but at once: what the system has not taken yet is dropped. */
+  /** Closes immediately, dropping any output that the kernel has not accepted. */
   destroy(): void {
     this.close()
     this.#socket.destroy()
   }
 
-  /** One line, or many of the usual kind; for the code that gives turns. */
+  /** Handles one line, or one batch of publish lines, for `TurnShare`. Returns whether more input is ready. */
   step(): boolean {
     if (this.#isStopped()) return false
     this.#isHanding = true
@@ -296,7 +299,7 @@ export class LineConnection implements TurnReader {
 
   #unwrap(framing: LineFraming, chunk: Buffer): void {
     if (chunk.length > framedStepBytes) this.#framed.unshift(chunk.subarray(framedStepBytes))
-    // A copy: a few bytes that wait for the rest of their line would keep all that came with them.
+    // Copy the slice, or a partial line would keep the whole chunk in memory.
     const bytes = chunk.length > framedStepBytes ? Buffer.from(chunk.subarray(0, framedStepBytes)) : chunk
     const text = framing.unwrap(bytes)
     if (text !== undefined) this.#chunks.push(text)
@@ -306,7 +309,10 @@ export class LineConnection implements TurnReader {
     this.onEnded?.()
   }
 
-  /** What it begins with is handed over at once if it can be, and the rest waits for the next step; else it is split. */
+  /**
+   * If the chunk starts with ordinary publish lines, dispatches them as a batch and leaves the rest for the next step.
+   * Otherwise splits it into lines.
+   */
   #handChunk(chunk: Buffer): void {
     if (this.onBytes !== undefined) return this.onBytes(chunk)
     if (this.onActivityLines === undefined || this.#lineSplitter === undefined)
@@ -323,7 +329,7 @@ export class LineConnection implements TurnReader {
     this.onActivityLines(lines)
   }
 
-  /** Forgets the last one with its handing out: each idle connection would keep the bytes that came last. */
+  /** Releases the list with its last line, or every idle connection would keep its last chunk in memory. */
   #nextLine(): Buffer {
     const line = this.#waiting[this.#handed++]!
     if (this.#handed >= this.#waiting.length) this.#take(none)
@@ -336,7 +342,7 @@ export class LineConnection implements TurnReader {
   }
 
   #hand(): void {
-    // A handler that pauses and resumes gets here again; its caller continues then.
+    // A handler that pauses and resumes re-enters here. The outer call continues the work.
     if (this.#isHanding) return
     if (this.#isStopped()) return this.#adjust()
     if (this.#turns === undefined) while (this.step());
@@ -351,7 +357,7 @@ export class LineConnection implements TurnReader {
     this.onGarbled?.(flaw, undefined)
   }
 
-  /** No connection is read further than can be handled. */
+  /** Pauses or resumes the socket, so that no more is read than can be handled. */
   #adjust(): void {
     if (this.#closed) return
     if (this.#awaitsTurnWithLittle()) return
@@ -362,7 +368,10 @@ export class LineConnection implements TurnReader {
     }
   }
 
-  /** Among thousands of clients that is the usual case, and a pause would cost more than the chunk. */
+  /**
+   * Whether only one small chunk awaits its turn. That is common with thousands of clients, and pausing the socket
+   * would cost more than buffering it.
+   */
   #awaitsTurnWithLittle(): boolean {
     if (this.#chunks.length !== 1 || this.#waiting.length + this.#framed.length > 0) return false
     return this.#chunks[0]!.length <= littleBytes && !this.#isStopped()
@@ -402,7 +411,10 @@ export class LineConnection implements TurnReader {
     return this.#isPaused || this.#closed || this.#isChoked
   }
 
-  /** They will send no more, and all that they sent was handled. Answers that take a moment still reach them. */
+  /**
+   * Once the peer has half-closed and all its input is handled, closes after `halfOpenMs`, so that late answers still
+   * reach it.
+   */
   #endIfDone(): void {
     if (!this.#hasEnded || this.#hasUnread() || this.#isStopped()) return
     clearTimeout(this.#farewell)
@@ -413,7 +425,7 @@ export class LineConnection implements TurnReader {
     }, this.#halfOpenMs)
   }
 
-  /** Handling a line may have closed it. */
+  /** Re-reads the flag, since a handler may have closed the connection. */
   #isClosed(): boolean {
     return this.#closed
   }
@@ -434,7 +446,7 @@ export class LineConnection implements TurnReader {
 }
 
 function isBlank(line: Buffer): boolean {
-  // Told without a loop for nearly all.
+  // Fast path: nearly every line starts with `{`.
   if (line[0] === 0x7b) return false
   const isMarked = line[0] === 0xef && line[1] === 0xbb && line[2] === 0xbf
   for (const byte of isMarked ? line.subarray(3) : line)

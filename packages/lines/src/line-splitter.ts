@@ -5,23 +5,26 @@
 import { maxPlaceBytes } from '@jwp/protocol'
 
 export interface Splitter {
-  /** What this chunk completes, without line ends or lengths. Views into the chunk where possible. */
+  /**
+   * Returns the lines that this chunk completes, without terminators or length prefixes, as views into the chunk where
+   * possible.
+   */
   push(chunk: Buffer): Buffer[]
-  /** The connection has ended: what is left, if that is anything. */
+  /** Returns the unterminated last line, if any, at the end of the connection. */
   end(): Buffer[]
-  /** Once set, the rest of the connection cannot be understood and is thrown away; words for the protocol. */
+  /** An error message for the peer. Once it is set, all further input is discarded. */
   readonly flaw: string | undefined
 }
 
 const lineFeed = 0x0a
 const carriageReturn = 0x0d
-/** What is known of a line that was passed over: the place of an activity stands at its end. */
+/** How much of an over-long line's tail is kept. An activity's log position is at the end of its line. */
 const endBytes = maxPlaceBytes
-/** In front of such an end, which so is never JSON. */
+/** Prefixed to the tail of an over-long line, so that it is never valid JSON. */
 const cutMark = Buffer.of(0)
-/** This is the end of a line that was passed over. */
+/** Whether this is only the tail of an over-long line. */
 export const isCut = (line: Buffer): boolean => line[0] === cutMark[0]
-/** One byte at a time must not cost a buffer object per byte. */
+/** Pieces are merged at this count, so that byte-by-byte input does not cost a buffer object per byte. */
 const maxPieces = 256
 
 export class LineSplitter implements Splitter {
@@ -33,7 +36,7 @@ export class LineSplitter implements Splitter {
   #pieceBytes = 0
   #flaw: string | undefined
 
-  /** @param passesLongLines hands out the end of a line that is too long, behind a NUL, and goes on after it */
+  /** @param passesLongLines return the tail of an over-long line, prefixed with NUL, and continue after it */
   constructor(maxLineBytes: number, passesLongLines = false) {
     this.#maxLineBytes = maxLineBytes
     this.#passesLongLines = passesLongLines
@@ -95,7 +98,7 @@ export class LineSplitter implements Splitter {
   #keep(piece: Buffer): void {
     this.#pieces.push(piece)
     this.#pieceBytes += piece.length
-    // A copy: what it is the end of must not be kept.
+    // Copy the tail, so that the rest of the over-long line can be freed.
     if (this.#isTooLong) this.#pieces = [Buffer.from(Buffer.concat(this.#pieces).subarray(-endBytes))]
     if (this.#pieces.length >= maxPieces) this.#pieces = [Buffer.concat(this.#pieces)]
   }

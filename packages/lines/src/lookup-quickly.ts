@@ -1,12 +1,12 @@
-/** Finding the addresses of a host without waiting where there is nothing to wait for. */
+/** Resolves host names, skipping DNS for IP literals and `localhost`. */
 import { lookup as dnsLookup, type LookupAddress } from 'node:dns'
 import { isIP } from 'node:net'
 
 /**
- * `localhost` needs no name server: the real look-up waits in the same pool of threads as the hashing of secrets,
- * and healing must not wait for that.
+ * `localhost` is resolved directly: a real look-up shares its thread pool with password hashing, and failover must not
+ * wait for that.
  *
- * @param family 4 or 6; 0: both
+ * @param family 4, 6, or 0 for both
  */
 export function lookupQuickly(
   host: string,

@@ -4,7 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer'
 
-/** @throws RangeError for bytes that are neither. */
+/** @throws RangeError if the bytes are neither UTF-8 nor modified UTF-8 */
 export function decodeModifiedUtf8(bytes: Buffer): string {
   if (isUtf8(bytes)) return bytes.toString('utf8')
   let text = ''

@@ -1,23 +1,23 @@
-/** The time and the timers of Node, as a machine is driven by them. */
+/** Node's clock and timers, adapted for `MachineDriver`. */
 import type { AlarmClock } from '@jwp/protocol'
 
-/** Longest time that Node's timers take. Beyond it they fire at once. */
+/** The longest delay that Node's timers accept. Longer ones fire immediately. */
 const longestTimerMs = 2_147_483_647
 
-/** Never changes, and takes Node longer to look up than the time since. */
+/** Cached, because it is constant and slower to read than `performance.now()`. */
 const startedUnixMs = performance.timeOrigin
 
-/** Unix milliseconds that never go back, whatever happens to the calendar while the process runs. */
+/** Monotonic Unix milliseconds, unaffected by wall-clock changes while the process runs. */
 export function steadyUnixMs(): number {
   return startedUnixMs + performance.now()
 }
 
-/** @param nowMs any watch that goes as fast as Node's timers */
+/** @param nowMs any clock that runs at the same rate as Node's timers */
 export const nodeAlarmClock = (nowMs: () => number = steadyUnixMs): AlarmClock => ({
   nowMs,
   at(atMs, call) {
     const waitMs = atMs - nowMs()
-    // Wanted at once: after the sockets that are readable by then, but not after the millisecond that a timer costs.
+    // Already due: run after pending socket reads, but without a timer's one-millisecond delay.
     if (waitMs <= 0) {
       const immediate = setImmediate(call)
       return () => {

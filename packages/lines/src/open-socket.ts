@@ -7,11 +7,11 @@ import { raceAddresses } from './race-addresses.js'
 import { tlsOptionsOf } from './tls.js'
 
 export interface SocketOutcome {
-  /** The other machine has taken the connection. */
+  /** The TCP connection is established. */
   onConnected?(): void
-  /** It may be used: with TLS not before the other end has shown its certificate. */
+  /** The socket is ready for use. With TLS, the peer's certificate has been verified. */
   onOpen(socket: Socket): void
-  /** Undefined: the other end has closed it. */
+  /** The attempt has failed. `error` is undefined if the peer closed the connection. */
   onFailure(error: Error | undefined): void
 }
 
@@ -39,7 +39,7 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
       socket,
       host,
       ...tlsOptionsOf(tls!),
-      // An address is no server name, and Node complains of it.
+      // SNI does not allow IP addresses, and Node warns about them.
       servername: isIP(host) === 0 ? host : '',
     })
     cancel = () => secured.destroy()
@@ -65,7 +65,7 @@ export function openSocket(target: DialTarget, outcome: SocketOutcome): { cancel
       { port, noDelay: true, ...local },
       (socket) => {
         outcome.onConnected?.()
-        // The listener may have given up.
+        // `onConnected` may have cancelled the attempt.
         if (isOver) socket.destroy()
         else if (tls === undefined) open(socket)
         else secure(socket)

@@ -1,4 +1,4 @@
-/** One line to a JSON value, or to words about what is wrong with it. */
+/** Parses one line into a JSON value or an error message. */
 import { isUtf8 } from 'node:buffer'
 import {
   jsonError,
@@ -16,7 +16,10 @@ export type ParsedLine =
 /** A byte order mark at the start is left out. */
 const decoder = new TextDecoder('utf-8', { fatal: true })
 
-/** A line without its end. Not UTF-8, too deep and not JSON have different words. */
+/**
+ * Parses a line without its terminator. Invalid UTF-8, excessive nesting and invalid JSON have different error
+ * messages.
+ */
 export function parseUtf8Line(bytes: Buffer): ParsedLine {
   let text: string
   try {
@@ -27,7 +30,7 @@ export function parseUtf8Line(bytes: Buffer): ParsedLine {
   return parseLine(text)
 }
 
-/** The same for what came with `writeUTF`. */
+/** Like `parseUtf8Line`, for the modified UTF-8 of Java's `writeUTF`. */
 export function parseModifiedUtf8Line(bytes: Buffer): ParsedLine {
   let text: string
   try {
@@ -38,14 +41,14 @@ export function parseModifiedUtf8Line(bytes: Buffer): ParsedLine {
   return parseLine(text)
 }
 
-/** What a client says, its activity as the bytes that came. They are views into `bytes` where possible. */
+/** Parses a client's command, leaving its activity as raw bytes: a view into `bytes` where possible. */
 export function readUtf8ClientLine(bytes: Buffer): ReadClientLine {
   return isUtf8(bytes)
     ? readClientLine(bytes, { decodeUtf8 })
     : { ok: false, info: `${jsonError}: not UTF-8` }
 }
 
-/** The same for what came with `writeUTF`. */
+/** Like `readUtf8ClientLine`, for the modified UTF-8 of Java's `writeUTF`. */
 export function readModifiedUtf8ClientLine(bytes: Buffer): ReadClientLine {
   if (isUtf8(bytes)) return readClientLine(bytes, { decodeUtf8 })
   let text: string
@@ -54,7 +57,7 @@ export function readModifiedUtf8ClientLine(bytes: Buffer): ReadClientLine {
   } catch {
     return { ok: false, info: `${jsonError}: not modified UTF-8` }
   }
-  // Half characters have no UTF-8. In JSON they stand in strings only, and may be escaped there.
+  // Lone surrogates have no UTF-8 encoding. In valid JSON they occur only in strings, where they can be escaped.
   const whole = text.replace(loneSurrogate, (half) => `\\u${half.charCodeAt(0).toString(16)}`)
   if (whole !== text && !scanJson(Buffer.from(text)).ok) return { ok: false, info: jsonError }
   return readClientLine(Buffer.from(whole), { decodeUtf8 })
@@ -64,7 +67,7 @@ const loneSurrogate = /\p{Cs}/gu
 const decodeUtf8 = (bytes: Uint8Array): string => (bytes as Buffer).toString('utf8')
 
 export function parseLine(text: string): ParsedLine {
-  // Only a line with that many brackets can be that deep; counting is cheap, the exact look is rare.
+  // Only a long line with many brackets can be too deep, so the exact scan is rarely needed.
   if (text.length > 2 * maxJsonDepth && isTooDeep(text)) {
     return { ok: false, info: tooDeep }
   }

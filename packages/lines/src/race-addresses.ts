@@ -1,14 +1,14 @@
 /**
- * One connection to a host that may have several addresses (RFC 8305, "happy eyeballs"): the next address is tried when one
- * has failed or takes longer than usual, and the first that opens wins. Node's own way gives an address up when it turns to
- * the next one, so that none that is farther away than that can be reached.
+ * Connects to a host with several addresses (RFC 8305, "happy eyeballs"). The next address is tried when one fails or
+ * is slow, and the first to open wins. Node's built-in version abandons an attempt when it starts the next, so it
+ * cannot reach an address whose latency exceeds that delay.
  */
 import { connect, type Socket, type TcpNetConnectOpts } from 'node:net'
 import type { LookupAddress } from 'node:dns'
 
 /**
- * An address has so long, in milliseconds, before the next one is tried beside it. Raise: fewer needless connections to
- * hosts far away. Lower: a first address that is dead costs less.
+ * The delay before the next address is tried in parallel. A higher value avoids needless connections to distant hosts;
+ * a lower one skips a dead address sooner.
  */
 export const headStartMs = 250
 
@@ -16,7 +16,7 @@ export interface AddressRace {
   cancel(): void
 }
 
-/** `onFailure` when none of them opens: the error of the only one, or of all together. */
+/** If no address opens, `onFailure` gets the single error, or an AggregateError for several. */
 export function raceAddresses(
   addresses: readonly LookupAddress[],
   options: Omit<TcpNetConnectOpts, 'host'>,
@@ -60,7 +60,7 @@ export function raceAddresses(
   return { cancel: end }
 }
 
-/** Both families in turn, beginning with that of the first address: one of them may lead nowhere. */
+/** Interleaves IPv4 and IPv6 addresses, starting with the first one's family, since one family may be unroutable. */
 function takingTurns(addresses: readonly LookupAddress[]): LookupAddress[] {
   const first = addresses.filter(({ family }) => family === addresses[0]!.family)
   const others = addresses.filter(({ family }) => family !== addresses[0]!.family)

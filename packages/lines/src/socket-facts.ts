@@ -1,16 +1,16 @@
-/** What Node's sockets know and do not say plainly. */
+/** Information about a socket that Node does not expose directly. */
 import type { Socket } from 'node:net'
 import { isLoopbackHost } from '@jwp/protocol'
 
-/** Whom a proxy has named, of connections that it passes on. */
+/** The original client address of each proxied connection. */
 const origins = new WeakMap<object, string>()
 
-/** A proxy passes this connection on for whoever has this address. What its own address is, `nameOf` still tells. */
+/** Records the client address that a proxy has reported. `nameOf` still returns the proxy's own address. */
 export function setOrigin(socket: object, host: string): void {
   origins.set(socket, host)
 }
 
-/** It came with a PROXY protocol header. */
+/** Whether the connection came with a PROXY protocol header. */
 export const hasOrigin = (socket: object): boolean => origins.has(socket)
 
 /** What a client's TLS certificate proves. */
@@ -25,10 +25,10 @@ export function setCertificate(socket: object, certificate: PeerCertificate | un
   if (certificate !== undefined) certificates.set(socket, certificate)
 }
 
-/** Undefined: the peer has presented none. */
+/** The peer's certificate, or undefined if it has presented none. */
 export const certificateOf = (socket: object): PeerCertificate | undefined => certificates.get(socket)
 
-/** `layer` is the same connection: what TLS or HTTP makes of a socket. */
+/** Copies a socket's origin and certificate to `layer`, a TLS or HTTP wrapper of the same connection. */
 export function copyOrigin(socket: object, layer: object): void {
   const host = origins.get(socket)
   if (host !== undefined) origins.set(layer, host)
@@ -36,24 +36,24 @@ export function copyOrigin(socket: object, layer: object): void {
 }
 
 /**
- * Only a program of this machine can have opened it. One that a proxy passes on never counts, whomever the proxy
- * names: it would let others borrow its own place here.
+ * Whether a local program opened the connection. A proxied one never counts, whatever address it reports, or remote
+ * clients would inherit the proxy's local trust.
  */
 export function isFromThisMachine(socket: Pick<Socket, 'remoteAddress'>): boolean {
   return !origins.has(socket) && isLoopbackHost(socket.remoteAddress ?? '')
 }
 
-/** The end has come, whether or not all bytes before it were read. Node tells the second only with its private state. */
+/** Whether the peer's FIN has arrived, even if earlier bytes are unread. Node exposes that only in private state. */
 export function hasSeenEnd(socket: Socket): boolean {
   return (socket as unknown as { _readableState?: { ended?: boolean } })._readableState?.ended === true
 }
 
-/** The other end's address, in the form in which it can be dialled; behind a proxy, that of whom it has named. */
+/** The peer's address in a form that can be dialled. Behind a proxy, the client address that the proxy has reported. */
 export function hostOf(socket: Socket): string {
   return (origins.get(socket) ?? socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-/** The same for a socket and for what TLS makes of it, while it is open. */
+/** A key for an open connection, equal for a socket and its TLS wrapper. */
 export function nameOf(socket: Socket): string {
   return `${socket.remoteAddress ?? ''} ${socket.remotePort ?? ''}`
 }
@@ -63,7 +63,7 @@ export function reachedAtOf(socket: Socket): string {
   return (socket.localAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
 }
 
-/** What became of a connection, for people. */
+/** A human-readable reason for a socket error. */
 export function fateOf(error: Error): string {
   switch ((error as NodeJS.ErrnoException).code) {
     case 'ECONNRESET':

@@ -1,16 +1,16 @@
-/** TLS as this network uses it: which side shows a certificate, and what is checked about it. */
+/** TLS in a cluster: which side presents a certificate, and how it is verified. */
 import { X509Certificate } from 'node:crypto'
 import { createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls'
 
 /** PEM, as text or bytes. */
 type Pem = string | Buffer
 
-/** A process of the network: it accepts TLS, and shows its own certificate wherever it connects to. */
+/** The TLS identity of a server or clock, used for both incoming and outgoing connections. */
 export interface TlsIdentity {
-  /** Our certificate, followed by those between it and the CA, if there are any. */
+  /** The process's certificate, followed by any intermediate CAs. */
   readonly cert: Pem
   readonly key: Pem
-  /** The CA that signs the certificates of this network's servers, and no others. */
+  /** The CA that signs the certificates of this cluster's servers, and no others. */
   readonly ca: Pem
 }
 
@@ -29,29 +29,29 @@ export interface ClientTls {
   readonly key?: Pem | undefined
 }
 
-/** @throws Error of OpenSSL when this is no certificate, no key, or not the key of the certificate. */
+/** @throws an OpenSSL error if the certificate or key is invalid, or they do not match */
 export const contextOf = (identity: TlsIdentity): SecureContext => createSecureContext({ ...identity })
 
 /**
- * Between servers it counts that the network's CA has signed, and not the host: a server is dialled under addresses that
- * others saw (behind a forwarded port, as another machine's `localhost`), which no certificate can name beforehand.
+ * Between servers, only the CA's signature is checked, not the host name. A server is dialled at addresses that its
+ * peers observed (a forwarded port, another machine's `localhost`), which no certificate can list in advance.
  */
 export const asServer = (identity: TlsIdentity): DialTls => ({
   context: contextOf(identity),
   checksHost: false,
 })
 
-/** A client knows servers by name only, so the name is what must be right. @throws Error for invalid PEM. */
+/** A client identifies servers by host name, so the certificate must match it. @throws Error for invalid PEM. */
 export function asClient({ ca, cert, key }: ClientTls): DialTls {
-  // OpenSSL takes a text without any certificate for an empty list, and then trusts no CA.
+  // Validate the CA here: OpenSSL reads text without a certificate as an empty list, and then trusts nothing.
   if (ca !== undefined) void new X509Certificate(ca)
   return { context: createSecureContext({ ca, cert, key }), checksHost: true }
 }
 
-/** So long before its end a certificate is worth a word, in milliseconds: two weeks. */
+/** Warn this long before a certificate expires: two weeks. */
 const wornOutMs = 14 * 86_400_000
 
-/** What an administrator should know of a certificate while it can still be replaced; undefined: nothing. */
+/** A warning if the certificate has expired or expires soon, otherwise undefined. */
 export function certificateWarning({ cert }: TlsIdentity, unixMs: number): string | undefined {
   const { validTo } = new X509Certificate(cert)
   const leftMs = Date.parse(validTo) - unixMs
@@ -60,8 +60,8 @@ export function certificateWarning({ cert }: TlsIdentity, unixMs: number): strin
 }
 
 /**
- * Why others of the network would not trust this certificate, in words; undefined: they do, as far as it can be told
- * from here. A new one is looked at before it takes the place of one that works.
+ * Why the cluster's other servers would reject this certificate, or undefined if no problem is detectable locally. Used
+ * to check a new certificate before it replaces a working one.
  */
 export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string | undefined {
   const [ours, ...between] = certificatesIn(cert)
@@ -73,7 +73,7 @@ export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string 
   while (at !== undefined) {
     const signed: X509Certificate = at
     if (trusted.some((signer) => isSignedBy(signed, signer))) return undefined
-    // Each once: a chain that closes leads nowhere.
+    // Use each intermediate once, so that a cyclic chain terminates.
     const next = between.findIndex((signer) => isSignedBy(signed, signer))
     at = next === -1 ? undefined : between.splice(next, 1)[0]
   }
@@ -83,7 +83,7 @@ export function whyUntrusted({ cert, ca }: TlsIdentity, unixMs: number): string 
 export const isSignedBy = (signed: X509Certificate, signer: X509Certificate): boolean =>
   signed.checkIssued(signer) && signed.verify(signer.publicKey)
 
-/** Line breaks and indentation do not matter. @throws Error if one is damaged */
+/** Parses all certificates in PEM text, ignoring line breaks and indentation. @throws Error if one is damaged */
 export function certificatesIn(pem: Pem): X509Certificate[] {
   const blocks = String(pem).matchAll(/-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----/g)
   return [...blocks].map(([, base64]) => new X509Certificate(Buffer.from(base64!, 'base64')))
@@ -116,7 +116,7 @@ export function tlsFailureOf(code: string): TlsFailure | undefined {
   return code.startsWith('ERR_SSL_') || code === 'EPROTO' ? 'handshake' : undefined
 }
 
-/** Why a handshake failed, for people; undefined: it was something else. */
+/** A human-readable reason for a failed handshake, or undefined if the error is not about TLS. */
 export function tlsFailureInfo(code: string, message: string): string | undefined {
   switch (code) {
     case 'CERT_HAS_EXPIRED':
@@ -135,14 +135,14 @@ export function tlsFailureInfo(code: string, message: string): string | undefine
   return undefined
 }
 
-/** Enough to see the names in it. */
+/** The length limit for the host names quoted in an error message. */
 const mostNameCharacters = 200
 
-/** `… is not in the cert's altnames: DNS:alpha.lan, DNS:beta.lan` */
+/** Extracts the names from `… is not in the cert's altnames: DNS:alpha.lan, DNS:beta.lan`. */
 function namesIn(message: string): string {
   const names = /is not (?:in the cert's (?:altnames|list)|cert's CN): (.+)$/s.exec(message)?.[1]
   return names === undefined ? '' : `: ${names.slice(0, mostNameCharacters)}`
 }
 
-/** `error:0A00042E:SSL routines:ssl3_read_bytes:tlsv1 alert protocol version:../deps/…` has it in the middle. */
+/** Extracts the reason from `error:0A00042E:SSL routines:ssl3_read_bytes:tlsv1 alert protocol version:../deps/…`. */
 const reasonIn = (message: string): string => /:SSL routines:[^:]*:([^:]+)/.exec(message)?.[1] ?? message

@@ -1,26 +1,25 @@
 /**
- * Clients and unauthenticated peers share what a turn of the event loop has for them. Sockets of links and timers
- * have their turn between two such turns, however much those peers send: reading continues where it stopped, one
- * reader after the other.
+ * Gives clients and unauthenticated peers a shared time budget per event-loop turn, so that server links and timers run
+ * however much those peers send. Readers are served round-robin, and continue where they stopped.
  */
 import { performance } from 'node:perf_hooks'
 
 export interface TurnReader {
-  /** Handles one piece of what has come (a line, a request). False: there is none, or none may be handled now. */
+  /** Handles one piece of input, such as a line or a request. Returns whether more can be handled now. */
   step(): boolean
-  /** `step` threw: closes the connection. Absent: the exception goes to the caller. */
+  /** Closes the connection after `step` has thrown. If absent, the exception propagates to the caller. */
   abort?(error: unknown): void
 }
 
 export interface TurnLimits {
   /**
-   * Time for clients and unauthenticated peers in one turn, in milliseconds (default: 8). Raise: a flood is worked
-   * off in fewer turns. Lower: heartbeats and links wait less for it.
+   * The time budget per turn, in milliseconds (default: 8). A higher value clears a flood in fewer turns, but delays
+   * heartbeats and links.
    */
   readonly turnMs?: number
-  /** Of that one reader, before it is the next one's turn, in milliseconds. Default: 1. */
+  /** One reader's time slice, in milliseconds. Default: 1. */
   readonly readerMs?: number
-  /** Pieces of one reader before it is the next one's turn. Default: 256. */
+  /** The most pieces that one reader handles per slice. Default: 256. */
   readonly readerPieces?: number
 }
 
@@ -28,11 +27,11 @@ export class TurnShare {
   readonly #turnMs: number
   readonly #readerMs: number
   readonly #readerPieces: number
-  /** Readers that have more; the one that has waited longest is first. */
+  /** Readers with pending input, longest-waiting first. */
   readonly #behind = new Set<TurnReader>()
   /** What was used of this turn, in milliseconds. */
   #usedMs = 0
-  /** Readers that were served in this turn, so that one reader does not begin anew with every chunk of its socket. */
+  /** Readers that have used up a slice in this turn, so that a further chunk does not give them a new one. */
   readonly #served = new Set<TurnReader>()
   #endIsQueued = false
 
@@ -42,7 +41,7 @@ export class TurnShare {
     this.#readerPieces = readerPieces
   }
 
-  /** Something has come: it is read now if there is time, else in a later turn. */
+  /** Call when a reader has input. It is served now if the budget allows, otherwise in a later turn. */
   serve(reader: TurnReader): void {
     if (this.#behind.has(reader)) return
     this.#queueEnd()
@@ -50,7 +49,7 @@ export class TurnShare {
     else this.#serveOne(reader)
   }
 
-  /** It is gone. */
+  /** Removes a closed reader. */
   forget(reader: TurnReader): void {
     this.#behind.delete(reader)
     this.#served.delete(reader)
@@ -74,7 +73,7 @@ export class TurnShare {
   #queueEnd(): void {
     if (this.#endIsQueued) return
     this.#endIsQueued = true
-    // After all sockets that are readable in this turn, those of links among them.
+    // Runs after all socket reads of this turn, including those of server links.
     setImmediate(this.#endTurn)
   }
 
@@ -82,10 +81,10 @@ export class TurnShare {
     this.#endIsQueued = false
     this.#usedMs = 0
     this.#served.clear()
-    // Half of it is left to readers with little: they need not wait behind a flood.
+    // Half the budget is reserved for readers with little input, so that they need not wait behind a flood.
     for (const reader of this.#behind) {
       if (this.#usedMs >= this.#turnMs / 2) break
-      // A reader with more goes to the end, and this loop gets there again.
+      // A reader with more input is re-added at the end of the set, where this loop reaches it again.
       this.#behind.delete(reader)
       this.#serveOne(reader)
     }

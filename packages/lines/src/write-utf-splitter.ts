@@ -9,7 +9,7 @@ const lengthBytes = 2
 
 export class WriteUtfSplitter implements Splitter {
   readonly #maxLineBytes: number
-  /** Of the message that is not complete yet, its length included. */
+  /** The chunks of the incomplete message, including its length prefix. */
   #pieces: Buffer[] = []
   #pieceBytes = 0
   #flaw: string | undefined
@@ -26,7 +26,7 @@ export class WriteUtfSplitter implements Splitter {
     if (this.#flaw !== undefined) return []
     this.#pieces.push(chunk)
     this.#pieceBytes += chunk.length
-    // Joined only when that completes something, or when one byte at a time has piled up.
+    // Concatenate only when a message is complete, or when many tiny chunks have piled up.
     if (this.#pieces.length < 256 && this.#pieceBytes < this.#needed()) return []
     const bytes = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces)
     const messages: Buffer[] = []
@@ -47,7 +47,7 @@ export class WriteUtfSplitter implements Splitter {
     return messages
   }
 
-  /** A message cut off by the end of the connection is no message. */
+  /** A message truncated by the end of the connection is discarded. */
   end(): Buffer[] {
     return []
   }

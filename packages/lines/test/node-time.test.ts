@@ -2,7 +2,7 @@ import { EventEmitter, once } from 'node:events'
 import test from 'ava'
 import { nodeAlarmClock } from '@jwp/lines'
 
-test('an alarm comes when its time has come, one that is overdue as well, and one taken back does not', async (t) => {
+test('due and overdue alarms fire, and cancelled ones do not', async (t) => {
   const clock = nodeAlarmClock()
   const events = new EventEmitter()
   const startMs = clock.nowMs()
@@ -20,7 +20,7 @@ test('an alarm comes when its time has come, one that is overdue as well, and on
   t.false(isOver)
 })
 
-test('one beyond the longest timer of Node does not come at once', async (t) => {
+test("an alarm beyond Node's longest timer does not fire immediately", async (t) => {
   const clock = nodeAlarmClock()
   let isOver = false
   const cancel = clock.at(clock.nowMs() + 1e12, () => {

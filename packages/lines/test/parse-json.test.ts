@@ -1,4 +1,4 @@
-/** One line to a value, or to words. */
+/** Parsing one line into a JSON value or an error. */
 import { maxJsonDepth } from '@jwp/protocol'
 import { decodeModifiedUtf8, parseModifiedUtf8Line, parseUtf8Line } from '@jwp/lines'
 import test from 'ava'
@@ -15,7 +15,7 @@ test('any JSON is read', (t) => {
   )
 })
 
-test('any bytes give a value or words', (t) => {
+test('parsing arbitrary bytes returns a value or an error', (t) => {
   fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       for (const parsed of [parseUtf8Line(Buffer.from(bytes)), parseModifiedUtf8Line(Buffer.from(bytes))]) {
@@ -26,7 +26,7 @@ test('any bytes give a value or words', (t) => {
   )
 })
 
-test('what is no JSON, and what is no UTF-8, are told apart', (t) => {
+test('invalid JSON and invalid UTF-8 have different error messages', (t) => {
   t.deepEqual(parseUtf8Line(Buffer.from('Hello')), { ok: false, info: parseError })
   for (const bytes of [[0xff], [0xc3, 0x28], [0xed, 0xa0, 0x80], [0xc0, 0x80], [0xf5, 0x80, 0x80, 0x80]]) {
     t.deepEqual(parseUtf8Line(Buffer.from(bytes)), { ok: false, info: `${parseError}: not UTF-8` })
@@ -43,7 +43,7 @@ test('a byte order mark is left out', (t) => {
 
 const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth)
 
-test('the depth limit is exact, and brackets inside texts do not count', (t) => {
+test('the depth limit is exact, and brackets inside strings do not count', (t) => {
   t.true(parseUtf8Line(Buffer.from(nested(maxJsonDepth))).ok)
   const tooDeep = { ok: false, info: `${parseError}: nested deeper than ${maxJsonDepth}` }
   t.deepEqual(parseUtf8Line(Buffer.from(nested(maxJsonDepth + 1))), tooDeep)
@@ -66,7 +66,7 @@ function modifiedUtf8(text: string): Buffer {
   return Buffer.from(bytes)
 }
 
-test('modified UTF-8: whatever Java writes, surrogates and NUL included', (t) => {
+test('modified UTF-8 decodes any Java string, including surrogates and NUL', (t) => {
   t.deepEqual([...modifiedUtf8('\u0000')], [0xc0, 0x80])
   t.is(modifiedUtf8('😀').length, 6)
   fc.assert(
@@ -79,7 +79,7 @@ test('modified UTF-8: whatever Java writes, surrogates and NUL included', (t) =>
   t.is(decodeModifiedUtf8(modifiedUtf8(long)), long)
 })
 
-test('modified UTF-8: ordinary UTF-8 means the same, cut characters are refused', (t) => {
+test('the modified UTF-8 decoder accepts ordinary UTF-8 and rejects truncated characters', (t) => {
   t.is(decodeModifiedUtf8(Buffer.from('naïve 😀')), 'naïve 😀')
   for (const bytes of [[0xe2, 0x82], [0xc3], [0x80], [0xc0, 0x80, 0xf0, 0x9f, 0x98, 0x80]]) {
     t.throws(() => decodeModifiedUtf8(Buffer.from(bytes)), { instanceOf: RangeError })

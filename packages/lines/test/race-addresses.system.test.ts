@@ -1,4 +1,4 @@
-/** Hosts with several addresses: one that is dead, or far away, costs no more than a moment. */
+/** On a host with several addresses, a dead or distant one delays the connection only briefly. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
@@ -20,14 +20,14 @@ async function listener(t: ExecutionContext, host: string, port = 0): Promise<Se
   return server
 }
 
-/** Listens at this address and takes nothing: SYNs are dropped, until it goes on. */
+/** Starts a stopped listener whose backlog is full, so that SYNs are dropped until it gets SIGCONT. */
 async function unanswered(t: ExecutionContext, host: string, port: number): Promise<ChildProcess> {
   const program = `require('net').createServer().listen({ host: '${host}', port: ${port}, backlog: 1 }, () => console.log())`
   const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] })
   t.teardown(() => child.kill('SIGKILL'))
   await once(child.stdout, 'data')
   child.kill('SIGSTOP')
-  // What its kernel takes for it is full then.
+  // Fill the listener's accept backlog.
   const fillers = Array.from({ length: 6 }, () => connect({ host, port }).on('error', () => undefined))
   t.teardown(() => {
     for (const filler of fillers) filler.destroy()
@@ -42,7 +42,7 @@ function race(addresses: readonly string[], port: number): Promise<Socket | Erro
   })
 }
 
-test('the first address drops what is sent to it: the next one opens, and is the only one left', async (t) => {
+test('if the first address drops packets, the connection opens to the next one', async (t) => {
   const server = await listener(t, '127.0.0.1')
   const { port } = server.address() as AddressInfo
   await unanswered(t, '127.0.0.2', port)
@@ -52,7 +52,7 @@ test('the first address drops what is sent to it: the next one opens, and is the
   socket.destroy()
 })
 
-test('an address that refuses is passed over at once', async (t) => {
+test('an address that refuses the connection is skipped immediately', async (t) => {
   const server = await listener(t, '127.0.0.1')
   const { port } = server.address() as AddressInfo
   const socket = await race(['127.0.0.3', '127.0.0.4', '127.0.0.1'], port)
@@ -73,7 +73,7 @@ test('a first address that takes longer than the head start is not given up', as
   socket.destroy()
 })
 
-test('nothing listens at any of them: all errors are told', async (t) => {
+test('if all addresses refuse the connection, every error is reported', async (t) => {
   const server = await listener(t, '127.0.0.1')
   const { port } = server.address() as AddressInfo
   server.close()

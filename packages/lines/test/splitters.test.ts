@@ -1,9 +1,9 @@
-/** However the network cuts the bytes, the same lines come out. */
+/** The splitters return the same lines however the input is chunked. */
 import { LineSplitter, WriteUtfSplitter, type Splitter } from '@jwp/lines'
 import test from 'ava'
 import fc from 'fast-check'
 
-/** Everything that comes out when the bytes come in pieces of these lengths, the last one repeated. */
+/** The lines produced when the bytes arrive in chunks of these lengths, used cyclically. */
 function linesOf(splitter: Splitter, bytes: Buffer, pieces: readonly number[]): string[] {
   const lines: Buffer[] = []
   let at = 0
@@ -25,7 +25,7 @@ const content = fc.string({
 })
 const lineEnd = fc.constantFrom('\n', '\r\n', '\r', '\n\n', '\r\r', '\n\r', '\r\n\r\n')
 
-test('lines: any ends, any pieces', (t) => {
+test('LineSplitter handles any line terminators and any chunking', (t) => {
   fc.assert(
     fc.property(fc.array(fc.tuple(content, lineEnd)), fc.option(content), pieces, (lines, rest, lengths) => {
       const text = lines.map((line) => line.join('')).join('') + (rest ?? '')
@@ -55,7 +55,7 @@ const frame = (message: Buffer): Buffer => {
   return Buffer.concat([length, message])
 }
 
-test('writeUTF: any messages, any pieces', (t) => {
+test('WriteUtfSplitter handles any messages and any chunking', (t) => {
   const message = fc.uint8Array({ maxLength: 300 }).map((bytes) => Buffer.from(bytes))
   fc.assert(
     fc.property(fc.array(message, { maxLength: 10 }), pieces, (messages, lengths) => {
@@ -76,7 +76,7 @@ test('writeUTF: lengths that look like line ends or braces', (t) => {
   }
 })
 
-test('writeUTF: a longer message is refused by its announcement; a cut one is none', (t) => {
+test('writeUTF: an over-long message is rejected by its length prefix, and a truncated one is discarded', (t) => {
   const splitter = new WriteUtfSplitter(10)
   t.deepEqual(splitter.push(Buffer.concat([frame(Buffer.from('ok')), Buffer.from([0xff, 0xff])])), [
     Buffer.from('ok'),

@@ -4,7 +4,7 @@ import { TurnShare, type TurnReader } from '@jwp/lines'
 import test from 'ava'
 import { until } from '@jwp/transport'
 
-/** Has so many pieces, each of which keeps the processor busy for a moment. */
+/** A reader with a fixed number of pieces, each of which takes 0.2 ms of CPU. */
 class Busy implements TurnReader {
   handled = 0
   constructor(
@@ -42,7 +42,7 @@ test('a reader with much to do waits for its next turn, and the others have thei
   t.true(order.length > 50, 'the two took turns')
 })
 
-test('between two shares the event loop turns', async (t) => {
+test('the event loop keeps running while a flood is handled', async (t) => {
   const turns = new TurnShare({ turnMs: 2 })
   const flood = new Busy('flood', 500, [])
   let loops = 0

@@ -1,6 +1,6 @@
 /**
- * Who may publish and read what: rules that operators set, as the log carries them. A rule belongs to its key: who, what
- * they may, and the filter. Two halves of a divided network may change the same rule (`contested.ts`).
+ * ACL rules as the log stores them. A rule is identified by its principal, action and filter. Both sides of a partition
+ * may change the same rule (see `contested.ts`).
  */
 import { changedValue, headsShape, marksShape, type Contested } from './contested.js'
 import { whyNoGroupName } from './groups.js'
@@ -14,20 +14,20 @@ import { whyNoFilter } from './topics.js'
 export const accessKinds = ['publish', 'subscribe', 'group'] as const
 export type AccessKind = (typeof accessKinds)[number]
 
-/** From the strictest on. `default`: the rule is withdrawn. */
+/** Ordered from strictest to most permissive. `default` means that the rule is removed. */
 export const verdicts = ['deny', 'default', 'allow'] as const
 export type Verdict = (typeof verdicts)[number]
 
-/** In rules it stands for what has no topic. No topic has this name. */
+/** The pseudo-filter with which ACL rules address messages without a topic. No topic has this name. */
 export const broadcastFilter = '$broadcast'
 
-/** In rules it stands for the list of online users and its changes. */
+/** The pseudo-filter with which ACL rules address the list of online users and its changes. */
 export const presenceFilter = '$presence'
 
 /** Whether this filter lies under `$SYS`, where MQTT clients find statistics and the states of bridges. */
 export const isSysFilter = (filter: string): boolean => filter === '$SYS' || filter.startsWith('$SYS/')
 
-/** Only rules are about all of them. */
+/** Filters for all inboxes, which are valid only in ACL rules. */
 const allInboxes = ['$user/#', '$session/#']
 
 export interface AccessKey {
@@ -35,16 +35,19 @@ export interface AccessKey {
   readonly who: string
   readonly may: AccessKind
   readonly filter: string
-  /** Its levels `{user}` and `{client}` are placeholders. Absent: they are text, as for servers below level 4. */
+  /**
+   * The filter levels `{user}` and `{client}` are placeholders. If absent, they are literal text, as on servers below
+   * feature level 4.
+   */
   readonly hasPlaceholders?: boolean | undefined
 }
 
 /** Body of an `access` or `rule` entry. */
 export interface AccessBody extends AccessKey {
   readonly verdict: Verdict
-  /** Of each publisher of changes to this rule, the last one that is known to whoever makes this change. */
+  /** A version vector: each publisher's last change to this rule that the author of this change had seen. */
   readonly knows: readonly PublisherMark[]
-  /** The operator, by a name of its own choice. */
+  /** The operator's self-chosen name. */
   readonly by?: string | undefined
 }
 
@@ -53,14 +56,14 @@ export interface AccessRow extends AccessKey, Contested<Verdict> {
   readonly earlier?: readonly (readonly [until: LogIndex, Verdict])[] | undefined
 }
 
-/** It comes with a login, and is about that session alone. */
+/** An ACL rule that comes with a login and applies only to that session. */
 export interface SessionRule {
   readonly may: AccessKind
   readonly filter: string
   readonly verdict: 'deny' | 'allow'
 }
 
-/** Why this is nobody, in words; undefined: it is who a rule can be about. */
+/** An error message if this is not a valid principal for a rule, otherwise undefined. */
 export function whyNobody(who: string): string | undefined {
   return ['everyone', 'anonymous', 'users'].includes(who) || /^user:./s.test(who)
     ? undefined
@@ -73,8 +76,8 @@ export function whyNoRuleFilter(filter: string): string | undefined {
 }
 
 /**
- * Why this is no valid rule; undefined: it is one.
- * @param isLiteral text that resembles a placeholder is meant as it stands
+ * An error message if the rule is invalid, otherwise undefined.
+ * @param isLiteral accept text that resembles a placeholder as literal
  */
 export function whyNoRule({ who, may, filter }: AccessKey, isLiteral: boolean): string | undefined {
   return whyNoTarget(may, filter) ?? whyNobody(who) ?? (isLiteral ? undefined : placeholderHint(filter))
@@ -85,7 +88,7 @@ function whyNoTarget(may: AccessKind, filter: string): string | undefined {
     return filter === '+' || filter === '#'
       ? undefined
       : whyNoGroupName(filter)?.concat('; + stands for any name')
-  // The longer form in which it is logged must be valid.
+  // A `$SYS` filter is logged with a prefix, and must be valid in that longer form too.
   if (isSysFilter(filter)) return whyNoFilter(`$session/${filter}`)
   if (filter !== presenceFilter) return whyNoRuleFilter(filter)
   return may === 'subscribe' ? undefined : `${presenceFilter} can only be subscribed to`
@@ -107,7 +110,7 @@ function placeholderHint(filter: string): string | undefined {
 export const accessKeyOf = ({ who, may, filter, hasPlaceholders }: AccessKey): string =>
   JSON.stringify(hasPlaceholders === true ? [who, may, filter, true] : [who, may, filter])
 
-/** The rule after a change of which the log holds `[publisher, n]`. */
+/** The rule after applying a change. `mark` is the `[publisher, n]` of the change's log entry. */
 export function changedRule(
   row: AccessRow | undefined,
   { who, may, filter, hasPlaceholders, verdict, knows }: AccessBody,

@@ -1,7 +1,7 @@
 /**
- * What was changed of an account since it was registered, as the log carries it: whether it is banned, its secret, its
- * end. Two halves of a divided network may change the same account (`contested.ts`): a ban beats its withdrawal, an
- * operator's secret beats one of the user's own, and what is deleted stays so.
+ * Changes to an account after its registration, as the log stores them: bans, password changes and deletion. Both sides
+ * of a partition may change the same account (see `contested.ts`). In a conflict, a ban beats an unban, an operator's
+ * password beats the user's own, and a deletion is final.
  */
 import { changedValue, headsShape, marksShape, publisherShape, type Contested } from './contested.js'
 import type { RegisterBody } from './entry.js'
@@ -11,15 +11,15 @@ import { count, flag, hex, list, maybe, oneOf, pair, record, text, type Check } 
 
 export interface AccountKey {
   readonly username: string
-  /** See `accountOf`: a name that is free again and is registered once more is another account. */
+  /** The account id (see `accountOf`). A name that is deleted and registered again is a different account. */
   readonly account: string
 }
 
-/** Salts are random and never used twice: that of its registration is what an account is known by. */
+/** An account's id is the salt of its original registration, since salts are random and never reused. */
 export const accountOf = ({ account, salt }: Pick<RegisterBody, 'account' | 'salt'>): string =>
   account ?? salt
 
-/** What its registration says of it, and nothing that it need not say. */
+/** The minimal registration body for an account, without redundant fields. */
 export function registrationOf({ username, salt, verifier, account }: RegisterBody): RegisterBody {
   return {
     ...{ username, salt, verifier },
@@ -29,14 +29,14 @@ export function registrationOf({ username, salt, verifier, account }: RegisterBo
 
 export interface BanWord {
   readonly isBanned: boolean
-  /** For its user; absent: no reason was given. */
+  /** The reason shown to the banned user, if one was given. */
   readonly why?: string | undefined
 }
 
 export interface SecretWord {
   readonly salt: string
   readonly verifier: string
-  /** Else its user has changed it. */
+  /** True if an operator set the password, false if the user did. */
   readonly isOperators: boolean
 }
 
@@ -45,8 +45,8 @@ const accountDeeds = ['ban', 'secret', 'delete', 'kick'] as const
 interface Change {
   readonly knows: readonly PublisherMark[]
   /**
-   * The entry that this was said in first, if this one repeats it for a log that never had that one. Servers that repeat
-   * the same change it once.
+   * The original entry, if this one repeats a change for a log that never had it. A change that several servers repeat
+   * then applies only once.
    */
   readonly first?: PublisherMark | undefined
 }
@@ -55,7 +55,7 @@ export type AccountDeed =
   | (Change & { readonly does: 'ban'; readonly ban: BanWord })
   | (Change & { readonly does: 'secret'; readonly secret: SecretWord })
   | { readonly does: 'delete' }
-  /** These connections of its user end: the server that each is at, and its number there. */
+  /** Closes these connections of the user, each identified by its server and its number there. */
   | {
       readonly does: 'kick'
       readonly connections: readonly (readonly [home: PublisherId, number: number])[]
@@ -64,12 +64,12 @@ export type AccountDeed =
 
 /** Body of an `account` entry. */
 export type AccountBody = AccountKey & {
-  /** The operator, by a name of its own choice; absent: the user. */
+  /** The operator's self-chosen name; absent if the user made the change. */
   readonly by?: string | undefined
 } & AccountDeed
 
 export interface AccountRow extends AccountKey {
-  /** Nothing else is known of it then. The row stays: a server that was away may still think that it exists. */
+  /** A tombstone, with no other data. It is kept because a server that was offline may still have the account. */
   readonly isDeleted?: boolean | undefined
   readonly ban?: Contested<BanWord> | undefined
   readonly secret?: Contested<SecretWord> | undefined
@@ -77,7 +77,7 @@ export interface AccountRow extends AccountKey {
 
 export const accountKeyOf = ({ username, account }: AccountKey): string => `${account} ${username}`
 
-/** The account after a change, of which the log holds `mark`. */
+/** The account after applying a change. `mark` identifies the change's log entry. */
 export function changedAccount(
   before: AccountRow | undefined,
   body: AccountBody,
@@ -104,18 +104,18 @@ const changed = <Value>(
   mark: PublisherMark,
 ): Contested<Value> => changedValue(before, { value, knows, mark: first ?? mark }, maxMarksPerAccount)
 
-/** Undefined: it is not banned. */
+/** The ban in effect, or undefined if the account is not banned. */
 export function banOf(row: AccountRow | undefined): BanWord | undefined {
   return row?.ban?.heads.findLast(([, , { isBanned }]) => isBanned)?.[2]
 }
 
-/** Undefined: it has the secret that it was registered with. */
+/** The changed password in effect, or undefined if the account still has its original one. */
 export function secretWordOf(row: AccountRow | undefined): SecretWord | undefined {
   const heads = row?.secret?.heads ?? []
   return (heads.findLast(([, , { isOperators }]) => isOperators) ?? heads.at(-1))?.[2]
 }
 
-/** What must be said again for a log that has `theirs` of this account, so that nothing of `ours` is lost. */
+/** The changes in `ours` that a log with the row `theirs` lacks, and that must be logged again. */
 export function missingChanges(ours: AccountRow, theirs: AccountRow | undefined): AccountBody[] {
   const { username, account } = ours
   if (theirs?.isDeleted === true) return []
@@ -139,7 +139,7 @@ function missingHeads<Value>(
 ): (Required<Change> & { readonly value: Value })[] {
   const known = new Map(theirs?.knows)
   const heads = ours?.heads ?? []
-  // A head does not know of the others: else it would have taken their place.
+  // Heads are concurrent, so a repeated one must not claim to have seen the others: it would supersede them.
   const knows = (ours?.knows ?? []).filter(([by]) => !heads.some(([publisher]) => publisher === by))
   return heads
     .filter(([by, n]) => (known.get(by) ?? 0) < n)

@@ -1,9 +1,9 @@
 /**
- * Many lines of one client at once. A client that publishes much sends the same envelope again and again, and many lines arrive
- * in one read: they are checked in one pass over the bytes, and nothing is made for each of them but two numbers.
+ * The fast path for a batch of publish lines. A busy client repeats the same envelope, and many lines arrive in one
+ * read. They are validated in one pass over the bytes, which allocates only two numbers per line.
  *
- * Only what nearly all clients write is read here. Any other line ends the pass, which says nothing against it:
- * `readClientLine` takes it, and says what is wrong if something is.
+ * Only the layout that nearly all clients write is recognised. Any other line ends the pass, and is left to
+ * `readClientLine`, which also reports errors.
  */
 import type { ClientLine } from './client-line.js'
 import { endOfMembers } from './json-members.js'
@@ -20,27 +20,27 @@ import {
   standsAt,
 } from './json-tokens.js'
 
-/** Neighbours with the same topic. */
+/** Consecutive lines with the same topic. */
 export interface TopicStretch {
-  /** As the client wrote it: perhaps it is none. Undefined: these lines have none. */
+  /** The topic as the client wrote it, not yet validated. Undefined for lines without a topic. */
   readonly topic: string | undefined
-  /** The number of lines up to the last one of these. */
+  /** The exclusive end of the stretch, as a line index within the batch. */
   readonly end: number
 }
 
 export interface ActivityLines {
-  /** What was read. Nobody changes it any more. */
+  /** The received bytes, which must not be modified. */
   readonly bytes: Uint8Array
   /**
-   * For each activity where the text between its braces begins, and where it ends. It has no `authenticated_user`, and is fit for
-   * a finished line as it is.
+   * The start and end offset of the text between each activity's braces. That text has no `authenticated_user`, and can
+   * be copied into a broadcast line unchanged.
    */
   readonly spans: readonly number[]
-  /** The number that the client gives the first one; those that follow count on. Undefined: they have none. */
+  /** The client's id for the first message; the others are consecutive. Undefined if the lines have no ids. */
   readonly firstId: number | undefined
-  /** All lines, in their order. */
+  /** The topics of all lines, in order. */
   readonly topics: readonly TopicStretch[]
-  /** What follows the last of these lines begins here. */
+  /** The byte offset after the last parsed line. */
   readonly end: number
 }
 
@@ -49,12 +49,12 @@ const numbered = ascii('"id":')
 const about = ascii('"topic":"')
 const named = ascii('"activity":{')
 const [lineFeed, carriageReturn, zero] = [0x0a, 0x0d, 0x30]
-/** All numbers of so many digits are exact. */
+/** Every integer with this many digits is exact as a double. */
 const mostDigits = 15
 
 /**
- * The lines that `bytes` begins with, as far as they are of the usual kind; undefined: the first is not, or has not ended.
- * Whether they are UTF-8 is the caller's question.
+ * Parses the leading lines of `bytes` that have the common layout. Returns undefined if the first does not, or is
+ * incomplete. The caller must validate UTF-8.
  */
 export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined {
   const spans: number[] = []
@@ -62,7 +62,7 @@ export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined 
   let firstId: number | undefined
   let topic: string | undefined
   let end = 0
-  // A line that has not ended is not begun: once V8 has seen a read beyond the end, it compiles each one for that case.
+  // Never start an incomplete line: after one out-of-bounds read, V8 compiles every read here more slowly.
   const lastLineFeed = bytes.lastIndexOf(lineFeed)
   while (end < lastLineFeed && standsAt(bytes, end, opening)) {
     let at = end + opening.length
@@ -100,14 +100,14 @@ export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined 
   return { bytes, spans, firstId, topics, end }
 }
 
-/** Neighbours mostly have the same topic: it is not made anew for each. */
+/** Compares bytes with the previous topic, which usually repeats, to avoid creating a string per line. */
 function isTextAt(bytes: Uint8Array, from: number, to: number, text: string | undefined): boolean {
   if (text?.length !== to - from) return false
   for (let k = 0; k < text.length; k++) if (bytes[from + k] !== text.charCodeAt(k)) return false
   return true
 }
 
-/** Each by itself, as `readClientLine` gives it. */
+/** Yields the batch's lines one by one, in the form that `readClientLine` returns. */
 export function* linesOneByOne({ bytes, spans, firstId, topics }: ActivityLines): Generator<ClientLine> {
   let k = 0
   for (const { topic, end } of topics)

@@ -14,7 +14,7 @@ export interface Address {
 export interface Endpoint {
   readonly hostname: string
   readonly port: number
-  /** Of a client's seed that is reached over WebSocket, perhaps through a proxy. */
+  /** Set for a client's seed server that is reached over WebSocket, perhaps through a proxy. */
   readonly url?: string
 }
 

@@ -1,13 +1,13 @@
-/** What operators have changed: a row of the table that is remembered longer than the log itself. */
+/** A row of the audit table, which records operators' changes for longer than the log keeps them. */
 import type { LogIndex, Timestamp } from './ids.js'
 import { count, record, text, type Check } from './shape.js'
 
 export interface AuditRow {
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** The operator, as it called itself; empty: it did not. */
+  /** The operator's self-chosen name, or empty if none was given. */
   readonly by: string
-  /** As a command would say it. */
+  /** The change, worded as a command. */
   readonly says: string
 }
 

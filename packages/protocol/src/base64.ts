@@ -18,7 +18,7 @@ export function toBase64(bytes: Uint8Array, { decodeUtf8 }: Pick<Platform, 'deco
   return decodeUtf8(letters.fill(padding, Math.ceil((4 * bytes.length) / 3)))
 }
 
-/** @param text must be valid */
+/** @param text valid base64; it is not checked */
 export function fromBase64(text: string): Uint8Array {
   const length = text.length - (text.endsWith('==') ? 2 : text.endsWith('=') ? 1 : 0)
   const bytes = new Uint8Array(Math.floor((3 * length) / 4))

@@ -1,11 +1,11 @@
 /**
- * Where the heads of messages and blocks are written before they are cut out. It is one place for all, so nothing is allocated but
- * what leaves: whoever writes here is done before anybody else begins.
+ * A shared scratch buffer for the headers of messages and blocks, so that only the final copy is allocated. Each writer
+ * must finish before the next one starts.
  */
 let bytes = new Uint8Array(16_384)
 let view = new DataView(bytes.buffer)
 
-/** Room up to there; what is written already stays. */
+/** Grows the scratch buffer to at least `end` bytes, keeping its content. */
 export function writerUpTo(end: number): DataView {
   if (end <= bytes.length) return view
   const larger = new Uint8Array(Math.max(end, 2 * bytes.length))
@@ -24,7 +24,7 @@ const messagePoolBytes = 32_768
 let messagePool = new ArrayBuffer(0)
 let messagePooled = 0
 
-/** Zeroed memory for a message that is soon copied or sent. Whoever keeps a short one keeps a whole pool. */
+/** Zeroed memory for a message that is soon copied or sent. Keeping a short one keeps its whole pool alive. */
 export function pooledBytes(length: number): Uint8Array {
   if (length > messagePoolBytes / 8) return new Uint8Array(length)
   if (messagePooled + length > messagePool.byteLength) {

@@ -1,5 +1,8 @@
-/** Arrays for `String.fromCharCode`. Among many topics, a new one for each name is much of a message's garbage. */
+/**
+ * Reusable arrays for `String.fromCharCode`. With many topics, allocating one per name would be much of a message's
+ * garbage.
+ */
 const byLength = Array.from({ length: 65 }, (_, length) => new Array<number>(length).fill(0))
 
-/** Valid until the next call. */
+/** A scratch array, valid until the next call. */
 export const codesOfLength = (length: number): number[] => byLength[length] ?? new Array<number>(length)

@@ -49,25 +49,27 @@ export type AckLevel = (typeof ackLevels)[number]
 export const notPublishedReasons = ['forbidden', 'no-room', 'malformed'] as const
 export type NotPublishedReason = (typeof notPublishedReasons)[number]
 
-/** What a client must show to go on with its session somewhere else. */
+/** The fields that a client sends to resume its session on any server. */
 export interface Resume {
-  /** The secret half, from LOGIN_SUCCESS. */
+  /** The secret session token, from LOGIN_SUCCESS. */
   readonly session: SessionToken
-  /** From LOGIN_SUCCESS: the public half, with the mark of a holder if it had one. */
+  /** The publisher id from LOGIN_SUCCESS: the public session id, plus the holder's suffix if there is one. */
   readonly publisher: PublisherId
-  /** What the client has seen. Missing: what it has confirmed with DELIVERED, as far as the asked server knows. */
+  /**
+   * The part of the log that the client has received. If absent, the server uses the last DELIVERED that it knows of.
+   */
   readonly lineage: Lineage | undefined
 }
 
-/** Where messages of one session stand in the log: one after the other, as their ids do, with timestamps that rise by one. */
+/** The log positions of consecutive messages of one session. Their ids, indexes and timestamps each increase by one. */
 export interface MessagePlace {
-  /** Of the first of them. */
+  /** The id of the first message. */
   readonly id: number
   readonly count: number
   readonly epoch: Epoch
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** Their `ifLast` did not hold, so no subscriber gets them. */
+  /** The messages' `ifLast` condition failed, so no subscriber gets them. */
   readonly conflict?: boolean
   /** With `conflict`: the cursor of the topic's retained message, or null if it has none. */
   readonly current?: string | null
@@ -76,9 +78,9 @@ export interface MessagePlace {
 export type Activity = Readonly<Record<string, unknown>>
 
 /**
- * Where a replay begins: after a place of the log; with what was ordered at a time or later (Unix milliseconds); or
- * with the last so many activities that match, of all or of those up to a place. With a time and a place: at what comes
- * first. A `cursor` beside a time is the exact start, exclusive; older servers go by the time.
+ * Where a replay starts: after a log position, at a time (Unix milliseconds), or with the last N matching activities,
+ * optionally counted back from a position. Given both a time and a position, the earlier applies. A `cursor` beside a
+ * time is the exact, exclusive start; older servers use the time.
  */
 export type ReplayStart =
   | { readonly epoch: Epoch; readonly index: LogIndex }
@@ -92,39 +94,50 @@ export type ReplayStart =
  */
 export type HistoryGap = 'removed' | 'catching-up'
 
-/** What a client may say. */
+/** The commands that a client sends. "With `x`" means that a field or command needs the feature or field `x`. */
 export type ClientCommand =
   | {
       readonly command: 'LOGIN'
-      /** `anonymous` needs no secret. Absent with a `token`: that tells. */
+      /** `anonymous` needs no password. May be omitted with a `token`, which identifies the user. */
       readonly username?: string
       readonly secret?: string | null
-      /** In place of a secret, where accounts are kept outside of the network. */
+      /** Replaces the password when authentication is external. */
       readonly token?: string
       /** A provider's cached answer serves this login only if it is younger than this. */
       readonly maxAgeMs?: number
       /** With the secret: the last ticket that a server has issued for it. Any server then skips the password hash. */
       readonly ticket?: string
       readonly features?: readonly Feature[]
-      /** With any feature: what the client can speak; absent: version 1. */
+      /** With any feature: the protocol versions that the client supports (default: version 1). */
       readonly versions?: VersionRange
-      /** With `ack`; default `logged`. */
+      /** With the feature `ack`: when messages are acknowledged (default: `logged`). */
       readonly ackLevel?: AckLevel
-      /** With `resume`. */
+      /** With the feature `resume`: the session to continue. */
       readonly resume?: Resume
-      /** With `ack` and `places`: of own messages up to this id the places are known (default: of all that are logged). */
+      /**
+       * With `ack` and `places`: the client knows the log positions of its messages up to this id (default: all logged
+       * ones).
+       */
       readonly placedUpTo?: number
-      /** With `ack` or `resume`: the holder of the session, a different text for each program that may hold it. */
+      /**
+       * With `ack` or `resume`: an id for the process that holds the session, different for each process that may
+       * resume it.
+       */
       readonly holder?: string
-      /** With `topics`: filters of the topics that the client takes from where delivery begins. */
+      /** With `topics`: filters to subscribe to from the start of delivery. */
       readonly subscribe?: readonly string[]
-      /** With `cursors`: of these, the durable ones that earlier runs have handled beyond the resumed position. */
+      /**
+       * With `cursors`: the durable filters in `subscribe` that earlier runs have handled beyond the resumed position.
+       */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
-      /** With `topics`: whether it takes what has no topic (default: true). */
+      /** With `topics`: whether the client receives messages without a topic (default: true). */
       readonly broadcasts?: boolean
-      /** With `topics`: what is owed belongs to this device of the user (default: none, and all without one share it). */
+      /** With `topics`: the device whose backlog to use. By default, the one that the user's unnamed devices share. */
       readonly device?: string
-      /** With `topics`: so many lines of ACTIVITY_BROADCAST may be on their way that were not returned (default: any). */
+      /**
+       * With `topics`: the most ACTIVITY_BROADCAST lines that may be sent without credit from RECEIVED (default:
+       * unlimited).
+       */
       readonly window?: number
     }
   | {
@@ -133,7 +146,7 @@ export type ClientCommand =
       readonly secret: string
       readonly features?: readonly Feature[]
     }
-  /** Of a user who is logged in: from a place of the log on, the new secret counts. */
+  /** Changes the logged-in user's password, effective from the change's position in the log. */
   | { readonly command: 'PASSWD'; readonly secret: string; readonly newSecret: string }
   /** With `renewal`: extends a login that expires. The fields are those of LOGIN, for the same user. */
   | {
@@ -150,13 +163,13 @@ export type ClientCommand =
       readonly activity: Activity
       /** With `ack`: the client's own counter, 1, 2, 3… */
       readonly id?: number
-      /** With `topics`: who takes this topic gets it; absent: all do. */
+      /** With `topics`: only this topic's subscribers get the message. If absent, all clients do. */
       readonly topic?: string
-      /** With a topic: it is kept as the last one, for who comes later. One without members clears what was kept. */
+      /** With a topic: store the message as the topic's retained message. An empty activity clears it. */
       readonly retain?: boolean
-      /** With a topic: it is a request, and no responder gets it later than this after its timestamp. */
+      /** With a topic: marks a request, which no responder gets later than this after its timestamp. */
       readonly timeoutMs?: number
-      /** With the feature `properties` and a topic. */
+      /** MQTT 5 message properties. They need the feature `properties` and a topic. */
       readonly properties?: MessageProperties
       /** With `retain`, `ack` and `places`, in strict mode: only if this is the retained message's cursor; null: if there is none. */
       readonly ifLast?: string | null
@@ -172,23 +185,23 @@ export type ClientCommand =
       readonly timeoutMs?: number
       readonly properties?: MessageProperties
       readonly base64: string
-      /** These two need the feature `retained`. */
+      /** `ifLast` and `expirySeconds` need the feature `retained`. */
       readonly ifLast?: string | null
       readonly expirySeconds?: number
     }
-  /** With `refusals` and `ack`: no message comes under this number. The answer to NOT_PUBLISHED. */
+  /** With `refusals` and `ack`: gives up a message id, in response to NOT_PUBLISHED. */
   | { readonly command: 'WITHDRAW'; readonly id: number }
-  /** With `topics`. Answered by SUBSCRIBED, and REPLAYED if something is to come before what is new. */
+  /** With `topics`. Answered by SUBSCRIBED, and by REPLAYED after any retained or replayed messages. */
   | {
       readonly command: 'SUBSCRIBE'
       readonly filters: readonly string[]
-      /** They are the device's, and hold until it says UNSUBSCRIBE, also while it is away (default: false). */
+      /** The filters belong to the device, and stay active while it is offline, until UNSUBSCRIBE (default: false). */
       readonly durable?: boolean
-      /** Also what was said before, as far as it is kept (default: what is retained alone). */
+      /** Also replay stored messages from this point (default: only retained messages). */
       readonly from?: ReplayStart
-      /** With `from`: also what has no topic (default: false). */
+      /** With `from`: also replay messages without a topic (default: false). */
       readonly broadcasts?: boolean
-      /** Any number: SUBSCRIBED and REPLAYED have it, too. */
+      /** A request id, echoed in SUBSCRIBED and REPLAYED. */
       readonly id?: number
     }
   /** With `topics`. Answered by UNSUBSCRIBED. */
@@ -227,7 +240,7 @@ export type ClientCommand =
       readonly group: string
       readonly filter: string
       readonly concurrency?: number
-      /** These two belong to the group: the last member that names one sets it. */
+      /** `maxAttempts` and `backoffMs` apply to the whole group. The last member to give a value sets it. */
       readonly maxAttempts?: number
       readonly backoffMs?: number
       /** A member that holds jobs and sends no SETTLE for this long loses them, and its membership. */
@@ -239,7 +252,7 @@ export type ClientCommand =
        * server, takes over the member's jobs.
        */
       readonly consumer?: number
-      /** With `consumer`: up to so many of the jobs that it still holds are delivered again before CONSUMING. */
+      /** With `consumer`: up to this many of the member's unsettled jobs are delivered again before CONSUMING. */
       readonly resumes?: number
     }
   /** Ends jobs by their numbers, and renews the lease on all others. A returned job costs no attempt. */
@@ -267,7 +280,7 @@ export type ClientCommand =
       readonly graceMs?: number
     }
   | { readonly command: 'LEAVE_ROOM'; readonly id: number; readonly topic: string }
-  /** With `window`: so many lines of ACTIVITY_BROADCAST are returned. */
+  /** With `window`: returns flow-control credit for this many ACTIVITY_BROADCAST lines. */
   | { readonly command: 'RECEIVED'; readonly count: number }
   /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
   | {
@@ -288,40 +301,40 @@ export type ServerCommand =
   | {
       readonly command: 'LOGIN_SUCCESS'
       readonly info: string
-      /** Where accounts are kept outside of the network: the name that the user has here. */
+      /** With external authentication: the user's name in this cluster. */
       readonly username?: string
       readonly features?: readonly Feature[]
       /** With `tickets`, for a registered user: opaque, and as confidential as the secret. */
       readonly ticket?: string
       /** With `renewal`: the login expires after this time, unless it is renewed. */
       readonly expiresInMs?: number
-      /** With any feature: the cluster is in strict mode, and so takes `ifLast`. */
+      /** With any feature: the cluster is in strict mode, and so supports `ifLast`. */
       readonly strict?: boolean
       /** With any feature: the version of the protocol that is spoken. */
       readonly version?: number
-      /** With `ack` or `resume`: this session's secret half… */
+      /** With `ack` or `resume`: the secret session token. */
       readonly session?: SessionToken
-      /** …the publisher of what this client sends: its public half, with the mark of its holder if it names one… */
+      /** The client's publisher id: the public session id, plus a suffix if it named a `holder`. */
       readonly publisher?: PublisherId
-      /** …and the `id` that the server waits for: all below are logged. */
+      /** The next message id that the server expects. All lower ones are logged. */
       readonly expect?: number
-      /** With `places`: of the messages after `placedUpTo` and below `expect`, as far as the server knows. */
+      /** With `places`: the known log positions of the messages after `placedUpTo` and below `expect`. */
       readonly places?: readonly MessagePlace[]
       /** With `resume`: delivery starts after this index. */
       readonly at?: LogIndex
       /** With `resume`: the log up to `at`. */
       readonly lineage?: Lineage
-      /** With `servers`. */
+      /** With the feature `servers`: the failover addresses. */
       readonly servers?: readonly Endpoint[]
-      /** With `presence`: users that are connected somewhere… */
+      /** With `presence`: the users that are online anywhere in the cluster. */
       readonly online?: readonly string[]
-      /** …and there are more than are listed. */
+      /** The `online` list is truncated. */
       readonly onlineMore?: boolean
       /** The ACLs deny presence: the list is empty, with `onlineMore`, until ONLINE brings one. */
       readonly presenceDenied?: boolean
       /** Activities of this user's backlog that are no longer kept. */
       readonly missed?: number
-      /** With `topics` and `device`: the durable filters of the device, if it has any. They hold. */
+      /** With `topics` and `device`: the device's durable filters, if any. They are already active. */
       readonly durable?: readonly string[]
       /** With `cursors`: durable filters with a position of their own. What lies between it and `at` needs a replay. */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
@@ -349,24 +362,26 @@ export type ServerCommand =
       readonly command: 'ACTIVITY_ACK'
       readonly id: number
       readonly level: AckLevel
-      /** With `places`: of the messages that are acknowledged here and were not before, as far as the server knows. */
+      /** With `places`: the known log positions of the newly acknowledged messages. */
       readonly places?: readonly MessagePlace[]
     }
-  /** With `refusals`: this server has not published a message, and takes further ones. */
+  /** With `refusals`: the server has refused one message, and the connection stays open. */
   | {
       readonly command: 'NOT_PUBLISHED'
-      /** With `ack`: which one. Messages with higher numbers wait until it is withdrawn. */
+      /** With `ack`: the refused message's id. Later messages wait until it is withdrawn. */
       readonly id?: number
       readonly reason: NotPublishedReason
       readonly info: string
     }
   /**
-   * With `resume`: the entry at `index` is of `epoch`. The client cuts its lineage to `index - 1`, extends its
-   * last pair to that, and adds `[epoch, index]`.
+   * With `resume`: the entry at `index` belongs to `epoch`. The client truncates its lineage to `index - 1`, extends
+   * its last pair to that index, and adds `[epoch, index]`.
    */
   | { readonly command: 'EPOCH'; readonly epoch: Epoch; readonly index: LogIndex }
-  /** With `resume`: the entries from `from` to `to` are no longer kept; these the client has missed. */
-  /** `missed`: how many activities these positions held. `lineage`: of the log up to `to`, where the client now stands. */
+  /**
+   * With `resume`: the client has missed the entries from `from` to `to`, which are no longer stored. `missed` counts
+   * the activities among them. `lineage` describes the log up to `to`, the client's new position.
+   */
   | {
       readonly command: 'GAP'
       readonly from: LogIndex
@@ -374,15 +389,18 @@ export type ServerCommand =
       readonly missed: number
       readonly lineage: Lineage
     }
-  /** With `topics`: these filters hold, or hold no longer, for what comes after this place. */
+  /** With `topics`: these filters start or stop applying after this log position. */
   | {
       readonly command: 'SUBSCRIBED' | 'UNSUBSCRIBED'
       readonly filters: readonly string[]
-      /** Filters of SUBSCRIBE that do not hold: nothing that they match may be read, or `why` tells another reason. */
+      /** The filters of SUBSCRIBE that were rejected, for lack of read permission unless `why` gives another reason. */
       readonly denied?: readonly string[]
-      /** In UNSUBSCRIBED: the client has not asked for it, a permission was withdrawn. */
+      /**
+       * The reason for a denial. In UNSUBSCRIBED, it means that the server removed the filters because a permission was
+       * revoked.
+       */
       readonly why?: string
-      /** In SUBSCRIBED: a quota is why they are denied. */
+      /** In SUBSCRIBED: the filters were denied because of a quota. */
       readonly reason?: 'no-room'
       /** In SUBSCRIBED: `filters` are durable. */
       readonly durable?: boolean
@@ -392,22 +410,22 @@ export type ServerCommand =
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
       readonly epoch?: Epoch
       readonly index: LogIndex
-      /** As in SUBSCRIBE. */
+      /** The `id` of the SUBSCRIBE command. */
       readonly id?: number
-      /** What was retained, or is replayed, comes now, and then REPLAYED. */
+      /** Retained or replayed messages follow, and then REPLAYED. */
       readonly replay?: boolean
-      /** Of what `from` asks for so many activities are kept no longer: of all topics, so it is an upper bound. */
+      /** How many activities since `from` are no longer stored. It counts all topics, so it is an upper bound. */
       readonly missed?: number
-      /** What `from` asks for is not all here: why. */
+      /** Why the replay is incomplete. */
       readonly info?: string
     }
-  /** With `topics`: what comes now of these filters is new. */
+  /** With `topics`: the replay has ended, and further messages for these filters are live. */
   | {
       readonly command: 'REPLAYED'
       readonly filters: readonly string[]
-      /** As in SUBSCRIBE. */
+      /** The `id` of the SUBSCRIBE command. */
       readonly id?: number
-      /** So many activities (of all topics) were dropped while this client was reading. */
+      /** How many activities, of any topic, were dropped during the replay. */
       readonly missed?: number
     }
   /** Directly follows a page's messages. `more`: there are further ones in the direction of the request. */
@@ -468,11 +486,11 @@ export type ServerCommand =
     }
   /** With `rooms`: a merge has changed members without a message. Subscribe again to get the current ones. */
   | { readonly command: 'ROOMS_RESET' }
-  /** With `topics` and `resume`: up to this place there is nothing for this client but what it has got. */
+  /** With `topics` and `resume`: the client has been sent all its messages up to this log position. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
   /** With `servers`, on change: where to go when this server dies, nearest first. */
   | { readonly command: 'SERVERS'; readonly servers: readonly Endpoint[] }
-  /** With `presence`: a user has come, or gone. With `resume` also its log position. */
+  /** With `presence`: a user has gone online or offline. With `resume`, it includes the log position. */
   | {
       readonly command: 'PRESENCE'
       readonly username: string
@@ -489,26 +507,26 @@ export type ServerCommand =
       readonly presenceDenied?: boolean
     }
   | { readonly command: 'PONG'; readonly nonce?: number }
-  /** With any feature, after a long silence: are you there? */
+  /** With any feature: a liveness check after a long silence. */
   | { readonly command: 'PING' }
 
 export interface ActivityBroadcast {
   readonly command: 'ACTIVITY_BROADCAST'
-  /** With `resume`: it was published to become its topic's retained message, or to clear it. */
+  /** With `resume`: the message was published to replace or clear its topic's retained message. */
   readonly retain?: 'keep' | 'clear'
   /** With `authenticated_user` set by the server. */
   readonly activity: Activity
-  /** With `topics`; absent: it is for everybody. */
+  /** With `topics`: the message's topic; absent for a broadcast to all clients. */
   readonly topic?: string
-  /** It was said before the client subscribed: within the log that is kept… */
+  /** The message predates the subscription, and is part of a replay. */
   readonly replayed?: boolean
-  /** …or whenever it was, as the last one of its topic. */
+  /** The message predates the subscription, and is its topic's retained message. */
   readonly retained?: boolean
-  /** It belongs to the page that the next HISTORY_END ends, and does not count against `window`. */
+  /** The message belongs to the page that the next HISTORY_END ends, and does not count against `window`. */
   readonly history?: boolean
-  /** It follows JOBS. */
+  /** The message is a consumer group job, announced by JOBS. */
   readonly job?: boolean
-  /** These five with `resume`. */
+  /** This field and the next four are sent with the feature `resume`. */
   readonly epoch?: Epoch
   readonly index?: LogIndex
   readonly timestamp?: Timestamp

@@ -1,4 +1,4 @@
-/** A client's line: what it says, and the activity in it as the bytes that came. */
+/** Parses a client's command, leaving its activity as raw bytes. */
 import { scanJson, type ActivitySpan } from './json-scan.js'
 import { lineSeparatorAt } from './json-tokens.js'
 import { maxJsonDepth } from './limits.js'
@@ -6,9 +6,12 @@ import type { Platform } from './machine.js'
 import { usualEnvelope } from './usual-envelope.js'
 
 export interface ClientLine {
-  /** Any JSON value at all. Where `activity` is given, an empty object stands in its place. */
+  /** The parsed line, which may be any JSON value. If `activity` is set, an empty object replaces it here. */
   readonly value: unknown
-  /** What is between the braces of the activity, without `authenticated_user`: as it came, and fit for a finished line. */
+  /**
+   * The raw bytes between the activity's braces, without `authenticated_user`, ready to be copied into a broadcast
+   * line.
+   */
   readonly activity?: Uint8Array | undefined
 }
 
@@ -18,7 +21,9 @@ export type ReadClientLine =
 export const jsonError = 'JSON parse error while parsing message'
 export const tooDeep = `${jsonError}: nested deeper than ${maxJsonDepth}`
 
-/** @param bytes a line without its end, and UTF-8. They may come back inside the result: they must not change. */
+/**
+ * @param bytes a valid UTF-8 line without its terminator. The result may refer to these bytes, so do not modify them
+ */
 export function readClientLine(
   bytes: Uint8Array,
   { decodeUtf8 }: Pick<Platform, 'decodeUtf8'>,
@@ -59,8 +64,8 @@ function membersIn(bytes: Uint8Array, { kept, isRough }: ActivitySpan): Uint8Arr
 }
 
 /**
- * Fit for one line, whatever its reader takes for the end of one. Control bytes stand between tokens only, and line
- * separators in strings only, since all of it is JSON.
+ * Removes everything that a reader might treat as a line break. In valid JSON, control bytes occur only between tokens
+ * and become spaces; Unicode line separators occur only in strings and are escaped.
  */
 function smoothed(bytes: Uint8Array): Uint8Array {
   const smooth = new Uint8Array(smoothLength(bytes))

@@ -1,6 +1,6 @@
 /**
- * What a root and a clock say to each other, checked as it comes in. From version 2 on a root that was answered once asks in a
- * fixed layout of bytes, and is answered in one.
+ * Encodes and validates the messages between a root and a clock. From protocol version 2, they switch to a fixed binary
+ * layout after the first answer.
  */
 import { countAt, expectLength, finiteAt, MalformedBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
@@ -9,33 +9,33 @@ import { PackedMessage } from './packed-message.js'
 import { count, finite, MalformedMessage, maybe, port, record, text, type Check } from './shape.js'
 import { highestInCommon, noVersionInCommon, clockProtocolVersions, versionRangeFrom } from './versions.js'
 
-/** The peer speaks no version of the protocol that we know. The message says so, for people. */
+/** The peer supports no protocol version that this side does. The message is human-readable. */
 export class ForeignVersion extends MalformedMessage {}
 
 const checks: Readonly<Record<ClockMessageType, Check<object>>> = {
-  // Wrong counts are for the clock's core to refuse in words; here only what is no number at all is turned away.
+  // Only non-numbers are rejected here. The clock's core refuses invalid counts with an explanation.
   TIME: record({ nonce: count, count: finite, atLeast: finite }),
   GRANT: record({ nonce: count, start: count, count }),
   TIME_REFUSED: record({ nonce: count, info: text(4_096) }),
   NOT_LEADER: record({ nonce: count, leader: maybe(record({ host: text(256), port })) }),
 }
 
-/** As the first byte. */
+/** The first byte of a packed message. */
 const tags = { TIME: 1, GRANT: 2 } as const
 const packedBytes = 25
-/** The first version in which these are packed. */
+/** The first protocol version with packed TIME and GRANT messages. */
 const packedFrom = 2
 
-/** Whether the other end of a link is asked, or answered, in packed messages: by the last that it said. */
+/** Whether to send packed messages to a peer, judging by its last message. */
 export function speaksPackedClock(raw: unknown): boolean {
   if (raw instanceof Uint8Array) return true
   const { type, version } = (raw ?? {}) as Readonly<Record<string, unknown>>
-  // A question in named fields wants such an answer.
+  // A request with named fields gets an answer in the same form.
   if (type !== 'GRANT' && type !== 'NOT_LEADER') return false
   return (versionRangeFrom(version)?.[1] ?? 0) >= packedFrom
 }
 
-/** For a link that has agreed on a version; everything else goes as `clockMessageToWire` says. */
+/** Packs TIME or GRANT for a link that has agreed on a version. All other messages use `clockMessageToWire`. */
 export function packClockMessage(
   message: Extract<ClockMessage, { readonly type: 'TIME' | 'GRANT' }>,
 ): PackedMessage {
@@ -48,7 +48,7 @@ export function packClockMessage(
   return new PackedMessage([written(packedBytes)])
 }
 
-/** A question carries the versions that its sender can speak, an answer the one that is spoken. */
+/** A request carries the versions that its sender supports, and an answer the agreed one. */
 export function clockMessageToWire(
   message: ClockMessage,
   spoken: number = clockProtocolVersions[1],
@@ -67,7 +67,7 @@ export function clockMessageFromWire(raw: unknown): ClockMessage {
   return { ...checks[type as ClockMessageType](raw, type), type } as ClockMessage
 }
 
-/** The version to answer with: the highest in common. For a question that `clockMessageFromWire` accepts. */
+/** The highest protocol version in common, for a request that `clockMessageFromWire` has accepted. */
 export function clockVersionSpoken(question: unknown): number {
   const theirs = versionRangeFrom((question as { versions?: unknown }).versions)
   return (theirs && highestInCommon(clockProtocolVersions, theirs)) ?? clockProtocolVersions[1]
@@ -91,7 +91,7 @@ function unpackClockMessage(bytes: Uint8Array): ClockMessage {
 }
 
 function checkVersion({ versions, version }: Readonly<Record<string, unknown>>, type: string): void {
-  // A refusal is words, which are good in every version.
+  // A refusal is only text, and is valid in every version.
   if (type === 'TIME_REFUSED') return
   const theirs = versionRangeFrom(type === 'TIME' ? versions : version)
   if (theirs !== undefined && highestInCommon(clockProtocolVersions, theirs) !== undefined) return

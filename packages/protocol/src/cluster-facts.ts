@@ -6,7 +6,7 @@ import { count, finite, flag, list, maybe, oneOf, record, text } from './shape.j
 /** Time since a log was founded, measured on monotonic clocks. */
 export interface LogAge {
   readonly ms: number
-  /** False: a lower bound, since the log was read from disk or came from an older release. */
+  /** False if `ms` is only a lower bound, because the log was read from disk or came from an older release. */
   readonly isExact: boolean
 }
 
@@ -15,7 +15,7 @@ export const logAgeShape = record({ ms: finite, isExact: flag })
 /** Logs that begin with different terms share no history. */
 export interface Origin {
   readonly term: Epoch
-  /** It has accounts or ACLs, or has had a second term or server. */
+  /** The cluster has accounts or ACLs, or has had a second term or server. */
   readonly isEstablished: boolean
   readonly age?: LogAge | undefined
 }
@@ -24,13 +24,13 @@ export const originShape = record({ term: text(352), isEstablished: flag, age: m
 
 /** The value of an option that must match on all servers. */
 export interface SharedSetting {
-  /** As it is typed: `--access`. */
+  /** The command-line flag, such as `--access`. */
   readonly flag: string
-  /** Safe for logs. */
+  /** The value, in a form that is safe to log. */
   readonly value: string
   /** A digest of a value that may hold credentials. Like other secrets, it travels only on authenticated links. */
   readonly secret?: string | undefined
-  /** A mismatch is only a risk. */
+  /** A mismatch is a risk rather than an error. */
   readonly isAdvisory?: boolean | undefined
 }
 

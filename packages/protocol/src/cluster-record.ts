@@ -2,10 +2,10 @@
 import type { ServerId } from './ids.js'
 import { count, flag, list, maybe, oneOf, port, record, text, type Check } from './shape.js'
 
-/** A data folder: the id of the first run that used it in strict mode. */
+/** Identifies a data folder, by the id of the first server run that used it in strict mode. */
 export type MemberId = ServerId
 
-/** It changes only by compare-and-set on `version`. */
+/** The record changes only by compare-and-set on `version`. */
 export interface ClusterRecord {
   /** The SHA-256 of the cluster's key, which only its servers know. */
   readonly cluster: string
@@ -17,7 +17,10 @@ export interface ClusterRecord {
     readonly host: string
     readonly port: number
   }
-  /** Each has every committed entry. None: the record was rolled back, and is fenced until a promotion. */
+  /**
+   * The in-sync members, each of which has every committed entry. If empty, the record was rolled back and is fenced
+   * until a promotion.
+   */
   readonly members: readonly MemberId[]
   /** The last term that an operator began. What was committed before it may be missing from its log. */
   readonly promotedTerm: number
@@ -25,7 +28,7 @@ export interface ClusterRecord {
 
 export interface RecordWrite {
   readonly key: string
-  /** 0: there is no record. */
+  /** The expected version, or 0 if the record must not exist yet. */
   readonly ifVersion: number
   readonly record: ClusterRecord
   /** With `ifVersion` 0: `recordProofText` of the server's secret, hashed. */
@@ -42,16 +45,19 @@ export interface RecordRequest {
 export interface RecordResult {
   readonly type: 'RECORD_RESULT'
   readonly nonce: number
-  /** As it is after the request; absent: there is none. */
+  /** The record after the request; absent if none exists. */
   readonly record?: ClusterRecord | undefined
-  /** The request has failed. A write may still be applied. With `record`: it can be read, but not written. */
+  /**
+   * Why the request has failed. A write may still be applied. If `record` is also set, the store is readable but not
+   * writable.
+   */
   readonly info?: string | undefined
 }
 
 /** `paused`: logins are refused. `off`: clients are disconnected too. */
 export type Service = 'on' | 'paused' | 'off'
 
-/** Parent → child. */
+/** The strict-mode state that a parent sends to its children. */
 export interface Standing {
   readonly key: string
   readonly record: ClusterRecord
@@ -67,15 +73,18 @@ export interface Standing {
 /** A strict server's part of a join request. */
 export interface StrictJoin {
   readonly member: MemberId
-  /** Absent: it has not belonged to a strict cluster yet. */
+  /** The server's cluster id; absent if it has not belonged to a strict cluster yet. */
   readonly cluster?: string | undefined
-  /** The highest that it has followed. */
+  /** The highest term that the server has followed. */
   readonly term: number
 }
 
 /** A strict server's part of its status. */
 export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
-  /** It is draining, and the others are not known to commit without it. Absent in releases before feature level 6. */
+  /**
+   * The server is draining, and the others are not known to commit without it. Absent in releases before feature level
+   * 6.
+   */
   readonly isNeeded?: boolean | undefined
   readonly minInSync: number
   readonly term: number

@@ -52,7 +52,7 @@ export interface LogBlock extends PendingBlock {
 /** @deprecated Thrown for a `PendingBlock` or `LogBlock`; bytes give `MalformedBytes`. */
 export class MalformedBlock extends MalformedBytes {}
 
-/** The parts of a block: its head, and bodies. */
+/** Packs the runs as a block, returned as the header followed by the bodies. */
 export function packPending(runs: readonly EntryRun[]): readonly Uint8Array[]
 /** @deprecated Pass `EntryRun`s. */
 export function packPending(entries: readonly PendingEntry[]): PendingBlock
@@ -62,7 +62,7 @@ export function packPending(
   return packEither(given, blocks.packPending, pendingBlockOf)
 }
 
-/** The parts of a block: its head, and bodies. */
+/** Packs the runs as a block, returned as the header followed by the bodies. */
 export function packLog(runs: readonly LogRun[]): readonly Uint8Array[]
 /** @deprecated Pass `LogRun`s. */
 export function packLog(entries: readonly LogEntry[]): LogBlock
@@ -115,8 +115,9 @@ export function toWire(message: ServerMessage | MessageWithEntries, spoken?: num
 }
 
 /**
- * @param ours a server passes its versions; only without them is the deprecated LOG or UP with `entries` read back
- * @throws MalformedMessage with words on what is wrong.
+ * @param ours the server's protocol versions. The deprecated LOG and UP with `entries` are accepted only if this is
+ * omitted
+ * @throws MalformedMessage with the reason
  */
 export function fromWire(raw: unknown, ours?: VersionRange): ReturnType<typeof wire.fromWire> {
   const { type } = (raw ?? {}) as Readonly<Record<string, unknown>>

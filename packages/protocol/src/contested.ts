@@ -1,27 +1,30 @@
 /**
- * A value in the log that two halves of a divided network may change at once. Each change tells which earlier ones its
- * author knew. Of those that did not know of each other all stand, in whatever order they come, and the strictest
- * holds; which one that is, the kind of value says.
+ * A multi-value register, for values that both sides of a partition may change concurrently. Each change carries a
+ * version vector of the changes that its author had seen. Concurrent changes are all kept, in whatever order they
+ * arrive, and the strictest applies. Each kind of value defines which that is.
  */
 import { asPublisherId, type PublisherId, type PublisherMark } from './ids.js'
 import { count, list, pair, text, type Check } from './shape.js'
 
 export interface Contested<Value> {
-  /** Changes that no other one has known: one, unless several were made apart. The newest in the log is last. */
+  /** The changes that no other has superseded, in log order. There is one, unless several were concurrent. */
   readonly heads: readonly (readonly [PublisherId, number, Value])[]
-  /** Of each publisher of changes, the last one that is known to whoever changes the value now. */
+  /** The version vector for the next change: the last change seen from each publisher. */
   readonly knows: readonly PublisherMark[]
 }
 
 export interface ValueChange<Value> {
   readonly value: Value
-  /** As `knows` was where the change was made. */
+  /** The value's version vector on the server that made the change. */
   readonly knows: readonly PublisherMark[]
-  /** Publisher and number of its entry. */
+  /** The publisher and number of the change's log entry. */
   readonly mark: PublisherMark
 }
 
-/** The value after a change. The same, whatever the order of the changes is. @param maxMarks that are remembered */
+/**
+ * The value after a change. The result does not depend on the order of the changes.
+ * @param maxMarks the limit on stored heads and version-vector entries
+ */
 export function changedValue<Value>(
   before: Contested<Value> | undefined,
   { value, knows, mark: [publisher, n] }: ValueChange<Value>,
@@ -29,13 +32,13 @@ export function changedValue<Value>(
 ): Contested<Value> {
   const known = new Map(before?.knows)
   const heads = before?.heads ?? []
-  // Whoever has changed the value since knew this change.
+  // The change is obsolete if the value's version vector already includes it.
   const isOld = (known.get(publisher) ?? 0) >= n
   const after = new Map(knows)
   const left = heads.filter(([by, number]) => (after.get(by) ?? 0) < number)
   for (const [by, number] of [...knows, [publisher, n] as const])
     if (number > (known.get(by) ?? 0)) {
-      // The newest stand last.
+      // Re-insert, so that the newest entries come last and survive trimming.
       known.delete(by)
       known.set(by, number)
     }

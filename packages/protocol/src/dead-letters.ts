@@ -17,7 +17,7 @@ export function metaOfDeadLetter(dead: DeadLetter): MessageMeta {
   return { dead: [reason, attempts, topic, publisher, n, timestamp, ...(error === undefined ? [] : [error])] }
 }
 
-/** Undefined: this is not the `meta` of a dead letter. */
+/** Parses a dead letter's details. Returns undefined for the `meta` of any other message. */
 export function deadLetterIn(meta: unknown): DeadLetter | undefined {
   const dead = (meta as MessageMeta | null | undefined)?.dead
   if (!Array.isArray(dead)) return undefined

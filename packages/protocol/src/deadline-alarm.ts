@@ -1,21 +1,22 @@
-/** One alarm for the next deadline of a machine. Pure: the time, and the means to be woken, are passed in. */
+/** A single timer for a state machine's next deadline. It is pure: the clock and timers are injected. */
 
 export interface AlarmClock {
-  /** In the same time as the deadlines. Never goes back, unless the machine below it does. */
+  /** The current time, on the same scale as the deadlines. It goes back only if the underlying clock does. */
   nowMs(): number
   /**
-   * Calls once, not before this function has returned: at that time or later, or earlier if the clock cannot wait so long.
-   * A time that has passed: as soon as what is ready now has been handled.
+   * Calls back once, asynchronously, at or after `atMs`, or earlier if the timer cannot wait that long. For a time in
+   * the past, it calls back after the events that are already pending.
    *
-   * @returns what takes the call back
+   * @returns a function that cancels the call
    */
   at(atMs: number, call: () => void): () => void
 }
 
 /**
- * What an alarm does when the deadline moves. `lazy`: one that will come too early is left at first, and asks again when it comes,
- * which is cheaper than a new timer for every turn. For invented time, where alarms cost nothing: `exact`, each deadline has its own
- * alarm, and each alarm is due; `anew`, the same, and it is set anew by each update, behind all else of the same moment.
+ * How the alarm reacts when the deadline moves. The last two are for simulated time, where timers are free.
+ * - `lazy`: keeps a timer that will fire too early and rechecks then, which is cheaper than one per turn.
+ * - `exact`: sets a timer for each new deadline, so every alarm is due.
+ * - `anew`: like `exact`, but every update resets the timer, behind all other events of the same instant.
  */
 export type AlarmManner = 'lazy' | 'exact' | 'anew'
 
@@ -27,12 +28,12 @@ export class DeadlineAlarm {
   #cancel: (() => void) | undefined
   /** What the alarm was set for. */
   #setForMs = Infinity
-  /** When that was. */
+  /** When the current timer was set. */
   #setAtMs = 0
 
   /**
-   * @param next the deadline as it is now; undefined or `Infinity`: there is none
-   * @param due the deadline has come. The code that handles it calls `update` afterwards
+   * @param next returns the current deadline, or undefined or `Infinity` for none
+   * @param due called when the deadline is reached. Its handler must call `update` afterwards
    */
   constructor(clock: AlarmClock, manner: AlarmManner, next: () => number | undefined, due: () => void) {
     this.#clock = clock
@@ -41,11 +42,11 @@ export class DeadlineAlarm {
     this.#due = due
   }
 
-  /** The deadline may have moved. */
+  /** Call whenever the deadline may have moved. */
   update(): void {
     const deadlineMs = this.#next() ?? Infinity
     if (deadlineMs === Infinity) return this.stop()
-    // Of invented time, overdue ones are due now, so two of them are the same.
+    // In simulated time, all overdue deadlines are clamped to now, so that they compare equal.
     const atMs = this.#manner === 'lazy' ? deadlineMs : Math.max(this.#clock.nowMs(), Math.ceil(deadlineMs))
     if (this.#isLeft(atMs)) return
     this.#cancel?.()
@@ -60,7 +61,7 @@ export class DeadlineAlarm {
     this.#setForMs = Infinity
   }
 
-  /** The alarm that is set will do for this deadline. */
+  /** Whether the current timer can be kept for this deadline. */
   #isLeft(atMs: number): boolean {
     switch (this.#manner) {
       case 'lazy':
@@ -73,8 +74,8 @@ export class DeadlineAlarm {
   }
 
   /**
-   * Its ring would be for nothing, and half of the wait for it is over: an idle process would wake once more for each deadline
-   * that moves. Under load a timer is set anew once in that time, and not with each turn.
+   * Whether the timer would fire too early and half its wait has passed. Resetting it then saves an idle process a
+   * needless wake-up, while a busy one resets it only once per half period instead of every turn.
    */
   #ringsForNothing(atMs: number): boolean {
     if (this.#setForMs === atMs) return false

@@ -1,19 +1,22 @@
 /**
- * Whom the log owes something: a user, or one of the devices of a user. Both are one text, so that whatever knows how far
- * a user has got the log knows it of a device as well.
+ * A recipient is the owner of a backlog: a user, or one device of a user. Both are encoded as one string, so that code
+ * which tracks a user's log position works for devices too.
  */
 import { maxDeviceBytes } from './limits.js'
 import { utf8Length } from './utf8-length.js'
 
-/** No device's name has it. Of a user whose name has it, a further one at the end tells where the name ends. */
+/**
+ * Separates the user from the device, whose name cannot contain it. A username that contains it always gets a final
+ * separator.
+ */
 const separator = '\n'
-/** What cannot be shown in a line of a terminal, or written in UTF-8. */
+/** Characters that a terminal cannot show on one line, or that UTF-8 cannot encode. */
 const unfit = /[\p{Cc}\p{Cs}]/u
 
-/** Why this is no device's name, in words; undefined: it is one. */
+/** An error message if this is not a valid device name, otherwise undefined. */
 export function whyNoDevice(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a device name must be a string'
-  // No character takes less than a byte: of something huge only the length is looked at.
+  // Each character takes at least one byte, so a huge string is rejected by its length alone.
   if (value.length > maxDeviceBytes || utf8Length(value) > maxDeviceBytes)
     return `a device name has at most ${maxDeviceBytes} bytes`
   return unfit.test(value)
@@ -21,7 +24,7 @@ export function whyNoDevice(value: unknown): string | undefined {
     : undefined
 }
 
-/** @param device empty: the user has not named one */
+/** @param device empty for the user's unnamed device */
 export function recipientOf(username: string, device = ''): string {
   return device === '' && !username.includes(separator) ? username : `${username}${separator}${device}`
 }
@@ -31,7 +34,7 @@ export function userOfRecipient(recipient: string): string {
   return end === -1 ? recipient : recipient.slice(0, end)
 }
 
-/** Whether it is a device with a name. */
+/** Whether the recipient is a named device. */
 export function isDevice(recipient: string): boolean {
   const end = recipient.lastIndexOf(separator)
   return end !== -1 && end < recipient.length - separator.length

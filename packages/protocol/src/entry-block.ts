@@ -1,18 +1,22 @@
 /**
- * Runs of entries as bytes, on the wire and on disk: what the entries of each run have in common, the lengths of all bodies, and the
- * bodies back to back. Unpacking makes views into the bytes that came; no body is looked into, and none is copied.
+ * The binary format of entry runs, on the wire and on disk: a header per run, the lengths of all bodies, and the bodies
+ * back to back. Unpacking creates views into the received bytes, and neither parses nor copies a body.
  *
- * Runs that continue one another are joined as they are packed: what was published bit by bit travels and is kept as one.
- * A block knows only uniform runs. A mixed run is packed as several, and a server unpacks short ones into a mixed run.
+ * Adjacent runs that continue one another are merged when packed. A block holds only uniform runs: a mixed run is
+ * packed as several, and a server unpacks short ones into a mixed run.
  *
- * Layout: number of entries (u32), of runs (u32), of names (u16); the names (publishers, epochs, topics); the runs; one length
- * (u32) for each entry; the bodies, up to the end. A run: place of its publisher among the names (u16), kind (u8),
- * flags (u8: 1 retained, 2 clears what was), place of its topic (u16), first number (f64), how many (u32); in the log
- * also the place of its epoch (u16) and its first timestamp (f64). A name: its length times two, plus one if its
- * characters need two bytes each (u16); then those. Names may repeat.
+ * Layout: the number of entries (u32), runs (u32) and names (u16); the name table (publishers, epochs, topics); the run
+ * headers; one length (u32) per entry; the bodies, up to the end.
  *
- * Each server does this for every message, and mostly while V8 has not optimised it yet. So it is few functions, and no objects but
- * those that stay.
+ * A run header: the publisher's name index (u16), kind (u8), flags (u8: 1 retain, 2 clear), the topic's name index
+ * (u16), first number (f64) and count (u32). In the log it also has the epoch's name index (u16) and the first
+ * timestamp (f64).
+ *
+ * A name: its length times two, plus one if its characters take two bytes each (u16); then the characters. Names may
+ * repeat.
+ *
+ * Every server runs this code for every message, often before V8 has optimised it. It therefore uses few functions and
+ * no temporary objects.
  */
 import { countAt, MalformedBytes, tooFewBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
@@ -37,34 +41,34 @@ const headBytes = 10
 const pendingRunBytes = 18
 const logRunBytes = 28
 const lengthBytes = 4
-/** Where a run's head has them. */
+/** Field offsets within a run header. */
 const countOffset = 14
 const epochOffset = 18
 const timestampOffset = 20
-/** The place of a topic that says: for everybody. */
+/** The topic index of a run without a topic. */
 const noTopic = 0xffff
-/** The flags of a run; one with others is refused. */
+/** Indexed by a run's flags byte. Any other value is rejected. */
 const retainMarks: readonly (RetainMark | undefined)[] = [undefined, 'keep', 'clear']
-/** Names have places below the one that stands for none. */
+/** Name indexes must stay below `noTopic`. */
 const maxNames = 0xffff
-/** Of any name: a topic may be the longest. */
+/** The length limit for any name. Topics are the longest. */
 const maxNameLength = maxTopicBytes
 const maxEpochLength = 352
 const maxPublisherLength = 320
 
-/** The parts of a block: its head, and bodies. */
+/** Packs the runs as a block, returned as the header followed by the bodies. */
 export function packPending(runs: readonly EntryRun[]): readonly Uint8Array[] {
   return packBlock(0, runs, false)
 }
 
-/** The parts of a block: its head, and bodies. */
+/** Packs the runs as a block, returned as the header followed by the bodies. */
 export function packLog(runs: readonly LogRun[]): readonly Uint8Array[] {
   return packBlock(0, runs, true)
 }
 
 /**
- * The parts of a message that ends with a block: all before the bodies, and these.
- * @param from how many bytes of the message are written already
+ * Completes a message that ends with a block. Returns everything before the bodies, followed by the bodies.
+ * @param from how many bytes of the message are already written
  * @param isLog the runs are `LogRun`s
  */
 export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolean): readonly Uint8Array[] {
@@ -84,7 +88,7 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
   view.setUint32(from, entries, true)
   view.setUint32(from + 4, headsEnd / runBytes, true)
   view.setUint16(from + 8, nameWriter.count, true)
-  // Both sizes of a head are even.
+  // Copy two bytes at a time, since both run header sizes are even.
   for (let at = 0; at < headsEnd; at += 2)
     view.setUint16(nameWriter.end + at, heads.getUint16(at, true), true)
 
@@ -101,7 +105,7 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
       lengthAt += lengthBytes
       start = end
     }
-    // Neighbours in one buffer leave as one part.
+    // Bodies that are adjacent in one buffer become one part.
     if (run.bytes !== bytes || run.start !== bodiesTo) {
       if (bodiesTo > bodiesFrom) parts.push(bytes.subarray(bodiesFrom, bodiesTo))
       bytes = run.bytes
@@ -143,12 +147,12 @@ class NameWriter {
 }
 
 const nameWriter = new NameWriter()
-/** The heads of that block. They follow its names, whose length is not known until the end. */
+/** Scratch space for the run headers. They follow the name table, whose length is not known until the end. */
 let heads = new DataView(new ArrayBuffer(4_096))
 
 /**
- * @param continues its first entry belongs to the head before
- * @returns where the heads end
+ * @param continues the run's first entry extends the previous header
+ * @returns the end offset of the headers
  */
 function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: boolean): number {
   const runBytes = isLog ? logRunBytes : pendingRunBytes
@@ -195,7 +199,7 @@ function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: bool
   return at
 }
 
-/** Whether the last entry of one and the first of the next could be one uniform run. */
+/** Whether the last entry of `before` and the first of `run` could form one uniform run. */
 function goesOn(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
   const last = before.count - 1
   return (
@@ -208,7 +212,7 @@ function goesOn(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
   )
 }
 
-/** @returns where it ends */
+/** @returns the offset after the name */
 function writeName(from: number, name: string): number {
   const view = writerUpTo(from + 2 + 2 * name.length)
   let at = from + 2
@@ -245,8 +249,8 @@ export function unpackMixedLog(bytes: Uint8Array): LogRun[] {
 export const entryCountOf = (block: Uint8Array): number => viewOf(block).getUint32(0, true)
 
 /**
- * The block that begins at `from` and ends with the bytes.
- * @returns `LogRun`s if it is one of the log
+ * Unpacks the block that extends from offset `from` to the end of `bytes`.
+ * @returns `LogRun`s if `isLog` is set
  * @throws MalformedBytes
  */
 export function unpackBlock(
@@ -274,7 +278,7 @@ export function unpackRuns(
   const length = bytes.length
   let at = from + headBytes
   if (at > length) throw tooFewBytes()
-  // Counts are looked at before anything is allocated by them.
+  // Validate the counts before using them to allocate.
   const entries = view.getUint32(from, true)
   const runCount = view.getUint32(from + 4, true)
   if (entries > maxEntries || runCount > entries) throw new MalformedBytes('too many entries')
@@ -296,7 +300,7 @@ export function unpackRuns(
 
   const ends = new Uint32Array(entries)
   let end = 0
-  // As numbers, which do not wrap around: the sum is compared before it is used.
+  // `end` is a plain number, so it cannot wrap around like a u32. It is validated before `ends` is used.
   for (let k = 0; k < entries; k++) ends[k] = end += view.getUint32(lengthsAt + k * lengthBytes, true)
   if (end !== length - bodiesAt) throw new MalformedBytes('lengths do not cover the bodies')
   // A view into a Buffer would be a Buffer, which is slower to make.
@@ -347,11 +351,11 @@ export function unpackRuns(
 /** The runs of one block, as views into its bodies. */
 class UnpackedRuns {
   readonly #runs: EntryRun[] = []
-  /** The run at hand, and the position of its first entry. */
+  /** The run being built, and the index of its first entry in the block. */
   #open: ColumnWriter | undefined
   #from = 0
   #kind: EntryKind = 'activity'
-  /** Undefined: it is pending. */
+  /** Undefined for a pending run, which is not in the log yet. */
   #epoch: Epoch | undefined
   #mayGrow = false
 
@@ -364,7 +368,7 @@ class UnpackedRuns {
     return this.#open!
   }
 
-  /** Whether a short run of messages may join the one at hand. */
+  /** Whether a short run of messages may join the run being built. */
   takes(publisher: PublisherId, n: number, epoch: Epoch | undefined): boolean {
     const open = this.#open!
     if (!this.#mayGrow || epoch !== this.#epoch) return false
@@ -381,7 +385,7 @@ class UnpackedRuns {
     this.#mayGrow = mayGrow
   }
 
-  /** Ends the run at hand. @returns all so far */
+  /** Finishes the run being built. @returns all runs so far */
   end(): EntryRun[] {
     if (this.#open === undefined) return this.#runs
     const { bodies, ends } = this
@@ -415,8 +419,8 @@ class UnpackedRuns {
 const noSuchName = (): MalformedBytes => new MalformedBytes('a reference to a missing name')
 
 /**
- * Names that came lately, each at a place that follows from its characters. The same few come again and again: looking whether it is
- * the same costs less than making it anew, and tables find a text faster that they have seen before.
+ * A hash-indexed cache of recent names. The same few recur, comparing is cheaper than decoding, and maps look up a
+ * string faster if they have seen it before.
  */
 const lately: (string | undefined)[] = new Array<undefined>(256).fill(undefined)
 

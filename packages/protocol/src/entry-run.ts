@@ -1,28 +1,28 @@
 /**
- * Entries as they are kept and carried: in runs. A run is entries of one publisher, one kind and one topic with rising
- * numbers, all retained or none, whose bodies lie back to back in one buffer. Inside a server, a run may also be mixed
+ * Entries are stored and sent in runs. A run holds consecutively numbered entries with the same publisher, kind, topic
+ * and retain flag, whose bodies lie back to back in one buffer. Inside a server, a run may also be mixed
  * (`run-columns.ts`).
  *
- * Most entries come many at a time from a few publishers. Whoever stores a run, passes it on or writes it to clients does so
- * once for all of its entries, with the bytes that came; an entry becomes an object of its own only where one is asked for.
+ * Most entries arrive in bursts from a few publishers. Storing, forwarding and delivering happen once per run, on the
+ * received bytes. An object for a single entry is created only on demand.
  */
 import type { EntryKind, LogEntry, PendingEntry } from './entry.js'
 import type { Epoch, PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
 import { numberAt, publisherAt, retainAt, timestampAt, topicAt, type Columns } from './run-columns.js'
 
-/** Entries on their way up: of one publisher, numbered `firstN`, `firstN + 1`… */
+/** A run of one publisher's entries that have no log position yet, numbered `firstN`, `firstN + 1`… */
 export class EntryRun {
-  /** A field, because it is read some two hundred times on the way of a message. */
+  /** A field rather than a getter, because it is read some two hundred times per message. */
   readonly count: number
 
   /**
-   * @param bytes hold the bodies from `start` on, and perhaps more around them; nobody changes them any more
-   * @param ends where each body ends in `bytes`, at least one
-   * @param topic of activities; undefined: they are for everybody
-   * @param retain what each of them does to what is kept of its topic; undefined: nothing
-   * @param hadPlace they had their places in the log before, and were cut from it
-   * @param columns internal; only of a mixed run
+   * @param bytes an immutable buffer that holds the bodies from `start` on, and perhaps other data
+   * @param ends the end offset of each body in `bytes`; at least one
+   * @param topic the activities' topic, or undefined for broadcasts
+   * @param retain whether each entry replaces or clears the topic's retained message
+   * @param hadPlace the entries were in the log before, and were truncated from it
+   * @param columns internal; set only for a mixed run
    */
   constructor(
     readonly publisher: PublisherId,
@@ -43,7 +43,7 @@ export class EntryRun {
     return new EntryRun(publisher, kind, n, body, 0, Uint32Array.of(body.length), topic, retain)
   }
 
-  /** What is left of a uniform run that is cut from the log. */
+  /** Turns a uniform run that was truncated from the log back into a pending run. */
   static cut({ publisher, kind, firstN, bytes, start, ends, topic, retain }: LogRun): EntryRun {
     return new EntryRun(publisher, kind, firstN, bytes, start, ends, topic, retain, true)
   }
@@ -78,7 +78,7 @@ export class EntryRun {
     return numberAt(this, this.count - 1)
   }
 
-  /** Of all bodies together. */
+  /** The total size of the bodies. */
   get byteLength(): number {
     return this.ends[this.ends.length - 1]! - this.start
   }
@@ -97,7 +97,7 @@ export class EntryRun {
     return this.bytes.subarray(this.bodyStart(k), this.ends[k])
   }
 
-  /** The entry at this place of the run, from 0 on. */
+  /** The entry at this zero-based index in the run. */
   pendingAt(k: number): PendingEntry {
     const entry = {
       publisher: publisherAt(this, k),
@@ -113,7 +113,7 @@ export class EntryRun {
     return Math.min(this.count, Math.max(0, n - this.firstN + 1))
   }
 
-  /** The entries from place `from` up to before `to`. */
+  /** The entries from index `from` up to, but excluding, `to`. */
   slice(from: number, to = this.count): EntryRun {
     if (from === 0 && to === this.count) return this
     const { columns } = this
@@ -139,7 +139,7 @@ export class EntryRun {
     return new EntryRun(publisher, kind, firstN, bytes, start, ends, topic, undefined, hadPlace)
   }
 
-  /** Up to before which place the entries from `from` on have no more than so many bytes together; one is always taken. */
+  /** The exclusive end index of the entries from `from` on that fit into `maxBytes`. At least one is included. */
   endWithin(from: number, maxBytes: number): number {
     const { ends } = this
     const limit = this.bodyStart(from) + maxBytes
@@ -177,7 +177,7 @@ export class LogRun extends EntryRun {
     return LogRun.ordered(EntryRun.of(entry), entry.epoch, entry.timestamp)
   }
 
-  /** Entries that have got their place. */
+  /** Turns a pending run into a log run by giving it an epoch and timestamps. */
   static ordered(run: EntryRun, epoch: Epoch, firstTimestamp: Timestamp): LogRun {
     const { publisher, kind, firstN, bytes, start, ends, topic, retain, columns } = run
     return new LogRun(
@@ -224,7 +224,7 @@ export class LogRun extends EntryRun {
   }
 }
 
-/** What an activity has that is not for everybody. */
+/** The `topic` and `retain` fields of an entry that has a topic. */
 function aboutOf(run: EntryRun, k: number): Pick<PendingEntry, 'topic' | 'retain'> {
   const [topic, retain] = [topicAt(run, k), retainAt(run, k)]
   return retain === undefined ? { topic } : { topic, retain }
@@ -237,7 +237,7 @@ export function countOf(runs: readonly EntryRun[]): number {
   return count
 }
 
-/** How many bytes their bodies have together. */
+/** The total size of these runs' bodies. */
 export function bytesOf(runs: readonly EntryRun[]): number {
   let bytes = 0
   for (const run of runs) bytes += run.byteLength
@@ -252,12 +252,12 @@ export function entriesIn(runs: readonly LogRun[]): LogEntry[] {
   return runs.flatMap((run) => Array.from(run.ends, (_end, k) => run.entryAt(k)))
 }
 
-/** Runs as long as they can be. */
+/** Groups pending entries into the longest possible runs. */
 export function pendingRuns(entries: readonly PendingEntry[]): EntryRun[] {
   return groupRuns(entries.map((entry) => EntryRun.of(entry))).map((group) => EntryRun.joined(group))
 }
 
-/** Runs as long as they can be. */
+/** Groups log entries into the longest possible runs. */
 export function logRuns(entries: readonly LogEntry[]): LogRun[] {
   const groups = groupRuns(
     entries.map((entry) => LogRun.of(entry)),
@@ -269,8 +269,8 @@ export function logRuns(entries: readonly LogEntry[]): LogRun[] {
 }
 
 /**
- * Those that continue one another together: of one publisher, one kind and one topic, with numbers that go on.
- * @param alsoContinue what must hold of one and the next beside that
+ * Groups adjacent runs that have the same publisher, kind, topic and retain flag, and consecutive numbers.
+ * @param alsoContinue a further condition on each pair of adjacent runs
  */
 export function groupRuns<Run extends EntryRun>(
   runs: readonly Run[],
@@ -294,7 +294,7 @@ export function groupRuns<Run extends EntryRun>(
   return groups
 }
 
-/** For `groupRuns` of a log: the same epoch, and timestamps that go on. */
+/** The `groupRuns` condition for log runs: the same epoch and consecutive timestamps. */
 export function placesContinue(before: LogRun, run: LogRun): boolean {
   return before.epoch === run.epoch && before.lastTimestamp + 1 === run.firstTimestamp
 }

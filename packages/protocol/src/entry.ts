@@ -1,36 +1,35 @@
-/** One entry of the ordered log, before and after the root has given it its place. */
+/** A log entry, before and after the root has assigned its position. */
 import type { Epoch, PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
 
 /**
- * What an entry means.
- * - `activity`: body is the finished ACTIVITY_BROADCAST line with its newline, UTF-8.
- * - `register`: body is the JSON of a `RegisterBody`, UTF-8.
- * - `barrier`: no body; asks the log "what do you know by now?" (a login of a name not seen yet waits for it). Of a
- * client:
- *   it has withdrawn the message with this number, and later ones may follow.
- * - `skip`: body is the JSON of `[publisher, n]` pairs: the numbers of these publishers up to these are accounted for,
- *   in a part of the log that this tree never had and that its only holders have dropped. What follows them may follow.
- * - `expire`: body as that of `skip`: publishers that were silent for the session lifetime are forgotten, unless they
- *   have gone beyond these numbers meanwhile.
- * - `keep`: body is the JSON of a list of publishers that are silent, but not gone.
- * - `login`: body is the JSON of a `LoginBody`: these users are connected to the server that says so.
- * - `logout`: body is the JSON of a `LogoutBody`: one of them is no longer, and has got the log up to a place.
- * - `gone`: body is the JSON of a `GoneBody`: a server is in the tree no more, nor are those connected to it.
- * - `delivered`: body is the JSON of a `DeliveredBody`: how far those connected to a server have got the log.
- * - `resumed`: body is the JSON of a `ResumedBody`: clients of the server that says so go on with sessions.
- * - `access`: body is the JSON of an `AccessBody`: an operator has changed who may publish or read what.
- * - `durable`: body is the JSON of a `DurableBody`: a device's subscriptions that outlive its connections.
- * - `level`: body is the JSON of a `LevelBody`: from here on there may be kinds that begin with this level.
- * - `account`: body is the JSON of an `AccountBody`: an operator, or its user, has changed an account.
- * - `cursor`: body is the JSON of a `CursorBody`: how far single durable subscriptions of a device are.
- * - `policy`: body is the JSON of a `PolicyBody`: a retention policy is set or removed.
- * - `purge`: body is the JSON of a `PurgeBody`: matching messages up to a timestamp are deleted.
- * - `retained`: a retained message, or its removal, from the other side of a long partition. It is not delivered.
- * - `session`: body is the JSON of a list of operations on persistent sessions.
- * - `group`: body is the JSON of a list of operations on consumer groups.
- * - `rule`: as `access`, for a rule that servers below feature level 4 would misread; or reset rules to forget.
- * - `marker`: no body, no publisher; opens every epoch and makes every stale tail in the tree get cut.
+ * The kinds of entries. Bodies are UTF-8, and a type name means the JSON of that type.
+ * - `activity`: the complete ACTIVITY_BROADCAST line, with its newline.
+ * - `register`: a `RegisterBody`.
+ * - `barrier`: no body. A server waits for one to catch up with the log, as for a login with an unknown name.
+ *   From a client, it replaces the withdrawn message with this number, so that later ones can follow.
+ * - `skip`: `[publisher, n]` pairs. Entries up to these numbers were in a part of the log that this tree never
+ *   had and that its only holders have dropped. Later numbers may follow.
+ * - `expire`: pairs as in `skip`. Publishers that were idle for the session lifetime are forgotten, unless
+ *   they have since passed these numbers.
+ * - `keep`: a list of publishers that are idle but still alive.
+ * - `login`: a `LoginBody`. These users are connected to the publishing server.
+ * - `logout`: a `LogoutBody`. A user has disconnected, at a given log position.
+ * - `gone`: a `GoneBody`. A server has left the tree, and its clients with it.
+ * - `delivered`: a `DeliveredBody`. The log positions of a server's clients.
+ * - `resumed`: a `ResumedBody`. Clients have resumed their sessions on the publishing server.
+ * - `access`: an `AccessBody`. An operator has changed an ACL rule.
+ * - `durable`: a `DurableBody`. A device's durable subscriptions.
+ * - `level`: a `LevelBody`. From here on, the log may contain the kinds of this feature level.
+ * - `account`: an `AccountBody`. An operator or the user has changed an account.
+ * - `cursor`: a `CursorBody`. The positions of a device's individual durable subscriptions.
+ * - `policy`: a `PolicyBody`. A retention policy is set or removed.
+ * - `purge`: a `PurgeBody`. Matching messages up to a timestamp are deleted.
+ * - `retained`: a retained message, or its removal, from the other side of a long partition. Not delivered.
+ * - `session`: a list of operations on persistent sessions.
+ * - `group`: a list of operations on consumer groups.
+ * - `rule`: like `access`, for a rule that servers below feature level 4 would misread; or reset rules to forget.
+ * - `marker`: no body and no publisher. It opens each epoch, so that stale log tails in the tree are truncated.
  */
 export type EntryKind =
   | 'activity'
@@ -57,7 +56,7 @@ export type EntryKind =
   | 'group'
   | 'rule'
 
-/** The order fixes the numbers on the wire: append only. A new one begins with a new level (`levels.ts`). */
+/** A kind's index is its number on the wire, so only append. A new kind needs a new feature level (`levels.ts`). */
 export const entryKinds: readonly EntryKind[] = [
   'activity',
   'register',
@@ -84,20 +83,23 @@ export const entryKinds: readonly EntryKind[] = [
   'rule',
 ]
 
-/** An entry on its way up: its identity is (publisher, n), and the log holds every publisher's n without gaps. */
+/**
+ * An entry that has no log position yet. (publisher, n) identifies it, and each publisher's numbers are logged without
+ * gaps.
+ */
 export interface PendingEntry {
   readonly publisher: PublisherId
   /** 1, 2, 3… per publisher. */
   readonly n: number
   readonly kind: EntryKind
   readonly body: Uint8Array
-  /** Of an activity that is not for everybody; undefined: it is a broadcast, or no activity. */
+  /** The activity's topic; undefined for a broadcast or another kind of entry. */
   readonly topic?: string | undefined
-  /** Of an activity with a topic; undefined: who comes later does not get it. */
+  /** Set if the activity replaces or clears its topic's retained message. */
   readonly retain?: RetainMark | undefined
 }
 
-/** An entry in the log. Its index is its place there and is not repeated inside. */
+/** An entry in the log. Its index is implied by its position, and is not stored. */
 export interface LogEntry extends PendingEntry {
   readonly epoch: Epoch
   readonly timestamp: Timestamp
@@ -109,12 +111,12 @@ export const noPublisher = '' as PublisherId
 /** A registration as the log keeps it: never the secret itself. */
 export interface RegisterBody {
   readonly username: string
-  /** Hex. */
+  /** The password salt, in hex. */
   readonly salt: string
   /** scrypt of secret and salt, hex. */
   readonly verifier: string
-  /** What the account is known by (`accountOf`), if its secret has changed since it was registered. */
+  /** The account id (`accountOf`), if the password has changed since the registration. */
   readonly account?: string | undefined
-  /** Accounts that had this name before, and are deleted: this entry may come before those that say so. */
+  /** Deleted accounts that had this name before. This entry may precede their deletions in the log. */
   readonly after?: readonly string[] | undefined
 }

@@ -1,6 +1,6 @@
 /**
- * The line that readers of an activity get. It is finished where the activity is published, and the bytes of what was
- * published stay in it as they came.
+ * A "finished line" is the complete ACTIVITY_BROADCAST line that subscribers get. The publisher's server builds it
+ * once, and keeps the published bytes unchanged inside it.
  */
 import type { ActivityLines } from './activity-lines.js'
 import type { LogRun } from './entry-run.js'
@@ -17,28 +17,30 @@ const comma = 0x2c
 /** Where `"activity":{` begins, or `"meta":{` before it (`message-record.ts`). */
 export const firstMemberAt = opening.length - '"activity":{'.length
 
-/** Messages published as activities have none. */
+/** Whether the line has a `meta` field. Messages published as plain activities have none. */
 export const hasMeta = (bytes: Uint8Array, start = 0): boolean => bytes[start + firstMemberAt + 1] === 0x6d
 
 /** Where the activity's members begin. */
 export const membersAt = (line: Uint8Array): number =>
   hasMeta(line) ? line.indexOf(0x7d) + 2 + opening.length - firstMemberAt : opening.length
 
-/** What a server adds for readers with `resume`, at most: names of servers and publishers are bounded on the wire. */
+/**
+ * The most bytes that a server appends for clients with `resume`. Server and publisher names are bounded on the wire.
+ */
 export const maxPlaceBytes = 8_192
 
-/** The end of each line of one user. */
+/** The suffix of every line that this user publishes, with its `authenticated_user`. */
 export function endingFor(username: string, { encodeUtf8 }: Pick<Platform, 'encodeUtf8'>): Uint8Array {
   return encodeUtf8(`"authenticated_user":${jsonForOneLine(username)}}}\n`)
 }
 
-/** No name is so long that its ending takes more. */
+/** An upper bound on the size of the `authenticated_user` suffix. */
 const mostEndingBytes = 8_192
 const userAtEnd = /"authenticated_user":("(?:[^"\\]|\\.)*")\}\}\n$/
 const [userOpening, userClosing] = [ascii('"authenticated_user":"'), ascii('"}}\n')]
 const isPlain = (byte: number): boolean => byte >= 0x20 && byte < 0x80 && byte !== 0x22 && byte !== 0x5c
 
-/** Who has published it. */
+/** The name of the user who published this line. */
 export function userOfLine(line: Uint8Array, { decodeUtf8 }: Pick<Platform, 'decodeUtf8'>): string {
   const end = line.length - userClosing.length
   let from = end
@@ -54,7 +56,7 @@ export function userOfLine(line: Uint8Array, { decodeUtf8 }: Pick<Platform, 'dec
   return name === undefined ? '' : (JSON.parse(name) as string)
 }
 
-/** The activity in it as JSON, as far as so many bytes of the line go. */
+/** The line's activity as JSON, truncated to `mostBytes`. */
 export function activityOfLine(
   line: Uint8Array,
   mostBytes: number,
@@ -76,7 +78,7 @@ export function finishLine(members: Uint8Array, ending: Uint8Array): Uint8Array 
   return line
 }
 
-/** Back to back, and where each ends. */
+/** Concatenated lines, with the end offset of each. */
 export interface FinishedLines {
   readonly bytes: Uint8Array
   readonly ends: Uint32Array
@@ -107,7 +109,7 @@ export function finishLines({ bytes, spans }: ActivityLines, ending: Uint8Array)
   return { bytes: lines, ends }
 }
 
-/** Why a reader gets an activity that is not new. */
+/** Why a subscriber gets a message that predates its subscription. */
 export type PastMark = 'replayed' | 'retained'
 
 /** Line `k` of the run without its final "}\n", so that the topic and position can follow. */
@@ -125,9 +127,9 @@ function aboutOf(topic: string | undefined, past: PastMark | 'history' | 'job' |
 }
 
 /**
- * The place of each activity of a run, for readers with `resume`, after its topic if it has one. It follows what `topicAfter` does.
- * What all of them have in common is written once.
- * @returns the place of the entry `k` of the run, which is at `index`
+ * Builds the line suffixes for clients with `resume`: the topic, if any, and the log position. Like `topicAfter`, a
+ * suffix follows `openLine`. The parts common to the run are encoded once.
+ * @returns a function that gives the suffix for entry `k` of the run, at log index `index`
  */
 export function placesAfter(
   { epoch, publisher, topic, firstN, firstTimestamp }: LogRun,
@@ -143,11 +145,11 @@ export interface LinePosition {
   readonly index: LogIndex
   readonly publisher: PublisherId
   readonly n: number
-  /** The line is not new. */
+  /** Set for a retained or replayed message. */
   readonly past?: PastMark
 }
 
-/** The place at the end of a line of which no more is known. Undefined: it is no activity with a place. */
+/** Extracts the log position from the tail of an unparseable line. Returns undefined if there is none. */
 export function positionAtEnd(text: string): LinePosition | undefined {
   const found = place.exec(text)
   if (found === null) return undefined
@@ -163,14 +165,14 @@ export function positionAtEnd(text: string): LinePosition | undefined {
   }
 }
 
-// The published activity stands before it, whatever it looks like: its brace is the last but one.
+// Matches the position fields between the activity's closing brace and the line's, whatever the activity contains.
 const place =
   /\},((?:"(?:(?:epoch|publisher|topic)":"(?:[^"\\]|\\.)*"|(?:index|timestamp|n)":\d{1,16}|(?:replayed|retained)":true)(?:,(?=")|(?=\}))){1,9})\}\s*$/
 
 /**
- * Why an activity cannot be published: some reader would get a line that it does not accept. Client and server check
- * this alike before they publish. Undefined: it can be.
- * @param memberBytes what is between the braces of the activity, in UTF-8, line separators escaped
+ * An error message if the activity's line could exceed what subscribers accept, otherwise undefined. Both client and
+ * server check this before publishing.
+ * @param memberBytes the UTF-8 size of the text between the activity's braces, with line separators escaped
  */
 export function whyTooLong(memberBytes: number, endingBytes: number): string | undefined {
   const longest = opening.length + memberBytes + 1 + endingBytes + maxPlaceBytes

@@ -13,7 +13,7 @@ export const consumeLimits = {
   leaseMs: { min: 1_000, max: 86_400_000, default: 30_000 },
 } as const
 
-/** Undefined: it is a valid name. It must fit one level of a topic. */
+/** An error message if the group name is invalid, otherwise undefined. The name must fit one topic level. */
 export function whyNoGroupName(name: unknown): string | undefined {
   return typeof name === 'string' && /^[^/+#\p{Cc}\p{Cs}]{1,64}$/u.test(name)
     ? undefined
@@ -29,7 +29,7 @@ export function deadLetterTopicOf(group: string, topic: string): string {
   return fits ? whole : `$dead/${group}`
 }
 
-/** The topic that a dead letter was published to; empty: it was too long to keep. */
+/** A dead letter's original topic, or empty if it was too long to keep. */
 export const originOfDeadLetter = (topic: string): string => topic.split('/').slice(2).join('/')
 
 /** Why a job became a dead letter, and which message it was. */
@@ -39,7 +39,7 @@ export interface DeadLetter {
   /** With `failed`: the handler's error, in up to 512 characters. */
   readonly error?: string
   readonly attempts: number
-  /** These four are the original's. Its user is that of the dead letter. */
+  /** This field and the next three describe the original message, whose user the dead letter keeps. */
   readonly topic: string
   readonly publisher: string
   readonly n: number
@@ -50,7 +50,7 @@ export interface DeadLetter {
 export interface GroupReport {
   readonly name: string
   readonly filter: string
-  /** It outlives its members. */
+  /** The group outlives its members. */
   readonly isDurable: boolean
   readonly members: readonly {
     readonly username: string

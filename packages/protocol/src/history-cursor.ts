@@ -16,7 +16,7 @@ export function cursorAt(timestamp: Timestamp, goneUpTo: Timestamp = 0): string 
   return `c${digits}-${checksum.toString(36)}`
 }
 
-/** Undefined: no server or library has issued this. */
+/** Parses a cursor. Returns undefined if it is malformed or its checksum is wrong. */
 export function parseCursor(cursor: string): Cursor | undefined {
   const [timestamp, goneUpTo = timestamp] = cursor
     .slice(1, 32)

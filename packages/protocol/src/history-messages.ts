@@ -17,15 +17,15 @@ type Positions = readonly (readonly [string, { readonly index: LogIndex; readonl
 /** What a server has kept of a range, and what it knows to be gone. */
 interface Part {
   readonly range: Range
-  /** Each holds consecutive messages of one topic. */
+  /** Each chunk holds consecutive messages of one topic. */
   readonly chunks: readonly Uint8Array[]
-  /** By topic. */
+  /** The removed messages, by topic. */
   readonly removed: readonly (readonly [topic: string, Loss])[]
-  /** By policy. */
+  /** The newest removal among topics that are no longer tracked individually, by retention policy. */
   readonly forgotten: Positions
-  /** By backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
+  /** Removals by backlog filter, where that is more exact than `forgotten`. Older servers ignore it. */
   readonly tracked?: Positions | undefined
-  /** The same by ranges of topic names; `unnamed` covers the rest. Older servers ignore it. */
+  /** Removals by range of topic names; `unnamed` covers the rest. Older servers ignore it. */
   readonly byName?:
     { readonly ranges: readonly NamedLoss[]; readonly unnamed: Positions[number][1] } | undefined
   /** Where the newest removed message above QoS 0 precedes that in `removed`. Older servers ignore it. */

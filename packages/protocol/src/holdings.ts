@@ -1,9 +1,9 @@
 /**
- * The holder of a session: the body of `resumed` entries, and the names that belong to it.
+ * Sessions and their holders (the processes that use them): their ids, and the body of `resumed` entries.
  *
- * A session is named by its public half. If holders name themselves, each of them numbers what it publishes
- * separately: two programs that show one token, perhaps on both sides of a partition, never publish two messages
- * under one number.
+ * A session is identified by a public id derived from its secret token. Each holder that names itself numbers its
+ * messages separately. So two processes with the same token, perhaps on both sides of a partition, never publish
+ * different messages under one number.
  */
 import { asPublisherId, type PublisherId, type SessionId, type SessionToken } from './ids.js'
 import type { Platform } from './machine.js'
@@ -16,8 +16,8 @@ export const maxHoldingsPerEntry = 1_000
 const markDigits = 8
 
 /**
- * A session, when it was resumed (hybrid time in Unix ms, but above every stamp that was heard of; 0: it has begun there), and
- * the mark of its holder. The server that publishes it has the connection.
+ * A session, the time of its resumption and its holder's suffix. The time is hybrid Unix milliseconds, above every
+ * stamp seen so far, or 0 for a new session. The server that publishes the entry has the connection.
  */
 export type SessionHolding = readonly [session: SessionId, stamp: number, mark: string]
 
@@ -38,19 +38,19 @@ export const resumedBodyShape: Check<ResumedBody> = record({ sessions: list(hold
 type Hashing = Pick<Platform, 'sha256Hex'>
 
 /**
- * The public half of a session. Derived, so that any server can tell without a table which user the session belongs
- * to: only a client that knows the token and logs in under the same name comes to the same one.
+ * A session's public id. It is a hash of the token and the username, so any server can verify the owner without a
+ * table: only a client with that token and name gets the same id.
  */
 export function sessionIdOf(token: SessionToken, username: string, platform: Hashing): SessionId {
   return platform.sha256Hex(`jwp session ${token} ${username}`).slice(0, 32) as SessionId
 }
 
-/** Tells the holders of one session apart, and nothing about them. */
+/** A short hash that distinguishes the holders of one session without revealing anything about them. */
 export function holderMark(token: SessionToken, holder: string, platform: Hashing): string {
   return platform.sha256Hex(`jwp holder ${token} ${holder}`).slice(0, markDigits)
 }
 
-/** The publisher of what this holder publishes; without a mark it is the session itself. */
+/** A holder's publisher id. Without a holder's suffix, it is the session id. */
 export function publisherOf(session: SessionId, mark: string | undefined): PublisherId {
   return asPublisherId(mark === undefined ? session : `${session}.${mark}`)
 }

@@ -1,9 +1,9 @@
-/** Splits runs so that nothing that carries them grows beyond its limits. */
+/** Splits runs into batches with a limited number of entries and bytes. */
 import type { EntryRun } from './entry-run.js'
 
 export interface BatchLimits {
   readonly maxEntries: number
-  /** Of bodies. A single entry may be longer. */
+  /** The limit on the total size of the bodies. A single entry may exceed it. */
   readonly maxBytes: number
 }
 

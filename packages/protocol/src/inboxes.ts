@@ -1,13 +1,13 @@
 /**
- * Inboxes: topics to which everybody may publish, and which one reader has alone. `$user/NAME` and what is below it
- * belongs to that user, `$session/SESSION` to one session, named or not.
+ * Inboxes are topics that any client may publish to but only their owner may read. `$user/NAME` and its subtopics
+ * belong to that user, and `$session/SESSION` to one session, anonymous or not.
  */
 import { anonymous } from './client-commands.js'
 import type { SessionId } from './ids.js'
 
 export type InboxKind = 'user' | 'session'
 
-/** They would be levels of their own, wildcards, or nothing that a topic may have. */
+/** Characters to escape in a username: the escape character, level separators, wildcards and control characters. */
 const unfit = /[%/+#\p{Cc}]/gu
 
 /**
@@ -18,14 +18,15 @@ export function inboxOf(username: string): string {
   return `$user/${username.replace(unfit, encodeURIComponent)}`
 }
 
-/** Whose inbox this topic or filter is of; undefined: of none. */
+/** The kind of inbox that this topic or filter belongs to, if any. */
 export function inboxKindOf(name: string): InboxKind | undefined {
   if (name.startsWith('$user/')) return 'user'
   return name.startsWith('$session/') ? 'session' : undefined
 }
 
 /**
- * Whether a client may subscribe to this filter, as far as it is one of an inbox. @param session undefined: it has none
+ * False if the filter addresses the inbox of another user or session.
+ * @param session undefined if the client has none
  */
 export function isOwnInbox(filter: string, username: string, session: SessionId | undefined): boolean {
   const kind = inboxKindOf(filter)
@@ -37,9 +38,9 @@ export function isOwnInbox(filter: string, username: string, session: SessionId 
 }
 
 /**
- * Where the answer to a message belongs: in the inbox of the session that published it, under the name of that program
- * and the number of its message. Undefined: it has no session, and cannot be answered.
- * @param n `+`: the answers to all of its messages
+ * The topic for the reply to a message: the publishing session's inbox, followed by the publisher id and message
+ * number. Undefined if the publisher is not a session.
+ * @param n the message number, or `+` for a filter that matches all replies
  */
 export function answerTopicOf(publisher: string, n: number | '+'): string | undefined {
   const [session] = /^[0-9a-f]{32}(?=$|\.)/.exec(publisher) ?? []

@@ -9,7 +9,7 @@ export interface IsoTime {
   readonly hasZone: boolean
 }
 
-/** Undefined if it is no such time. `Date.parse` alone would take 30 February for a day in March. */
+/** Returns undefined for an invalid time. `Date.parse` alone would read 30 February as a day in March. */
 export function readIsoTime(typed: string): IsoTime | undefined {
   const [, day, time, zone = ''] = pattern.exec(typed) ?? []
   if (day === undefined) return undefined

@@ -1,4 +1,4 @@
-/** Level by level: recursion would need a stack as deep as the object. */
+/** The nesting depth of a value. It is computed iteratively, since recursion could overflow the stack. */
 export function depthOf(value: object): number {
   let depth = 0
   for (let level: object[] = [value]; level.length > 0; depth++) {

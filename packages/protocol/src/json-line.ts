@@ -1,6 +1,6 @@
-/** How what a server says to clients becomes a line. */
+/** Encodes a server's commands as JSON lines. */
 
-/** As JSON.stringify, without what some readers take for the end of a line. */
+/** Like JSON.stringify, but escapes the Unicode characters that some readers treat as line breaks. */
 export function jsonForOneLine(value: unknown): string {
   return JSON.stringify(value).replace(
     /[\u0085\u2028\u2029]/g,
@@ -8,9 +8,7 @@ export function jsonForOneLine(value: unknown): string {
   )
 }
 
-/**
- * The same of a text. Names of all kinds stand in each line that is delivered, and most need no look at each character.
- */
+/** A faster `jsonForOneLine` for names, which appear in every delivered line and rarely need escaping. */
 export function nameForOneLine(name: string): string {
   return plainText.test(name) ? `"${name}"` : jsonForOneLine(name)
 }
@@ -18,7 +16,10 @@ export function nameForOneLine(name: string): string {
 /** Printable ASCII without `"` and `\\`. */
 const plainText = /^[ !#-[\]-~]*$/
 
-/** With its end. Names in it may be of any characters: earlier versions registered what is refused today. */
+/**
+ * Encodes a command with its newline. Names may contain any character, since older releases registered names that are
+ * now refused.
+ */
 export function commandLine(command: object): string {
   return `${jsonForOneLine(command)}\n`
 }

@@ -1,4 +1,4 @@
-/** Validates the members of a published object in place, as far as they are of the usual kind. */
+/** Validates the members of a published JSON object in place. This is a fast path that gives up on unusual input. */
 import {
   afterScalar,
   afterString,
@@ -18,13 +18,16 @@ import { maxJsonDepth } from './limits.js'
 
 const userName = ascii('authenticated_user')
 const space = 0x20
-/** The line and its activity are open where the activity's members stand. */
+/** The nesting depth of an activity's members: inside the command and the activity. */
 const memberDepth = 2
 
-/** 1: the container at this depth is an object. Scratch of the pass under way. */
+/** Scratch state of the current scan: 1 if the container at this depth is an object. */
 const isObjectAt = new Uint8Array(maxJsonDepth + 1)
 
-/** From behind the activity's opening brace to its closing one. `failed`: they need a closer look. */
+/**
+ * Scans from after the activity's opening brace, and returns the offset of its closing one, or `failed` if the slow
+ * path is needed.
+ */
 export function endOfMembers(bytes: Uint8Array, from: number): number {
   if (bytes[from] === closeCurly) return from
   let depth = memberDepth
@@ -55,7 +58,7 @@ export function endOfMembers(bytes: Uint8Array, from: number): number {
       at++
     } else at = afterScalar(bytes, at)
     if (at === failed) return failed
-    // A value has ended, and perhaps what it stands in.
+    // A value has ended, and perhaps its enclosing containers too.
     for (;;) {
       at = afterSpaces(bytes, at)
       const next = bytes[at]
@@ -69,15 +72,15 @@ export function endOfMembers(bytes: Uint8Array, from: number): number {
   }
 }
 
-/** Escaped letters are left to whoever looks more closely. */
+/** Whether this key could be `authenticated_user`. Keys with escapes are left to the slow path. */
 function mayBeUserName(bytes: Uint8Array, from: number, to: number): boolean {
-  // An escaped letter makes it longer.
+  // An escaped spelling is always longer than the plain one.
   if (to - from <= userName.length) return to - from === userName.length && standsAt(bytes, from, userName)
   for (let at = from; at < to; at++) if (bytes[at] === backslash) return true
   return false
 }
 
-/** Other white space must not stand in a finished line. */
+/** Skips only spaces, since other whitespace is not allowed in a broadcast line. */
 function afterSpaces(bytes: Uint8Array, from: number): number {
   let at = from
   while (bytes[at] === space) at++

@@ -1,7 +1,7 @@
 /**
- * One pass over the bytes of a client's line: is it JSON, exactly as JSON.parse takes it, and where in it is the activity?
- * So a published object need not be parsed and written again, which would change it: big numbers, `-0`, the order of keys.
- * Bytes from 0x80 on are not looked into: whether they are UTF-8 is the caller's question.
+ * Validates a client's line exactly as JSON.parse would, and locates its activity, in one pass over the bytes. The
+ * activity then need not be parsed and serialised again, which would change big numbers, `-0` and the order of keys.
+ * Bytes from 0x80 on are not checked: the caller must validate UTF-8.
  */
 import {
   afterScalar,
@@ -26,13 +26,16 @@ export type JsonScan =
 
 /** The value of the last top-level member `activity`, if that is an object. */
 export interface ActivitySpan {
-  /** Its opening brace… */
+  /** The offset of the activity's opening brace. */
   readonly from: number
-  /** …and what follows its closing one. */
+  /** The offset after the activity's closing brace. */
   readonly to: number
-  /** Its members without every top-level `authenticated_user`: runs of them, each [from, to), to be joined by commas. */
+  /**
+   * The [from, to) byte ranges of the activity's members, without any top-level `authenticated_user`. They are to be
+   * joined by commas.
+   */
   readonly kept: readonly number[]
-  /** The line has bytes that must not stand in a finished line. */
+  /** The line has whitespace or line separators that must be replaced before it is broadcast. */
   readonly isRough: boolean
 }
 
@@ -40,14 +43,16 @@ const [tab, lineFeed, carriageReturn, space] = [0x09, 0x0a, 0x0d, 0x20]
 const activityName = ascii('activity')
 const userName = ascii('authenticated_user')
 
-/** 1: the container at this depth is an object. Scratch of the scan under way; scans do not interleave. */
+/** Scratch state of the current scan: 1 if the container at this depth is an object. Scans do not interleave. */
 const isObjectAt = new Uint8Array(maxJsonDepth + 1)
 
 export function scanJson(bytes: Uint8Array): JsonScan {
   return new Scan(bytes).run()
 }
 
-/** Where and why these bytes are not JSON, for people. Undefined: they are, or they are nested too deeply. */
+/**
+ * A human-readable description of the first syntax error. Undefined if the JSON is valid, or only nested too deeply.
+ */
 export function findJsonError(bytes: Uint8Array): string | undefined {
   const start = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0
   const scan = new Scan(bytes.subarray(start))
@@ -78,10 +83,10 @@ class Scan {
     const bytes = this.#bytes
     let at = 0
     let depth = 0
-    // The activity, as far as one has ended; `failed`: none has.
+    // The range of the last complete activity, or `failed` if there is none yet.
     let activityFrom = failed
     let activityTo = failed
-    // The member of the line that is being read is called `activity`; and its value is an object, which is open.
+    // Whether the current top-level member is `activity`, and whether the scan is inside its object.
     let isActivity = false
     let isInside = false
     let from = 0
@@ -111,7 +116,7 @@ class Scan {
           runTo = failed
         }
         at = this.#afterSpace(at + 1)
-        // Whether it is empty; if so, it is closed below.
+        // An empty container is complete at once, and is closed below.
         isComplete = bytes[at] === (isObject ? closeCurly : closeSquare)
         if (isComplete) {
           depth--
@@ -128,7 +133,7 @@ class Scan {
       // A value has ended, or an object's first key follows.
       while (isComplete) {
         if (isActivity && depth === 1) {
-          // It was no object; one that came before does not count any more.
+          // This `activity` is not an object, and overrides any earlier one.
           isActivity = false
           activityFrom = failed
         }
@@ -188,7 +193,7 @@ class Scan {
   #afterSpace(from: number): number {
     const bytes = this.#bytes
     let at = from
-    // Reading beyond the end would be right, and slow.
+    // An out-of-bounds read would be harmless, but would make V8 deoptimise this code.
     for (; at < bytes.length; at++) {
       const byte = bytes[at]!
       if (byte > space) return at

@@ -1,7 +1,6 @@
 /**
- * What JSON is made of, found in place: each function gets where a token begins, and returns what follows it, or `failed`.
- * Exactly what JSON.parse takes, but that bytes from 0x80 on are not looked into: whether they are UTF-8 is the caller's
- * question.
+ * Scans JSON tokens in place. Each function takes a token's start offset, and returns the offset after it or `failed`.
+ * They accept exactly what JSON.parse does, except that the caller must validate UTF-8.
  */
 import { codesOfLength } from './char-codes.js'
 
@@ -16,8 +15,8 @@ const letterU = 0x75
 const words = { true: ascii('true'), false: ascii('false'), null: ascii('null') }
 
 /**
- * From after the opening quote to after the closing one. Most bytes of most messages pass this loop, so its numbers are
- * written out: in a bundle a constant is a variable, which is fetched and checked for each byte.
+ * Scans from after a string's opening quote to after its closing one. This is the hottest loop, so it uses literals: in
+ * a bundle, a named constant would be loaded and checked for each byte.
  */
 export function afterString(bytes: Uint8Array, from: number): number {
   const { length } = bytes
@@ -31,7 +30,7 @@ export function afterString(bytes: Uint8Array, from: number): number {
   return failed
 }
 
-/** From after its backslash. */
+/** Scans an escape sequence, starting after its backslash. */
 function afterEscape(bytes: Uint8Array, from: number): number {
   if (bytes[from] !== letterU) return escapable.has(bytes[from]!) ? from + 1 : failed
   for (let k = 1; k <= 4; k++) if (hexDigit(bytes[from + k]) === failed) return failed
@@ -58,14 +57,14 @@ function afterNumber(bytes: Uint8Array, from: number): number {
   return afterDigits(bytes, at)
 }
 
-/** One at least. */
+/** Scans one or more digits. */
 function afterDigits(bytes: Uint8Array, from: number): number {
   let at = from
   while (isDigit(bytes[at])) at++
   return at === from ? failed : at
 }
 
-/** Whether this key, whose syntax is valid, is that name, whichever letters of it are escaped. */
+/** Whether this syntactically valid key equals `name`, allowing for `\u` escapes. */
 export function isNamed(bytes: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
   let at = from
   for (let k = 0; k < name.length; k++) {
@@ -82,16 +81,16 @@ export function isNamed(bytes: Uint8Array, from: number, to: number, name: Uint8
   return at === to
 }
 
-/** Whether this text stands here. */
+/** Whether `bytes` contains `what` at offset `from`. */
 export function standsAt(bytes: Uint8Array, from: number, what: Uint8Array): boolean {
   const { length } = what
-  // Reading beyond the end would be right, and make all reading here slow.
+  // An out-of-bounds read would be harmless, but would make V8 deoptimise this code.
   if (from + length > bytes.length) return false
   for (let k = 0; k < length; k++) if (bytes[from + k] !== what[k]) return false
   return true
 }
 
-/** Behind the characters from `from` on that stand for themselves in a string of JSON, and in UTF-8. */
+/** Skips the ASCII characters that need no escaping in a JSON string. */
 export function afterPlain(bytes: Uint8Array, from: number): number {
   let at = from
   for (let byte = bytes[at]!; byte >= 0x20 && byte < 0x80 && byte !== quote && byte !== backslash;)
@@ -99,7 +98,7 @@ export function afterPlain(bytes: Uint8Array, from: number): number {
   return at
 }
 
-/** Of such characters. */
+/** Decodes a range of plain ASCII bytes. */
 export function plainText(bytes: Uint8Array, from: number, to: number): string {
   // Appending would make a string for each character.
   let text = ''
@@ -111,14 +110,14 @@ export function plainText(bytes: Uint8Array, from: number, to: number): string {
   return text
 }
 
-/** How long the character is that some readers take for the end of a line: U+0085, U+2028, U+2029. 0: another one. */
+/** The byte length of the Unicode line separator (U+0085, U+2028 or U+2029) at this offset, or 0 if there is none. */
 export function lineSeparatorAt(bytes: Uint8Array, at: number): 0 | 2 | 3 {
   if (bytes[at] === 0xc2) return bytes[at + 1] === 0x85 ? 2 : 0
   const isOther = bytes[at] !== 0xe2 || bytes[at + 1] !== 0x80
   return isOther || (bytes[at + 2] !== 0xa8 && bytes[at + 2] !== 0xa9) ? 0 : 3
 }
 
-/** Whether there is one before `end`. */
+/** Whether a Unicode line separator occurs before `end`. */
 export function hasLineSeparator(bytes: Uint8Array, end: number): boolean {
   for (const first of [0xc2, 0xe2])
     for (let at = bytes.indexOf(first); at !== -1 && at < end; at = bytes.indexOf(first, at + 1))

@@ -1,7 +1,7 @@
 /**
- * Levels: what kinds of entries the log of a network may hold. The log is end to end, so a server that does not know a
- * kind cannot take part, whatever its links speak. New kinds begin with a new level, and a network comes to that level
- * only when all of its servers know it.
+ * Feature levels define which entry kinds a cluster's log may contain. Every server applies the whole log, so one that
+ * does not know a kind cannot take part, whatever its link protocol. New kinds need a new level, and a cluster moves to
+ * it only when all its servers support it.
  */
 import type { EntryKind } from './entry.js'
 import type { EntryRun } from './entry-run.js'
@@ -9,12 +9,12 @@ import { maxOperatorWordsLength, maxServerNameLength } from './limits.js'
 import type { Platform } from './machine.js'
 import { count, list, MalformedMessage, maybe, record, text, type Check } from './shape.js'
 
-/** The newest level that this software speaks. Raise it with each release whose entries older ones would misread. */
+/** The newest feature level that this release supports. Raise it whenever older releases would misread new entries. */
 export const newestLevel = 6
 
 /**
- * The level with which entries of this kind begin.
- * - 1: what there was before there were levels.
+ * The feature level that introduced each entry kind.
+ * - 1: the kinds that predate feature levels.
  * - 2: `level`, `account`.
  * - 3: `cursor`, `policy`, `purge`, `retained`, `session`, `group`.
  * - 4: `rule`.
@@ -46,10 +46,10 @@ export const levelOfKind: Readonly<Record<EntryKind, number>> = {
   rule: 4,
 }
 
-/** Body of a `level` entry: from here on the log may hold what begins with this level. */
+/** Body of a `level` entry: from here on, the log may use this feature level. */
 export interface LevelBody {
   readonly level: number
-  /** The operator. Absent: the root has raised it by itself. */
+  /** The operator who raised the level; absent if the root did so automatically. */
   readonly by?: string | undefined
 }
 
@@ -58,7 +58,7 @@ export const levelBodyShape: Check<LevelBody> = record({
   by: maybe(text(maxOperatorWordsLength)),
 })
 
-/** Who does not speak this level cannot read these entries. 1: everybody can. */
+/** The lowest feature level that a server needs to read these entries. */
 export function levelNeededBy(runs: readonly EntryRun[], platform: Pick<Platform, 'decodeUtf8'>): number {
   let needed = 1
   for (const run of runs) {
@@ -69,7 +69,10 @@ export function levelNeededBy(runs: readonly EntryRun[], platform: Pick<Platform
   return needed
 }
 
-/** A body that is none says nothing, everywhere alike: the log itself must not depend on it. */
+/**
+ * The level in a `level` entry. A malformed body counts as level 1 on every server, so that it cannot break
+ * replication.
+ */
 function levelSaid(body: Uint8Array, platform: Pick<Platform, 'decodeUtf8'>): number {
   try {
     return levelBodyShape(JSON.parse(platform.decodeUtf8(body)), 'level').level
@@ -79,18 +82,21 @@ function levelSaid(body: Uint8Array, platform: Pick<Platform, 'decodeUtf8'>): nu
   }
 }
 
-/** Of servers that keep a network from a level, so many are named. */
+/** The most servers to name as holding back the cluster's feature level. */
 const maxNamed = 8
 
-/** What a part of a network brings when it meets another one. */
+/** The feature levels of a tree or subtree, exchanged when it meets another. */
 export interface TreeLevels {
-  /** Of its log: who does not speak this level cannot read it. */
+  /** The feature level needed to read the tree's log. */
   readonly log: number
-  /** The newest level that all of its servers speak. */
+  /** The newest level that all of the tree's servers support. */
   readonly speaks: number
-  /** Names of some that speak no newer one; none where all speak the newest that is known there. */
+  /** Some of the servers that limit `speaks`. Absent if all support the newest level that the sender knows. */
   readonly by?: readonly string[] | undefined
-  /** The lowest level spoken by any past or present server of the cluster. Absent: `speaks`, or the log is at that level. */
+  /**
+   * The lowest level supported by any past or present server of the cluster. Absent if it equals `speaks`, or the log
+   * is at that level.
+   */
   readonly oldest?: number | undefined
 }
 
@@ -102,14 +108,15 @@ export const treeLevelsShape: Check<TreeLevels> = record({
 })
 
 /**
- * What a neighbour says of itself, and those beyond it. Servers from before there were levels say nothing.
- * @param name is added where it is behind
+ * The levels that a neighbour reports for its side of the tree. Servers that predate feature levels report none, and
+ * count as level 1.
+ * @param name the neighbour, which is listed in `by` if it is outdated
  */
 export function levelsOf(name: string, said: TreeLevels = { log: 1, speaks: 1 }): TreeLevels {
   return said.by !== undefined || said.speaks >= newestLevel ? said : { ...said, by: [name] }
 }
 
-/** What several parts of one network speak together: its log's level at least, since who does not speak that is sent away. */
+/** The level that all these subtrees support. It is at least the log's level, since older servers are turned away. */
 export function levelsTogether(log: number, parts: readonly TreeLevels[]): TreeLevels {
   const lowest = Math.min(...parts.map((part) => part.speaks))
   const speaks = Math.max(lowest, log)
@@ -117,13 +124,13 @@ export function levelsTogether(log: number, parts: readonly TreeLevels[]): TreeL
   return { log, speaks, ...(by.length === 0 ? {} : { by: [...new Set(by)].slice(0, maxNamed) }) }
 }
 
-/** Why these two cannot have one log, in words that are right at either of them; undefined: they can. */
+/** Why two trees cannot share a log, worded to be correct on either side; undefined if they can. */
 export function whyApart(one: TreeLevels, other: TreeLevels): string | undefined {
   if (other.speaks < one.log) return whyTooOld(one.log, other)
   return one.speaks < other.log ? whyTooOld(other.log, one) : undefined
 }
 
-/** Why these servers cannot have a log of this level, in words. */
+/** The error message for servers that are too old for a log of this level. */
 export function whyTooOld(level: number, { speaks, by = [] }: TreeLevels): string {
   const who = by.length === 0 ? 'some servers' : by.join(', ')
   const speak = by.length === 1 ? 'speaks' : 'speak'

@@ -1,10 +1,10 @@
-/** Bounds on what others may make us hold. Each is checked before the memory is taken. */
+/** Limits on the memory that peers can make a process use. Each is checked before allocating. */
 
 /** Longest line of a client, in bytes. Raise it for bigger activities; each connection may hold one such line. */
 export const maxLineBytes = 1_048_576
 /**
- * Longest line that readers of activities take, in bytes: what one client may publish, and what servers add to it and
- * escape in it. Raise it only together with what clients in other languages take.
+ * The longest line that subscribers must accept, in bytes: a published line plus what servers add and escape. Raise it
+ * only together with the limit of clients in other languages.
  */
 export const maxFinishedLineBytes = 2_097_152
 /** Longest frame between servers, in bytes. Above the largest batch that we send ourselves. */
@@ -15,44 +15,44 @@ export const maxBatchBytes = 1_048_576
 export const maxBatchEntries = 4_096
 /** Deepest nesting of a client's JSON: the parser's own stack is the scarce thing. */
 export const maxJsonDepth = 128
-/** Bytes of UTF-8. */
+/** The longest username and password, in bytes of UTF-8. */
 export const maxUsernameBytes = 128
 export const maxSecretBytes = 1_024
-/** Of a token that a client logs in with. A JWT with 200 group ids has about 11 kB. */
+/** The longest login token. A JWT with 200 group ids has about 11 kB. */
 export const maxTokenBytes = 65_536
-/** Rules that come with one login. Each is looked at for each message of that session, or to it. */
+/** The most ACL rules per login. Each is checked for every message that the session sends or receives. */
 export const maxSessionRules = 256
-/** Of a topic, and of a filter, in bytes of UTF-8. */
+/** The longest topic or filter, in bytes of UTF-8. */
 export const maxTopicBytes = 512
-/** Levels of a topic, and of a filter. */
+/** The most levels in a topic or filter. */
 export const maxTopicLevels = 32
 /** Filters that one client may have. Raise it for clients with many topics; each costs a server some 200 bytes. */
 export const maxFilters = 1_024
-/** Of a device's name, in bytes of UTF-8. */
+/** The longest device name, in bytes of UTF-8. */
 export const maxDeviceBytes = 64
 /** Devices with names that one user may have. Raise it for users with many; each is a row in every server's tables. */
 export const maxDevicesPerUser = 16
-/** Filters of one device that outlive its connections. Raise: longer rows in every server's tables. */
+/** The most durable filters per device. A higher value means longer rows in every server's tables. */
 export const maxDurableFilters = 256
-/** Characters of a server's name: longer ones no peer takes. */
+/** The longest server name that peers accept, in characters. */
 export const maxServerNameLength = 256
-/** Characters of a host: with a port behind it, it must be good as a name. No host that exists has more than 253. */
+/** The longest host, so that `host:port` is a valid server name. No real host has more than 253 characters. */
 export const maxHostLength = maxServerNameLength - ':65535'.length
-/** Of salts and verifiers; ours have 32 and 64 digits. */
+/** The longest salt or verifier. JWP's own have 32 and 64 digits. */
 export const maxHexDigits = 1_024
-/** Salts that one LOGIN_DENIED carries: more than one only while trees that both registered the name become one. */
+/** The most salts in one LOGIN_DENIED. There are several only during a merge of trees that both registered the name. */
 export const maxOfferedSalts = 4
-/** How far ahead of the gap a session's message ids may run. */
+/** How far a session's message ids may run ahead of the first missing one. */
 export const maxIdWindow = 1_000
-/** Addresses that a server remembers outside path and heirs. */
+/** The most addresses that a server remembers besides its ancestors and the heirs. */
 export const maxContacts = 64
 /** Addresses that REPORT and SOME carry. */
 export const maxSampledMembers = 48
 /** Least loaded servers that LOADS carries. */
 export const maxAnnouncedLoads = 8
-/** Of a client's `holder`. */
+/** The longest `holder` id in a LOGIN. */
 export const maxHolderLength = 64
-/** Servers with users that one branch answers a roll call for. */
+/** The most servers with connected users that one subtree lists in a roll call. */
 export const maxHomes = 100_000
 /** Addresses outside the tree that REPORT passes up. */
 export const maxReportedStrangers = 4
@@ -61,34 +61,40 @@ export const maxReportedStrangers = 4
  * the secret shows it at once.
  */
 export const maxUnprovedLinks = 1_024
-/** How long one of them may last, in milliseconds. */
+/** How long an accepted link may stay unauthenticated, in milliseconds. */
 export const unprovedLinkLimitMs = 5_000
 /** A connection that has said nothing for this long is closed, in milliseconds. */
 export const firstByteTimeoutMs = 60_000
 
 /** Rows of one table that a part of a snapshot carries, at most. */
 export const maxSnapshotRows = 4_096
-/** Rows of all parts of a snapshot, in bytes of memory, roughly: some 1.4 million users. Raise: a parent can make us hold more. */
+/**
+ * The approximate memory limit for all rows of a snapshot: some 1.4 million users. It bounds what a parent can make a
+ * child hold.
+ */
 export const maxSnapshotBytes = 536_870_912
 
-/** Places of dropped log entries that were no activities, as a server remembers them and a snapshot carries them. */
+/** The most indexes of dropped non-activity entries that a server remembers and a snapshot carries. */
 export const maxRememberedOthers = 100_000
 
-/** Rules about who may publish and read what. Raise: more to go through where a client reads a topic for the first time. */
+/** The most ACL rules. A higher value slows down a client's first read of each topic. */
 export const maxAccessRules = 4_096
 
-/** Of one rule: servers whose changes of it are remembered. */
+/** The most servers in the version vector of one ACL rule. */
 export const maxMarksPerRule = 64
 
-/** The same of an account, which there are many more of. Raise: changes that servers made apart are told in order for longer. */
+/**
+ * The most servers in the version vector of one account. It is low because accounts are numerous; a higher value orders
+ * more servers' changes.
+ */
 export const maxMarksPerAccount = 8
 /** Connections of one user that an operator ends at once. */
 export const maxKickedConnections = 1_000
-/** Of an operator's name, and of the reason that a user is told, in characters. */
+/** The longest operator name, or reason shown to a user, in characters. */
 export const maxOperatorWordsLength = 200
-/** Changes by operators that are remembered beyond the log. Raise: more rows at every server. */
+/** The most operator changes in the audit table, which every server stores. */
 export const maxAuditRows = 1_000
-/** Of one name: accounts that were deleted, as its next registration remembers them. */
+/** The most deleted accounts that a new registration of the same name lists. */
 export const maxDeletedPerName = 8
 
 /** Messages on a page of history. */

@@ -1,9 +1,8 @@
 /**
- * A lineage describes a whole log in a few words: which root wrote it, up to where.
+ * A lineage is a compact description of a log: which root wrote each range of it.
  *
- * Two logs that have the same epoch at an index are identical up to that index, because one root appends per
- * epoch and it starts from its own log. So the lineages alone tell how far two logs agree, without comparing
- * a single entry.
+ * Two logs that have the same epoch at an index are identical up to that index, because one root appends per epoch and
+ * it starts from its own log. So the lineages alone tell how far two logs agree, without comparing a single entry.
  */
 import { asEpoch, type Epoch, type LogIndex } from './ids.js'
 
@@ -27,7 +26,7 @@ export function lineageEnd(lineage: Lineage): LogIndex {
   return lineage.at(-1)?.[1] ?? 0
 }
 
-/** The lineage of the same log cut to its first `end` entries. */
+/** The lineage of the same log, truncated to its first `end` entries. */
 export function cutLineage(lineage: Lineage, end: LogIndex): Lineage {
   const kept: (readonly [Epoch, LogIndex])[] = []
   let before = 0
@@ -54,9 +53,10 @@ export function epochAt(lineage: Lineage, index: LogIndex): Epoch | undefined {
 }
 
 /**
- * The term with which a restored log goes on: that of no server, so that no other term is taken for it. It holds one entry.
- * @param made when the backup was made, as people read it: without a dot
- * @param unique two networks that are restored from one backup are two
+ * The term that a restore appends to the log. It holds one entry and names no server, so it cannot collide with a real
+ * term.
+ * @param made the human-readable time of the backup, without a dot
+ * @param unique distinguishes clusters that are restored from the same backup
  */
 export function restoredTerm(number: number, made: string, unique: string): Epoch {
   return asEpoch(`${number}.#${made}#${unique}`)
@@ -65,13 +65,13 @@ export function restoredTerm(number: number, made: string, unique: string): Epoc
 export const isRestoredTerm = (epoch: Epoch): boolean => /^\d+\.#/.test(epoch)
 
 /**
- * One of these logs was restored from a backup, and the other has entries that came after it: they never become one.
- * @returns when the backup was made; undefined: nothing is between them
+ * Detects that one log was restored from a backup while the other has later entries. Such logs must never merge.
+ * @returns the time of the backup, or undefined if no restore separates the logs
  */
 export function restoredApart(a: Lineage, b: Lineage): string | undefined {
   const common = commonPrefix(a, b)
   const next = [a, b].map((lineage) => lineage.find(([, last]) => last > common)?.[0])
-  // What has nothing else is the beginning of the other.
+  // If one log is a prefix of the other, they do not conflict.
   if (next.includes(undefined)) return undefined
   return next.map((epoch) => /^\d+\.#([^#]+)#/.exec(epoch!)?.[1]).find((made) => made !== undefined)
 }

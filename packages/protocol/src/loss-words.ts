@@ -1,4 +1,4 @@
-/** Lost messages in words, the same in a server's log and in `jwp doctor`. */
+/** Describes message losses, for both the server's log and `jwp doctor`. */
 import type { LossStatus } from './server-messages.js'
 
 const kinds: Readonly<Record<string, (count: string) => string>> = {

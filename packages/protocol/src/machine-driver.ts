@@ -1,6 +1,6 @@
 /**
- * Drives a machine: hands it every input with the time, one after the other, executes what it asks for, ends its turns, and
- * wakes it at its deadlines. The same for servers, clients, clocks, and their twins in the simulator.
+ * Drives a state machine: passes it inputs one at a time with the current time, executes its effects, ends its turns,
+ * and wakes it at its deadlines. Used for servers, clients and clocks, in production and in the simulator.
  */
 import { DeadlineAlarm, type AlarmClock, type AlarmManner } from './deadline-alarm.js'
 import type { Machine } from './machine.js'
@@ -9,13 +9,13 @@ export interface DriverHost<Input, Effect> {
   readonly clock: AlarmClock
   /** Default: `lazy`. */
   readonly alarms?: AlarmManner
-  /** All effects of one input, in order. What comes in meanwhile waits until they are executed. */
+  /** Executes one input's effects in order. Inputs that arrive meanwhile are queued until it returns. */
   execute(effects: readonly Effect[]): void
-  /** A deadline has come: to be answered by an input that says so. */
+  /** Called when a deadline is reached. The host responds with an input such as `tick`. */
   due(): void
   /**
-   * The machine threw, so its state can no longer be trusted: it is driven no further. Absent: the caller of the
-   * input gets the error, and the machine continues.
+   * Called if the machine throws. The driver then stops, since the state cannot be trusted. If absent, the error goes
+   * to the input's caller and the machine continues.
    */
   failed?(error: unknown, input: Input): void
   /** For a machine that needs the end of each turn. Absent: each input is a turn. */
@@ -24,9 +24,9 @@ export interface DriverHost<Input, Effect> {
 
 export interface DriverTurns<Input> {
   readonly endInput: Input
-  /** Calls once, when all that is ready now has been handled. */
+  /** Schedules a call after the events that are already pending. */
   soon(call: () => void): void
-  /** Before the first input of a turn. Inputs that it brings come before that one. */
+  /** Called before the first input of a turn. Any inputs that it submits are handled first. */
   begins?(): void
   /** After the last effects of a turn. */
   ended?(): void
@@ -65,7 +65,7 @@ export class MachineDriver<Input, Effect> {
     if (isFirst) turns.soon(this.#endTurn)
   }
 
-  /** These inputs are one turn, which ends at once. */
+  /** Handles these inputs as one turn, and ends it immediately. */
   turn(inputs: readonly Input[]): void {
     for (const input of inputs) {
       if (this.#isStopped) return
@@ -74,7 +74,7 @@ export class MachineDriver<Input, Effect> {
     this.#endTurn()
   }
 
-  /** Nothing is handled and nothing is executed any more. */
+  /** Stops handling inputs and cancels the timer. */
   stop(): void {
     this.#isStopped = true
     this.#alarm.stop()
@@ -99,8 +99,8 @@ export class MachineDriver<Input, Effect> {
   }
 
   /**
-   * Executing an effect may bring the next input (a link that fills up, a broadcast that is answered at once): it waits its
-   * turn, or its effects would overtake those before them.
+   * An effect may synchronously cause another input, as when a link fills up. That input is queued, or its effects
+   * would overtake earlier ones.
    */
   #run(input: Input): void {
     if (this.#isRunning) {

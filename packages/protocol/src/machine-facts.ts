@@ -1,14 +1,14 @@
-/** What only the shell of a server knows of its machine. `jwp doctor` judges it. */
+/** Facts about a server's host that only its shell knows. `jwp doctor` checks them. */
 import { count, flag, maybe, record, type Check } from './shape.js'
 
 export interface MachineFacts {
-  /** In Unix milliseconds. Absent: it speaks no TLS. */
+  /** When the TLS certificate expires, in Unix milliseconds; absent without TLS. */
   readonly certificateEndsMs?: number | undefined
-  /** Under its data folder. */
+  /** The disk that holds the data folder. */
   readonly disk?: { readonly bytes: number; readonly freeBytes: number } | undefined
-  /** How many it may have. Absent: the system does not tell. */
+  /** The limit on open files; absent if the system does not report it. */
   readonly openFiles?: number | undefined
-  /** By how much its timers were late in the last ten minutes, all together. */
+  /** The total lateness of the server's timers over the last ten minutes. */
   readonly stoodStillMs: number
   /** A client has come from another machine. */
   readonly hasFarClients: boolean

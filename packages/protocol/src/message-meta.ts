@@ -3,7 +3,7 @@ import { firstMemberAt, hasMeta } from './finished-line.js'
 import { ascii, closeCurly, isDigit, standsAt } from './json-tokens.js'
 import type { Platform } from './machine.js'
 
-/** Its JSON ends at the first closing brace, so it has no nested object. */
+/** Must contain no nested object, since readers end its JSON at the first closing brace. */
 export interface MessageMeta {
   /** The highest quality of service to deliver it with; absent: 2. */
   readonly qos?: number
@@ -11,7 +11,7 @@ export interface MessageMeta {
   readonly props?: string
   /** With a response topic in `props`: whether the publisher may direct a reply there. Absent: it was not checked. */
   readonly mayReply?: boolean
-  /** It expires this many seconds after its timestamp. */
+  /** The message expires this many seconds after its timestamp. */
   readonly ttl?: number
   /** With `ttl`: the Unix second by which it was received, since a merge gives it a later timestamp. */
   readonly received?: number
@@ -26,11 +26,13 @@ export interface MessageMeta {
   readonly replaces?: readonly [publisher: string, n: number]
   /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
   readonly dead?: readonly (string | number)[]
-  /** The session that published it, where the broker needs to know. */
+  /** The publishing session, recorded only where the broker needs it. */
   readonly session?: string
-  /** With `session`: the stamp of its connection. */
+  /** With `session`: the stamp that identifies the publisher's connection. */
   readonly stamp?: number
-  /** With `stamp`: its packet id and a hash of its content, for exactly-once receipt. Absent: it is the will. */
+  /**
+   * With `stamp`: the MQTT packet id and a content hash, for exactly-once receipt. If absent, the message is a will.
+   */
   readonly receipt?: readonly [id: number, hash: number]
   /** With `receipt`: the client has sent it before, perhaps to a server that is lost. Feature level 5. */
   readonly resent?: true
@@ -49,7 +51,7 @@ export interface MessageMeta {
 const metaAt = firstMemberAt + '"meta":'.length
 const noMeta: MessageMeta = {}
 
-/** Neighbours mostly have the same `meta`, so the last one is kept with its bytes. */
+/** Consecutive messages usually have the same `meta`, so the last one is cached with its bytes. */
 const lastBytes = new Uint8Array(256)
 let lastLength = 0
 let lastMeta = noMeta
@@ -78,7 +80,7 @@ const keys = {
 export const hasMetaMember = (bytes: Uint8Array, start: number, name: keyof typeof keys): boolean =>
   valueAt(bytes, start, keys[name]) > 0
 
-/** `meta.stamp`, or the stamp in `meta.origin`, which takes its place; 0: it has neither. */
+/** The value of `meta.stamp`, or of the stamp in `meta.origin`; 0 if the line has neither. */
 export function stampOf(line: Uint8Array): number {
   if (!hasMeta(line)) return 0
   let at = metaAt + 1

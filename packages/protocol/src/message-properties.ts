@@ -6,7 +6,7 @@ import { utf8Length } from './utf8-length.js'
 /** The properties that a JSON client can set. */
 export interface MessageProperties {
   readonly contentType?: string | undefined
-  /** In order. A name may repeat. */
+  /** The pairs, in order. A name may repeat. */
   readonly userProperties?: readonly (readonly [name: string, value: string])[] | undefined
   /** In base64. */
   readonly correlationData?: string | undefined

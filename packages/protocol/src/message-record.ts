@@ -1,4 +1,4 @@
-/** The stored form of a message with any payload (`record-codec.ts`), in memory of its own. */
+/** Builds and reads the stored form of a message (`record-codec.ts`), allocating fresh rather than pooled memory. */
 import type { Platform } from './machine.js'
 import { metaOf, type MessageMeta } from './message-meta.js'
 import { readPayload, writeRecord } from './record-codec.js'

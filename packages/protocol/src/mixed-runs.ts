@@ -16,10 +16,10 @@ import {
 
 /** A uniform run of more messages takes less memory as an object than in columns. */
 export const maxJoinedCount = 4
-/** A mixed run of more messages is worth its object. */
+/** A mixed run with more messages than this is not worth copying into a larger one. */
 export const maxJoinedMixedCount = 32
 
-/** Whether it should be copied into a mixed run with its neighbours. */
+/** Whether the run is small enough to be copied into a mixed run with its neighbours. */
 export const isShort = ({ kind, count, columns, byteLength }: EntryRun): boolean =>
   kind === 'activity' &&
   (columns === undefined ? count <= maxJoinedCount : count <= maxJoinedMixedCount) &&
@@ -128,7 +128,7 @@ export class RunBuilder {
     this.#byteLength += run.byteLength
   }
 
-  /** For one publisher's consecutive entries, at least one. */
+  /** Builds a pending run. Requires at least one entry, all consecutive and from one publisher. */
   pending(): EntryRun {
     const { publisher, firstN, topic, retain, columns } = this.#writer!
     const ends = new Uint32Array(this.#ends)

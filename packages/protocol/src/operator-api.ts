@@ -80,13 +80,16 @@ export interface ClientIdentity {
 
 export interface ClientSummary extends ClientIdentity {
   readonly subscriptions: number
-  /** Messages and jobs that were sent to it and are not acknowledged. */
+  /** Messages and jobs sent to the client and not yet acknowledged. */
   readonly inFlight: number
-  /** Messages that match its subscriptions and have not been sent to it. */
+  /** Matching messages that have not been sent to the client yet. */
   readonly lag: number
-  /** `lag` may include messages that it will not get. */
+  /** `lag` may include messages that the client will not get. */
   readonly isLagUpperBound?: boolean | undefined
-  /** This server has dropped messages that it waits for. Unless another has them, an MQTT session ends over that. */
+  /**
+   * This server has dropped messages from the client's backlog. Unless another server has them, an MQTT session then
+   * ends.
+   */
   readonly hasMissed?: boolean | undefined
 }
 
@@ -99,7 +102,7 @@ export interface SubscriptionReport {
   readonly filter: string
   /** Only for MQTT. */
   readonly qos?: number | undefined
-  /** It keeps messages while the client is offline. */
+  /** The subscription keeps messages while the client is offline. */
   readonly isDurable: boolean
   /** The consumer group that shares its messages. */
   readonly group?: string | undefined
@@ -115,7 +118,7 @@ export interface RefusedSubscription {
 export interface PayloadPreview {
   /** The size of the whole payload. */
   readonly bytes: number
-  /** `hex`: it is not printable UTF-8. */
+  /** `hex` is used for a payload that is not printable UTF-8. */
   readonly encoding: 'text' | 'hex'
   readonly data: string
   readonly isTruncated: boolean
@@ -202,7 +205,7 @@ export interface MessageReport {
   readonly topic: string
   /** In Unix milliseconds. */
   readonly atMs: number
-  /** As in the history. */
+  /** The message's history cursor. */
   readonly cursor: string
   readonly username: string
   readonly retain: boolean
@@ -221,7 +224,7 @@ export interface MessagePage {
 
 export interface TopicReport {
   readonly topic: string
-  /** What this server's history would return, and about its stored size. */
+  /** How many messages this server's history has for the topic, and their approximate stored size. */
   readonly messages: number
   readonly bytes: number
   readonly last?: MessageReport | undefined
@@ -235,11 +238,11 @@ export interface TopicReport {
         readonly bytes?: number | undefined
       }
     | undefined
-  /** Connected clients that subscribe to it and may read it, apart from group members. */
+  /** Connected clients that subscribe to the topic and may read it, excluding group members. */
   readonly subscribers: number
   /** Offline MQTT sessions and devices for which its messages are kept. */
   readonly offlineSubscribers: number
-  /** The consumer groups that read it. */
+  /** The consumer groups that read the topic. */
   readonly groups: readonly string[]
 }
 
@@ -248,11 +251,11 @@ export interface TopicPage extends Paged, ClusterAnswer {
 }
 
 export interface TopicNode {
-  /** Its levels from the root. */
+  /** The node's full topic path. */
   readonly path: string
   /** The number of topics under `path/`. */
   readonly below: number
-  /** Absent: the path itself is no topic. */
+  /** Absent if the path is only a prefix of other topics. */
   readonly topic?: TopicReport | undefined
 }
 

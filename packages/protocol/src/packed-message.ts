@@ -1,4 +1,4 @@
-/** A message as bytes: those of its parts go into the frame as they are, one after the other. */
+/** A binary message as a list of buffers, which are copied into the frame unchanged and in order. */
 export class PackedMessage {
   readonly byteLength: number
 
@@ -8,7 +8,7 @@ export class PackedMessage {
     this.byteLength = bytes
   }
 
-  /** One after the other into `bytes`, from `at` on. @returns where they end there */
+  /** Copies the parts into `bytes` at offset `at`. @returns the end offset */
   copyTo(bytes: Uint8Array, at: number): number {
     let end = at
     for (const part of this.parts) {

@@ -1,9 +1,9 @@
 /**
- * What servers say to each other many times a second, in fixed layouts: everything about entries on their way, and heartbeats. The
- * first byte tells what it is; numbers have their lowest byte first.
+ * Fixed binary layouts for the frequent messages between servers: replication and heartbeats. The first byte is the
+ * message type, and numbers are little-endian.
  *
- * Each message is written, and read, by one function, which makes nothing but what stays: an idle server does hardly anything else,
- * and every function that it touches costs more then than what it does.
+ * One function writes each message and one reads it, without temporary objects. An idle server does little else, and in
+ * cold code a function call costs more than its work.
  */
 import { countAt, expectLength, finiteAt, MalformedBytes, tooFewBytes, viewOf } from './byte-reader.js'
 import { writerUpTo, written } from './byte-writer.js'
@@ -24,14 +24,14 @@ const flagHeld = 16
 const flagConfirm = 1
 const flagEcho = 1
 const flagApplied = 2
-/** Of a message with one number. */
+/** The size of a message with one number: ACK or HELD. */
 const shortBytes = 9
-/** Up to the fields that may be there or not. */
+/** The sizes of the fixed parts, before any optional fields. */
 const upBytes = 10
 const logBytes = 18
 const beatBytes = 10
 
-/** Undefined: this one travels in fields with names. */
+/** Returns undefined for a message type that is sent with named fields. */
 export function packMessage(message: ServerMessage): PackedMessage | undefined {
   switch (message.type) {
     case 'HEARTBEAT':
@@ -108,7 +108,7 @@ function packLogMessage(message: ServerMessageOf<'LOG'>): PackedMessage {
 
 /**
  * @param mixes the runs may be mixed (`run-columns.ts`)
- * @throws MalformedMessage with words on what is wrong
+ * @throws MalformedMessage with the reason
  */
 export function unpackMessage(bytes: Uint8Array, mixes = false): ServerMessage {
   const tag = bytes[0] ?? 0
@@ -139,7 +139,7 @@ function unpackUp(bytes: Uint8Array, mixes: boolean): ServerMessage {
   const view = viewOf(bytes)
   const batch = countAt(view, 2)
   const runs = unpackRuns(bytes, view, upBytes, false, maxBatchEntries, mixes)
-  // Written out, since copying fields that may be there or not is slow, and this is said most often.
+  // The common case gets its own object literal, since spreading optional fields is slow.
   if (flags === 0) return { type: 'UP', batch, runs }
   return {
     ...{ type: 'UP', batch, runs },
@@ -160,7 +160,7 @@ function unpackLogMessage(bytes: Uint8Array, mixes: boolean): ServerMessage {
   const everywhere = (flags & flagEverywhere) === 0 ? undefined : countAt(view, logBytes)
   const held = (flags & flagHeld) === 0 ? undefined : countAt(view, heldAt)
   const runs = unpackRuns(bytes, view, blockAt, true, maxBatchEntries, mixes) as LogRun[]
-  // As for UP.
+  // The common cases get their own object literals, since spreading optional fields is slow.
   if (everywhere !== undefined && (flags & (flagCut + flagPrompt)) === 0) {
     if (held === undefined) return { type: 'LOG', from, runs, commit, ack, everywhere }
     return { type: 'LOG', from, runs, commit, ack, everywhere, held }
@@ -185,7 +185,7 @@ function unpackHeartbeat(bytes: Uint8Array): ServerMessage {
   return { type: 'HEARTBEAT', sentMs, echoMs, applied: countAt(view, appliedAt) }
 }
 
-/** @param leastBytes of a message with none of the fields that flags tell of */
+/** @param leastBytes the size of the message without its optional fields */
 function flagsIn(bytes: Uint8Array, known: number, leastBytes: number): number {
   const flags = bytes[1] ?? 0
   if ((flags & ~known) !== 0) throw new MalformedBytes('unknown flags')

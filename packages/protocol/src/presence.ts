@@ -1,6 +1,6 @@
 /**
- * The connected users, and how far each user has received the log: bodies of the entries that say so, and the table
- * that is a pure function of them.
+ * Which users are connected, and how far each has received the log: the bodies of the log entries, and the table
+ * derived from them.
  */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from './ids.js'
 import { maxDurableFilters, maxFilters, maxTopicBytes } from './limits.js'
@@ -8,31 +8,31 @@ import type { Lineage } from './lineage.js'
 import { count, list, pair, record, text, flag, maybe, type Check } from './shape.js'
 
 /**
- * A log position that outlives a truncation: the last few terms of the lineage up to it. In another log it means the
- * end of what both have in common, as far as these terms tell.
+ * A log position that survives truncation: the last few terms of the lineage up to it. In a diverged log, it resolves
+ * to the end of the common prefix, as far as these terms show it.
  */
 export type LogPosition = Lineage
 
-/** Terms that a place names. More would tell of older partitions, which a user seldom outlives. */
+/** The most terms in a `LogPosition`. More would cover older partitions, which is rarely needed. */
 export const maxPositionTerms = 4
 
-/** Entries published by the server that the users are connected to: it numbers their connections, each number once. */
+/** Published by the server that the users have connected to. It gives each connection a unique number. */
 export interface LoginBody {
   /** `recipient`: a user, or one of its devices (see devices.ts). */
   readonly connections: readonly (readonly [connection: number, recipient: string])[]
-  /** They were said to be gone, and never were. */
+  /** The connections are announced again, because the log wrongly declared them gone. */
   readonly again?: boolean | undefined
 }
 
 export interface LogoutBody {
   readonly connection: number
-  /** Delivered up to here. */
+  /** The log position up to which the connection has received its messages. */
   readonly at: LogPosition
-  /** It continues elsewhere, where it was sent: until it is there, its user counts as online. */
+  /** The client was redirected to another server. Its user counts as online until it arrives there. */
   readonly moving?: boolean | undefined
   /**
-   * Whose it was, if the log knew it: its server may be declared gone while this is on its way, and the connection
-   * with it. What was delivered counts all the same.
+   * The connection's user or device, if the log knew it. With it, the position still counts if the server and its
+   * connections are declared gone before this entry is logged.
    */
   readonly recipient?: string | undefined
   /** Why the connection has ended. Older servers neither write nor read it. */
@@ -40,30 +40,38 @@ export interface LogoutBody {
 }
 
 export interface GoneBody {
-  /** As the publisher of its own entries. */
+  /** The lost server, identified by its publisher id. */
   readonly server: PublisherId
-  /** Only these, which were on their way from there to another server and have not come. Absent: all that are connected there. */
+  /**
+   * Limits the entry to these connections, which were redirected from that server and never arrived. If absent, all its
+   * connections end.
+   */
   readonly connections?: LoginBody['connections'] | undefined
-  /** With no `connections`: devices that have been away for too long since then are forgotten. */
+  /**
+   * Without `connections`: devices to forget because they have been offline for too long, each with the time it left.
+   */
   readonly devices?: readonly (readonly [recipient: string, awaySince: Timestamp])[] | undefined
-  /** The term of the root that says so. In any other, the server's group members keep their jobs. */
+  /**
+   * The term of the root that published this entry. If it is logged in another term, the server's group members keep
+   * their jobs.
+   */
   readonly term?: string | undefined
 }
 
 export interface DeliveredBody {
-  /** Speaks of the connections up to this number. */
+  /** The entry covers the server's connections up to this number. */
   readonly upTo: number
   readonly at: LogPosition
-  /** These have not got so far. */
+  /** The connections that have not reached `at`, with their own positions. */
   readonly behind: readonly (readonly [connection: number, at: LogPosition])[]
 }
 
 /** A device begins, or ends, subscriptions that outlive its connections. */
 export interface DurableBody {
-  /** `recipient`: it has a name. */
+  /** The recipient string of a named device (see devices.ts). */
   readonly device: string
   readonly filters: readonly string[]
-  /** It is owed what they match after this place; absent: they have ended. */
+  /** Matching messages after this position go into the device's backlog. If absent, the filters are removed. */
   readonly after?: LogPosition | undefined
 }
 
@@ -72,14 +80,14 @@ export interface CursorBody {
   readonly device: string
   readonly cursors: readonly {
     readonly filter: string
-    /** It has handled everything up to here. */
+    /** The subscription has handled everything up to this position. */
     readonly after: LogPosition
-    /** It stays there, wherever the device's cursor goes. */
+    /** The subscription's cursor stays here instead of following the device's. */
     readonly held?: boolean | undefined
   }[]
 }
 
-/** Servers name so many connections in one entry, at most: about 40 bytes each. */
+/** The most connections in one entry, at about 40 bytes each. */
 export const maxConnectionsPerEntry = 1_000
 /** Connections that `delivered` names one by one, at most. */
 export const maxBehind = 64
@@ -91,33 +99,33 @@ export const openEnd = 0
 export interface PresenceRow {
   /** The backlog was delivered up to here. */
   readonly cursor: LogIndex
-  /** While it was connected, with something undelivered: from after the one index to the other. Oldest first. */
+  /** The log ranges during which the recipient was connected and that are not fully delivered, oldest first. */
   readonly windows: readonly (readonly [after: LogIndex, upTo: LogIndex])[]
-  /** Where it is connected: the server, its number there, and where delivery began. */
+  /** Each connection's server, its number there, and the index at which delivery began. */
   readonly connections: readonly (readonly [home: PublisherId, number: number, from: LogIndex])[]
-  /** It has no connection, and is on its way from the last one that it had to another server. */
+  /** The last connection, while the client is following a redirect and has no other. */
   readonly moving?: readonly [home: PublisherId, number: number] | undefined
-  /** Of a device: when it went, by the log's time. */
+  /** For a device, the log timestamp at which it went offline. */
   readonly awaySince?: Timestamp | undefined
-  /** Of a device: filters that hold while it is away as well, each from after a place. The places do not fall. */
+  /** A device's durable filters, each with the index after which it applies. The indexes never decrease. */
   readonly durable?: readonly DurableFilter[] | undefined
-  /** The durable filters that do not follow `cursor`: each is owed everything after its own index. */
+  /** The durable filters that do not follow `cursor`. The backlog of each starts after its own index. */
   readonly held?: readonly string[] | undefined
 }
 
 export type DurableFilter = readonly [filter: string, after: LogIndex]
 
-/** As clients are told. A user that was sent to another server has not gone. */
+/** Whether clients see the user as online. That includes a user who is following a redirect. */
 export function isOnline({ connections, moving }: PresenceRow): boolean {
   return connections.length > 0 || moving !== undefined
 }
 
-/** What a server has last said of those connected to it. */
+/** The delivery progress that a server last reported for its connections. */
 export interface HomeRow {
-  /** Connections up to this number have got everything up to `delivered`… */
+  /** Connections up to this number have received everything up to `delivered`, except those in `behind`. */
   readonly covers: number
   readonly delivered: LogIndex
-  /** …but for these. */
+  /** The connections that lag behind `delivered`, with their own positions. */
   readonly behind: readonly (readonly [number: number, delivered: LogIndex])[]
 }
 
@@ -128,7 +136,7 @@ export interface PresenceTable {
 
 export const emptyPresence: PresenceTable = { users: [], homes: [] }
 
-/** Windows that one row keeps: what lies between older ones counts as backlog. */
+/** The most windows per row. Beyond that, the gaps between the oldest ones count as backlog. */
 export const maxWindows = 16
 /** Connections of one user at a time, at most; further ones are served and not listed. */
 export const maxConnectionsPerUser = 64

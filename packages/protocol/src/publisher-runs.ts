@@ -1,14 +1,14 @@
 /**
- * One publisher's entries in runs with rising numbers, no two with the same. Mostly they come at the end and go at the
+ * One publisher's entries, as sorted, non-overlapping runs. Optimised for appending at the end and removing from the
  * front.
  */
 import type { EntryRun } from './entry-run.js'
 
-/** Places of what has gone at the front are reclaimed when there are so many, and more than of what is left. */
+/** The array is compacted once at least this many slots at its front, and half of all, are unused. */
 const reclaimedFrom = 64
 
 export class PublisherRuns {
-  /** Nothing below `#first` counts any more. */
+  /** Slots below `#first` are unused. */
   #runs: (EntryRun | undefined)[]
   #first = 0
 
@@ -20,12 +20,12 @@ export class PublisherRuns {
     return this.#first === this.#runs.length
   }
 
-  /** There must be some. */
+  /** The lowest entry number. The list must not be empty. */
   get lowest(): number {
     return this.#runs[this.#first]!.firstN
   }
 
-  /** There must be some. */
+  /** The highest entry number. The list must not be empty. */
   get highest(): number {
     return this.#runs.at(-1)!.lastN
   }
@@ -39,7 +39,7 @@ export class PublisherRuns {
     return this.#runs[this.#placeOf(n)]
   }
 
-  /** The last number up to which all from `n` on are here; `n - 1`: that one is not. */
+  /** The last number of the unbroken sequence that starts at `n`, or `n - 1` if `n` is missing. */
   lastFrom(n: number): number {
     let last = n - 1
     for (let at = this.#placeOf(n); at < this.#runs.length; at++) {
@@ -50,7 +50,7 @@ export class PublisherRuns {
     return last
   }
 
-  /** Keeps what is not here yet, and returns that. */
+  /** Adds the entries that are not present yet, and returns them. */
   add(run: EntryRun): EntryRun[] {
     if (this.isEmpty || this.highest < run.firstN) {
       this.#runs.push(run)
@@ -72,7 +72,7 @@ export class PublisherRuns {
     return added
   }
 
-  /** Removes what is here of the numbers from `firstN` up to before `endN`, and returns it. */
+  /** Removes and returns the entries numbered from `firstN` up to, but excluding, `endN`. */
   take(firstN: number, endN: number): EntryRun[] {
     const oldest = this.#runs[this.#first]
     if (oldest?.firstN === firstN && oldest.count === endN - firstN) {
@@ -96,7 +96,7 @@ export class PublisherRuns {
     return taken
   }
 
-  /** Those up to before this place go; some of them leave something. */
+  /** Replaces the runs before index `to` with their remainders, `left`. */
   #dropFirst(to: number, left: readonly EntryRun[]): void {
     const first = to - left.length
     this.#runs.fill(undefined, this.#first, first)
@@ -111,11 +111,11 @@ export class PublisherRuns {
     this.#first = 0
   }
 
-  /** Of the first run that ends at or after `n`. */
+  /** The index of the first run that ends at or after `n`. */
   #placeOf(n: number): number {
     let low = this.#first
     let high = this.#runs.length
-    // Most searches are for what is oldest.
+    // Most searches are for the oldest run.
     if (low < high && this.#runs[low]!.lastN >= n) return low
     while (low < high) {
       const middle = (low + high) >>> 1

@@ -86,14 +86,17 @@ function headOf(meta: MessageMeta, more: MessageMeta | undefined, text: Text): U
   return bytes
 }
 
-/** @param object with its braces. @returns undefined if the line would be too long for subscribers */
+/**
+ * @param object the activity's JSON, including its braces
+ * @returns undefined if the line would be too long for subscribers
+ */
 function objectLine(
   head: Uint8Array,
   object: Uint8Array,
   ending: Uint8Array,
   allocate: Allocate,
 ): Uint8Array | undefined {
-  // A comma takes the place of its closing brace, unless it is empty.
+  // A comma replaces the object's closing brace, unless the object is empty.
   const endingAt = head.length + (object.length === 2 ? 1 : object.length)
   if (endingAt + ending.length + maxPlaceBytes > maxFinishedLineBytes) return undefined
   const line = allocate(endingAt + ending.length)
@@ -130,13 +133,13 @@ function isPrintableAscii(bytes: Uint8Array): boolean {
   return true
 }
 
-/** Undefined: not UTF-8. */
+/** Decodes the bytes, or returns undefined if they are not valid UTF-8. */
 function textOf(bytes: Uint8Array, { decodeUtf8, encodeUtf8 }: Text): string | undefined {
   const decoded = decodeUtf8(bytes)
   return isSame(encodeUtf8(decoded), bytes) ? decoded : undefined
 }
 
-/** Undefined: not one JSON object. */
+/** The bytes between the payload's braces, or undefined if it is not a single JSON object. */
 function membersOf(payload: Uint8Array, text: Text, allocate: Allocate): Uint8Array | undefined {
   if (payload.find((byte) => byte > 0x20) !== openCurly) return undefined
   const read = readClientLine(joined([wrapperHead, payload, Uint8Array.of(closeCurly)], allocate), text)

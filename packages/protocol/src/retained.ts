@@ -1,9 +1,9 @@
-/** The last activity that its publisher has asked to keep, of one topic: who comes later gets it first. */
+/** Retained messages: the last one of each topic is delivered first to new subscribers. */
 import { asEpoch, asPublisherId, type Epoch, type LogIndex, type PublisherId, type Timestamp } from './ids.js'
 import { maxFinishedLineBytes, maxTopicBytes } from './limits.js'
 import { bytes, count, flag, maybe, record, text, type Check } from './shape.js'
 
-/** What an activity does to its topic: it is kept, or what was kept is no more. */
+/** Whether an activity becomes its topic's retained message or clears it. */
 export type RetainMark = 'keep' | 'clear'
 
 export interface RetainedRow {
@@ -15,7 +15,7 @@ export interface RetainedRow {
   readonly epoch: Epoch
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** It came from a `retained` entry: the log has no message at `index`. */
+  /** The row came from a `retained` entry after a merge, so the log has no message at `index`. */
   readonly isMerged?: boolean | undefined
 }
 

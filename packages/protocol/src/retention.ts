@@ -30,7 +30,7 @@ export interface PolicyBody {
 }
 
 export interface PolicyRow extends Contested<PolicyLimits> {
-  /** Of the last change. */
+  /** The log index of the last change. */
   readonly index: LogIndex
 }
 

@@ -3,13 +3,13 @@
 const prefix = '$members/'
 
 export const roomLimits = {
-  /** Of a member's state, as JSON. */
+  /** The size limit for a member's state, as JSON. */
   stateBytes: 16_384,
   /** How long a member stays after its connection has dropped. */
   graceMs: { default: 3_000, max: 30_000 },
 } as const
 
-/** Also true for a filter. */
+/** Whether this topic or filter is under `$members/`. */
 export const isMemberTopic = (name: string): boolean => name.startsWith(prefix)
 
 /** @param member a session id, or `+` for all members */

@@ -9,7 +9,7 @@ import type { RetainMark } from './retained.js'
 export interface Columns {
   /** The position of the run's first entry. Slices share their arrays. */
   readonly from: number
-  /** A value may be replaced by an equal string. */
+  /** Mutable only so that a topic can be replaced by an equal string. */
   readonly topics: (string | undefined)[]
   readonly marks: readonly (RetainMark | undefined)[] | undefined
   /** Present together with `numbers`. */
@@ -51,7 +51,7 @@ export function timestampAt(run: Run & { readonly firstTimestamp: Timestamp }, k
   return columns?.timestamps === undefined ? run.firstTimestamp + k : columns.timestamps[columns.from + k]!
 }
 
-/** False: none of its messages has a retain mark. */
+/** False if none of the run's messages has a retain mark. */
 export const mayRetain = ({ columns, retain }: Run): boolean =>
   retain !== undefined || columns?.marks !== undefined
 
@@ -96,7 +96,7 @@ function continues(columns: Columns, at: number): boolean {
   )
 }
 
-/** Collects the columns of a run. Each comes into being only once its values differ. */
+/** Collects the columns of a run. Each column is allocated only once its values differ. */
 export class ColumnWriter {
   count = 0
   #topics: (string | undefined)[] | undefined
@@ -118,12 +118,12 @@ export class ColumnWriter {
     return this.#publishers === undefined
   }
 
-  /** The value of the run's own field. */
+  /** The value for the run's `topic` field. */
   get topic(): string | undefined {
     return this.#topics === undefined ? this.firstTopic : mixedTopic
   }
 
-  /** The value of the run's own field. */
+  /** The value for the run's `retain` field. */
   get retain(): RetainMark | undefined {
     return this.#marks === undefined ? this.firstRetain : undefined
   }
@@ -131,7 +131,7 @@ export class ColumnWriter {
   /** Undefined: the run is uniform. */
   get columns(): Columns | undefined {
     if (this.#topics === undefined) return undefined
-    // Copies have no spare capacity, and these may stay for as long as the log does.
+    // Copy the arrays to drop their spare capacity, since they may live as long as the log.
     return {
       from: 0,
       topics: this.#topics.slice(),

@@ -9,12 +9,12 @@ export class RunTable {
   #size = 0
   #bytes = 0
 
-  /** How many entries are here. */
+  /** The number of entries in the table. */
   get size(): number {
     return this.#size
   }
 
-  /** Of their bodies. */
+  /** The total size of the entries' bodies. */
   get bytes(): number {
     return this.#bytes
   }
@@ -23,7 +23,7 @@ export class RunTable {
     return this.#runWith(publisher, n) !== undefined
   }
 
-  /** Whether one of these entries' numbers is here. */
+  /** Whether the table has any of this run's entries. */
   hasAnyOf({ publisher, firstN, lastN }: EntryRun): boolean {
     return this.hasAnyBetween(publisher, firstN, lastN)
   }
@@ -39,7 +39,7 @@ export class RunTable {
     return run?.pendingAt(n - run.firstN)
   }
 
-  /** Keeps what is not here yet, and returns that. */
+  /** Adds the entries that are not present yet, and returns them. */
   add(run: EntryRun): EntryRun[] {
     const runs = this.#byPublisher.get(run.publisher)
     if (runs === undefined) this.#byPublisher.set(run.publisher, new PublisherRuns(run))
@@ -51,7 +51,7 @@ export class RunTable {
     return added
   }
 
-  /** Removes what is here of these numbers, and returns it. */
+  /** Removes and returns the stored entries in this range of numbers. */
   take(publisher: PublisherId, firstN: number, count: number): EntryRun[] {
     const runs = this.#byPublisher.get(publisher)
     if (runs === undefined) return []
@@ -64,7 +64,7 @@ export class RunTable {
     return taken
   }
 
-  /** The entries from this number on that lie in one run, at most so many; undefined: it is not here. */
+  /** Up to `most` entries of a single run, starting at number `n`; undefined if `n` is missing. */
   runFrom(publisher: PublisherId, n: number, most: number): EntryRun | undefined {
     const run = this.#runWith(publisher, n)
     if (run === undefined) return undefined
@@ -72,7 +72,7 @@ export class RunTable {
     return run.slice(from, Math.min(run.count, from + most))
   }
 
-  /** The last number up to which all from `n` on are here; `n - 1`: that one is not. */
+  /** The last number of the unbroken sequence that starts at `n`, or `n - 1` if `n` is missing. */
   lastFrom(publisher: PublisherId, n: number): number {
     return this.#byPublisher.get(publisher)?.lastFrom(n) ?? n - 1
   }

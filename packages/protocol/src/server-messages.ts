@@ -1,6 +1,6 @@
 /**
- * Every message between two servers, one union. `docs/reference/cluster-protocol.md` has a page on each; the words are
- * those of the source design where it had one (AUTHENTICATE, AUTHENTICATION_SUCCESS, AUTHENTICATION_FAIL).
+ * All messages between servers. `docs/reference/cluster-protocol.md` describes each. AUTHENTICATE,
+ * AUTHENTICATION_SUCCESS and AUTHENTICATION_FAIL keep their names from the design that JWP is based on.
  *
  * C→P: child to parent. P→C: parent to child.
  */
@@ -18,41 +18,41 @@ import type { VersionRange } from './versions.js'
 import type { Standing, StrictJoin, StrictStatus } from './cluster-record.js'
 
 /**
- * How much of the log an orphan holds, to decide which one takes over: a higher epoch number, then a higher index,
- * then an earlier place among the heirs, then a lower id is the better position.
+ * An orphan's position in an election. The winner has the higher epoch number, then the higher log index, then the
+ * earlier rank among the heirs, then the lower id.
  */
 export interface Position {
   readonly epochNumber: number
   readonly index: LogIndex
-  /** Place in the last succession list this server knew; `notAnHeir` when it was not in it. */
+  /** The server's index in the last succession list that it knew, or `notAnHeir`. */
   readonly rank: number
   readonly id: ServerId
   /** Strict mode: the newest version of the cluster's record that it has seen. */
   readonly recordVersion?: number | undefined
   /** Strict mode: the servers of its subtree, itself included. */
   readonly treeSize?: number | undefined
-  /** Strict mode: it is a member, and will ask the clock for a term. */
+  /** Strict mode: the server is an in-sync member, and will ask the clock for a term. */
   readonly mayClaim?: boolean | undefined
 }
 
 export const notAnHeir = 1_000_000
 
 export type RefusalReason =
-  /** The asker is above the one asked: attaching would close a ring. */
+  /** The requester is an ancestor of this server, so attaching would form a cycle. */
   | 'cycle'
-  /** No root above: `position` tells how good the orphan at the top is. */
+  /** This server's tree has no root. `position` is that of the orphan at its top. */
   | 'orphan'
   /** The root is just merging with another tree, or the server is leaving. */
   | 'busy'
-  /** A root asked to merge, but its tree is the senior one: the other side will ask. */
+  /** A root asked to merge, but its tree is the senior one, so the junior side will ask instead. */
   | 'senior'
-  /** No room for another child: go to `redirect`. */
+  /** This server cannot take another child. Try `redirect`. */
   | 'full'
   /** The name is live elsewhere in the tree. */
   | 'taken'
-  /** One of our logs was restored from a backup, and the other goes on beyond it: we are two networks. */
+  /** One log was restored from a backup and the other continues beyond it, so they are separate clusters. */
   | 'restored'
-  /** Yes, to a dry question: there is a root above and it would have you. */
+  /** The positive answer to a dry run: this tree has a root that would accept the requester. */
   | 'rooted'
 
 /** An ancestor: its id, and where it is. */
@@ -65,13 +65,16 @@ export interface Ancestor {
 export interface ServerLoad {
   readonly address: Address
   readonly clients: number
-  /** Most that it takes; absent: any number. */
+  /** The server's client limit; absent if unlimited. */
   readonly limit?: number
 }
 
 export type ServerMessage =
   | {
-      /** C→P, first on a link: let me be your child; `root`: let our trees merge; `dry`: only tell me if you would. */
+      /**
+       * C→P, first on a link: a request to become a child. With `root`, it asks to merge two trees. With `dry`, it only
+       * asks whether it would succeed.
+       */
       readonly type: 'AUTHENTICATE'
       /** The secret that the receiver accepts. */
       readonly secret: string
@@ -82,34 +85,40 @@ export type ServerMessage =
       readonly port: number
       readonly id: ServerId
       readonly lineage: Lineage
-      /** The sender has dropped its log up to here: it cannot cut below. */
+      /** The sender has dropped its log up to this index, and cannot truncate below it. */
       readonly base: LogIndex
       /** Length of the sender's log; of a root, without the uncommitted entries of its term. */
       readonly length: LogIndex
       /** Servers in the sender's subtree, itself included. */
       readonly size: number
-      /** Unix ms at which the sender became a root; 0 if it is none. */
+      /** When the sender became a root, in Unix milliseconds; 0 if it is not one. */
       readonly sinceMs: number
       readonly root: boolean
       readonly dry: boolean
       /** The sender cannot reach the servers that it was redirected to, and asks to exceed `--max-children`. */
       readonly insists?: boolean | undefined
-      /** The newest level that the sender's software speaks; absent: 1. */
+      /** The newest feature level that the sender supports (default: 1). */
       readonly speaks?: number | undefined
-      /** Of the sender, and if it is a root, of its tree. Here and below absent: the sender knows of no levels. */
+      /**
+       * The feature levels of the sender, or of its tree if it is a root. In all messages, absent if the sender
+       * predates feature levels.
+       */
       readonly levels?: TreeLevels | undefined
-      /** Of the sender's log; absent: it is empty. */
+      /** The origin of the sender's log; absent if the log is empty. */
       readonly origin?: Origin | undefined
       /** Absent when `dry`. */
       readonly settings?: readonly SharedSetting[] | undefined
-      /** Here and below absent: the sender is not in strict mode. */
+      /** In all messages, `strict` is absent if the sender is not in strict mode. */
       readonly strict?: StrictJoin | undefined
     }
-  /** P→C: the secret is wrong, or the first message was none of those that may come first. The link closes. */
+  /** P→C: the secret is wrong, or the link's first message was not a valid opener. The link closes. */
   | {
       readonly type: 'AUTHENTICATION_FAIL'
       readonly info: string
-      /** There is no version in common: this is what the sender can speak. Stands here in every version, as `info` does. */
+      /**
+       * The sender's protocol versions, if there is none in common. Like `info`, this field is the same in every
+       * version.
+       */
       readonly versions?: VersionRange
     }
   | {
@@ -118,7 +127,7 @@ export type ServerMessage =
       readonly id: ServerId
       /** Parent first, root last: the deadpool. */
       readonly path: readonly Ancestor[]
-      /** The root's core children, in the order in which they became core. */
+      /** The root's in-sync children, in the order in which they became in sync. */
       readonly succession: readonly Ancestor[]
       readonly rootLineage: Lineage
       /** Highest epoch number seen. */
@@ -132,15 +141,15 @@ export type ServerMessage =
       readonly everywhere: LogIndex
       readonly contacts: readonly Address[]
       readonly clock: ClockAddresses
-      /** The newest level that the sender's software speaks; absent: what its whole tree speaks. */
+      /** The newest feature level that the sender supports (default: that of its whole tree). */
       readonly speaks?: number | undefined
-      /** Of the whole tree. */
+      /** The feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
       /** The address under which the parent knows the child now (a loopback one is replaced by what it sees). */
       readonly you: Address
       /** The root has accounts or ACLs; absent: unknown. */
       readonly hasRules?: boolean | undefined
-      /** Of the root's log. */
+      /** The age of the root's log. */
       readonly age?: LogAge | undefined
       readonly strict?: Standing | undefined
       readonly settings?: readonly SharedSetting[] | undefined
@@ -148,11 +157,11 @@ export type ServerMessage =
   | {
       readonly type: 'REFUSE'
       readonly why: RefusalReason
-      /** With `orphan`. */
+      /** With the reason `orphan`: the election position of the orphan at the top. */
       readonly position?: Position
-      /** With `full`. */
+      /** With the reason `full`: the server to try instead. */
       readonly redirect?: Address
-      /** With `rooted`: of the whole tree. */
+      /** With the reason `rooted`: the feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
     }
   | {
@@ -167,7 +176,7 @@ export type ServerMessage =
       readonly size: number
       readonly sinceMs: number
       readonly length: LogIndex
-      /** As in AUTHENTICATE. */
+      /** The joining server's feature levels, as in AUTHENTICATE. */
       readonly levels?: TreeLevels | undefined
       readonly origin?: Origin | undefined
     }
@@ -177,12 +186,12 @@ export type ServerMessage =
       readonly nonce: number
       readonly ok: boolean
       readonly why?: RefusalReason
-      /** Two logs cannot become one, since not all would speak its level: why, in words. */
+      /** An error message if the logs cannot merge because some servers do not support the feature level. */
       readonly info?: string
       readonly position?: Position
       /** The root's lineage, when ok. */
       readonly rootLineage?: Lineage
-      /** As in AUTHENTICATION_SUCCESS. */
+      /** Whether the root has accounts or ACLs; absent if unknown. */
       readonly hasRules?: boolean | undefined
       readonly epochNumber: number
     }
@@ -198,53 +207,59 @@ export type ServerMessage =
       readonly everywhere?: LogIndex
       /** A client waits until every server has these entries: report soon that they are applied. */
       readonly prompt?: boolean
-      /** As HELD, whose place this takes. */
+      /** A piggybacked HELD: the parent has all UP batches up to this one. */
       readonly held?: number
-      /** Without entries: the sender's log was cut and ends at `from - 1`; what the receiver has beyond is stale. */
+      /**
+       * Without entries: the sender's log was truncated to `from - 1`, and the receiver's entries beyond that are
+       * stale.
+       */
       readonly cut?: boolean
     }
   | ({
       /**
-       * P→C, before the first LOG when the common prefix is no longer kept: start over from here. The log up to `index`
-       * is not sent, but these tables, as they were there.
+       * P→C, before the first LOG, if the common prefix is no longer stored. It replaces the log up to `index` with the
+       * tables as of that index.
        */
       readonly type: 'SNAPSHOT'
       readonly index: LogIndex
       readonly lineage: Lineage
       readonly lastTimestamp: Timestamp
-      /** Of the network there (`levels.ts`); absent: 1. */
+      /** The cluster's feature level at `index` (default: 1). */
       readonly level?: number | undefined
-      /** The rows in here are the last ones: so many SNAPSHOT_PARTs have brought those before them. */
+      /** The number of SNAPSHOT_PARTs that preceded this message, which carries the last rows. */
       readonly parts: number
     } & SnapshotRows)
   | ({
-      /** P→C: rows of the SNAPSHOT that follows, when there are too many for one message. By themselves they say nothing. */
+      /**
+       * P→C: rows of a snapshot that is too large for one message. They take effect only with the SNAPSHOT that
+       * follows.
+       */
       readonly type: 'SNAPSHOT_PART'
       readonly index: LogIndex
-      /** 0, 1, 2… */
+      /** The part's number, from 0. */
       readonly part: number
     } & SnapshotRows)
   /** Root's child → root: my log equals yours up to `index`. */
   | { readonly type: 'ACK'; readonly index: LogIndex }
-  /** C→P: entries without a place yet. `batch` rises by one per message of this link. */
+  /** C→P: entries that have no log position yet. `batch` increases by one per message on this link. */
   | {
       readonly type: 'UP'
       readonly batch: number
       readonly runs: readonly EntryRun[]
-      /** A client waits until every server has them. */
+      /** A client is waiting for these entries at the ack level `everywhere`. */
       readonly prompt?: boolean
-      /** A client waits until the receiver keeps them: HELD at once, instead of with the next LOG. */
+      /** A client is waiting at the ack level `held`, so send HELD immediately instead of with the next LOG. */
       readonly confirm?: boolean
     }
-  /** P→C: I keep all of your batches up to this one. */
+  /** P→C: the parent has a copy of all UP batches up to this one. */
   | { readonly type: 'HELD'; readonly batch: number }
-  /** P→C, on change. */
+  /** P→C, on change: the child's ancestors, the heirs and the clock's address. */
   | {
       readonly type: 'PATH'
       readonly path: readonly Ancestor[]
       readonly succession: readonly Ancestor[]
       readonly epochNumber: number
-      /** As in AUTHENTICATION_SUCCESS. */
+      /** The highest session resumption stamp that the sender has seen, as in AUTHENTICATION_SUCCESS. */
       readonly resumedStamp?: number | undefined
       readonly clock: ClockAddresses
       readonly strict?: Standing | undefined
@@ -262,9 +277,9 @@ export type ServerMessage =
       readonly strangers?: readonly Address[]
       /** The sender is being drained: it takes no children, and would rather not be the next root. */
       readonly draining?: boolean
-      /** It drains because its disk has stalled, so it acknowledges nothing. */
+      /** The sender is draining because its disk has stalled, so it acknowledges nothing. */
       readonly diskStalled?: boolean
-      /** Of the whole subtree. */
+      /** The feature levels of the whole subtree. */
       readonly levels?: TreeLevels | undefined
       /** Servers that were recently lost, have left, or have returned. */
       readonly states?: readonly MemberState[] | undefined
@@ -275,9 +290,9 @@ export type ServerMessage =
   | {
       readonly type: 'SOME'
       readonly members: readonly Address[]
-      /** As in REPORT. */
+      /** Servers that were recently lost, have left, or have returned. */
       readonly states?: readonly MemberState[] | undefined
-      /** Of the whole tree. */
+      /** The feature levels of the whole tree. */
       readonly levels?: TreeLevels | undefined
     }
   /**
@@ -288,16 +303,16 @@ export type ServerMessage =
       readonly type: 'LOADS'
       readonly servers: number
       readonly clients: number
-      /** Those with room first, of these the least loaded. */
+      /** The least loaded servers, those with spare capacity first. */
       readonly least: readonly ServerLoad[]
-      /** The lowest `--quota-memory` among them; absent: none has one. */
+      /** The lowest `--quota-memory` among the servers; absent if none has one. */
       readonly quotaMemory?: number | undefined
     }
-  /** Up, hop by hop to the root: may one more server be started, if the network is to have `most` servers at most? */
+  /** Up, hop by hop to the root: may another server be started, given a cluster size limit of `most`? */
   | { readonly type: 'GROW'; readonly nonce: number; readonly most: number }
   /**
-   * The answer, down the same hops. `ok`: start it, no other server does now. Else the network has `servers` already,
-   * or, if that is below `most`, another one is being started.
+   * The answer to GROW, down the same hops. `ok` grants the exclusive right to start a server. Otherwise the cluster is
+   * full at `servers`, or, if that is below `most`, another server is being started.
    */
   | {
       readonly type: 'GROW_RESULT'
@@ -305,54 +320,54 @@ export type ServerMessage =
       readonly ok: boolean
       readonly servers: number
     }
-  /** Up, hop by hop to the root: the server that was to be started has come, or will not. Others may start one. */
+  /** Up, hop by hop to the root: the new server has joined or has failed to start, so others may start one. */
   | { readonly type: 'GROW_OVER' }
   | {
       /**
-       * Both ways, to all neighbours in the tree but the one it came from: do you know this user? Without `salt` and
-       * `verifier`: with which salt is the secret to be hashed? Every hop has nonces of its own.
+       * Flooded through the tree: asks whether any server knows this user. Without `salt` and `verifier`, it asks for
+       * the salt with which to hash the password. Each hop uses its own nonces.
        */
       readonly type: 'LOGIN_REQUEST'
       readonly nonce: number
       readonly username: string
-      /** Hex. */
+      /** The password salt, in hex. */
       readonly salt?: string
       /** scrypt of the secret that was given and this salt, hex. */
       readonly verifier?: string
     }
-  /** The answer, back the same hops: this very pair is registered. Stored on the way. */
+  /** The answer to LOGIN_REQUEST, back along the same hops: these credentials are registered. Each hop stores them. */
   | {
       readonly type: 'LOGIN_ALLOWED'
       readonly nonce: number
       readonly username: string
       readonly salt: string
       readonly verifier: string
-      /** As in `RegisterBody`. */
+      /** The account id, as in `RegisterBody`. */
       readonly account?: string | undefined
     }
   | {
-      /** The answer of a whole branch: no server in it knows this pair. */
+      /** A whole branch's answer to LOGIN_REQUEST: none of its servers knows these credentials. */
       readonly type: 'LOGIN_DENIED'
       readonly nonce: number
-      /** Salts under which servers of the branch know the name, if any do: with another secret, or none was sent. */
+      /** Any salts under which the branch knows the name, when the request had a different verifier or none. */
       readonly salts: readonly string[]
-      /** A server of the branch was too busy to be asked: this is no denial, and no answer either. */
+      /** A server of the branch was too busy to be asked, so the result is inconclusive. */
       readonly busy: boolean
     }
   | {
-      /** Both ways when nothing else was sent, and now and then beside it. */
+      /** Sent in both directions when the link is idle, and occasionally when it is busy. */
       readonly type: 'HEARTBEAT'
       readonly sentMs: number
-      /** The peer's last `sentMs`, plus the time it lay here. */
+      /** The peer's last `sentMs`, plus the time since it was received. */
       readonly echoMs: number | undefined
       /** Applied up to here: C→P by the sender's whole subtree, P→C by every server in the tree. */
       readonly applied?: LogIndex
     }
   /** C→P, passed on to the root: somewhere below a server was lost, or may have been. */
   | { readonly type: 'LOST' }
-  /** P→C, down to all servers: which servers below you are users connected to? */
+  /** P→C, down to all servers: asks which servers in the subtree have connected users. */
   | { readonly type: 'ROLL_CALL'; readonly number: number }
-  /** C→P: the answer for my whole branch. `homes`: the publishers of the servers' own entries. */
+  /** C→P: the whole subtree's answer to ROLL_CALL. `homes` has the publisher ids of the servers with users. */
   | { readonly type: 'ROLL_ANSWER'; readonly number: number; readonly homes: readonly PublisherId[] }
   /** P→C and C→P: I am going. Children of a leaving server go to `to`, or elect if there is none. */
   | { readonly type: 'LEAVE'; readonly to: Address | undefined; readonly hasFailed?: boolean | undefined }
@@ -366,60 +381,62 @@ export type ServerMessage =
       readonly size: number
       readonly sinceMs: number
       readonly strict?: StrictJoin | undefined
-      /** Of the sender's tree. */
+      /** The feature levels of the sender's tree. */
       readonly levels?: TreeLevels | undefined
       readonly origin?: Origin | undefined
     }
-  /** The answer: my root (undefined: I have none), and if that is myself, how my tree compares. */
+  /** The answer to PROBE: the sender's root, if any, and in `own` its tree's statistics if the sender is that root. */
   | {
       readonly type: 'PROBE_RESULT'
       readonly root: Ancestor | undefined
       readonly own: { readonly length: LogIndex; readonly size: number; readonly sinceMs: number } | undefined
-      /** Of my tree, with `own`. */
+      /** With `own`: the feature levels of the sender's tree. */
       readonly levels?: TreeLevels | undefined
       readonly origin?: Origin | undefined
     }
-  /** First on a link, and again: I have `clients` clients, would you take `count` of them? */
+  /** May open a link, and may repeat: the sender has `clients` clients, and offers to move `count` of them. */
   | {
       readonly type: 'OFFER'
       readonly secret: string
       readonly clients: number
       readonly count: number
-      /** They find no room at the sender: any server with room takes them, however many it has itself. */
+      /** The sender is full, so any server with spare capacity should accept, whatever its own load. */
       readonly full?: boolean
     }
-  /** Send so many, within two seconds; and how many I have now, these included. */
+  /** The answer to OFFER: send `count` clients within two seconds. `clients` is the sender's load including them. */
   | { readonly type: 'OFFER_RESULT'; readonly count: number; readonly clients: number }
   | HistoryMessage
-  /** A tool's question, first on a link. */
+  /** A status request from a tool, sent first on a link. */
   | { readonly type: 'STATUS'; readonly secret: string }
   | { readonly type: 'STATUS_RESULT'; readonly status: ServerStatus }
 
 /**
- * First messages carry `versions` on the wire, and their answers the `version` that is spoken; see `server-wire.ts`.
- * This is what one of them becomes when its sender speaks no version that we know: nothing in it but
- * the versions can be relied on. It is made by the receiver, and never sent.
+ * Stands in for a handshake message whose sender has no protocol version in common with this server (see
+ * `server-wire.ts`). Only its versions can be relied on. The receiver creates it, and it is never sent.
  */
 export interface ForeignMessage {
   readonly type: 'FOREIGN'
   readonly versions: VersionRange | undefined
-  /** Of a first message. */
+  /** The secret, if the original was the first message on a link. */
   readonly secret?: string
 }
 
 export type ServerMessageType = ServerMessage['type']
 export type ServerMessageOf<Type extends ServerMessageType> = Extract<ServerMessage, { type: Type }>
 
-/** What `/status` and `jwp tree` show of one server. Addresses carry no secrets unless the asker knew ours. */
+/**
+ * One server's status, as `/status` and `jwp tree` show it. Addresses include secrets only if the requester knew this
+ * server's.
+ */
 export interface ServerStatus {
   readonly id: ServerId
-  /** Of the software. */
+  /** The software version. */
   readonly version: string
-  /** Of the protocol: what it can speak. */
+  /** The supported protocol versions. */
   readonly protocol: VersionRange
   /** The newest feature level that this server supports; absent below level 6. */
   readonly speaks?: number | undefined
-  /** Of the whole tree, as far as it knows; absent: its software knows of none. */
+  /** The feature levels of the whole tree; absent if the server predates them. */
   readonly levels?: TreeLevels | undefined
   readonly name: ServerName
   readonly hostname: string
@@ -437,7 +454,7 @@ export interface ServerStatus {
   }[]
   /** Connected clients. */
   readonly clients: number
-  /** Most that may be logged in; absent: any number. */
+  /** The limit on logged-in clients; absent if unlimited. */
   readonly maxClients?: number | undefined
   readonly log: {
     readonly first: LogIndex
@@ -456,9 +473,9 @@ export interface ServerStatus {
     | undefined
   /** Absent in releases without quotas. */
   readonly quotas?: readonly QuotaStatus[] | undefined
-  /** Absent in releases that do not count them. */
+  /** Absent in releases that do not count lost messages. */
   readonly losses?: readonly LossStatus[] | undefined
-  /** Entries of ours and our subtree's that are not in the log yet. */
+  /** Entries from this server and its subtree that are not in the log yet. */
   readonly pending: number
   readonly users: number
   /** Users that are connected somewhere. */
@@ -471,29 +488,29 @@ export interface ServerStatus {
     /** Why the mode is `hybrid` although a clock answers. Absent in releases before feature level 6. */
     readonly refusal?: string | undefined
   }
-  /** By the machine's calendar, and as the log shows it (absent: not yet), both in Unix milliseconds. */
+  /** The machine's wall clock and, once known, the log's time, both in Unix milliseconds. */
   readonly times?: { readonly machineMs: number; readonly logMs?: number | undefined } | undefined
-  /** Told on links only. */
+  /** Sent only over server links. */
   readonly machine?: MachineFacts | undefined
-  /** One way, to the parent; absent: there is none, or it was not measured yet. */
+  /** The one-way latency to the parent; absent without a parent or a measurement. */
   readonly parentLatencyMs?: number | undefined
-  /** The last time that it had lost a parent and found another one, or became the root; absent: never. */
+  /** The last time that the server lost its parent and then found another or became the root. */
   readonly search?: { readonly lost: ServerId; readonly tookMs: number; readonly agoMs: number } | undefined
   /** Servers that have dropped out of the tree within the last hour without shutting down. */
   readonly lost?: readonly { readonly name: ServerName; readonly agoMs: number }[] | undefined
-  /** `--peers`. */
+  /** The servers configured with `--peers`. */
   readonly peers?: readonly Address[] | undefined
   /** The options that must match on all servers. */
   readonly settings?: readonly SharedSetting[] | undefined
-  /** Absent: it is not in strict mode. */
+  /** Absent if the server is not in strict mode. */
   readonly strict?: StrictStatus | undefined
   readonly leaving: boolean
-  /** Its clients and children are being sent to others, so that it can be stopped. Absent: a server of before that. */
+  /** The server is moving its clients and children elsewhere, so that it can be stopped. Absent in older releases. */
   readonly draining?: boolean | undefined
   /** Its disk has exceeded `--disk-timeout`, and has not recovered. Absent: an older release. */
   readonly diskStalled?: boolean | undefined
   readonly lastTimestamp: Timestamp
-  /** Publishers the log knows; for the curious. */
+  /** The number of publishers that the log tracks; informational only. */
   readonly publishers: number
 }
 
@@ -504,7 +521,7 @@ export interface LossStatus {
   readonly cause: string
   /** An upper bound. */
   readonly count: number
-  /** Since the last one. */
+  /** The time since the most recent loss. */
   readonly agoMs: number
 }
 

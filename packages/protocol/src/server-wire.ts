@@ -1,7 +1,6 @@
 /**
- * Messages between servers as they travel: what is said many times a second as bytes in fixed layouts (`packed-wire.ts`), everything
- * else with its fields by name.
- * What comes in is checked field by field before a core sees it.
+ * The wire format of messages between servers. Frequent ones have fixed binary layouts (`packed-wire.ts`), and the rest
+ * have named fields. Incoming messages are validated field by field before a core sees them.
  */
 import type { Address } from './address.js'
 import { maxStandbys } from './clock-messages.js'
@@ -46,7 +45,9 @@ import { highestInCommon, serverProtocolVersions, versionRangeFrom, type Version
 /** What goes into a frame. */
 export type WireMessage = Readonly<Record<string, unknown>> | PackedMessage
 
-/** @param spoken on this link; what is said first tells what we can speak instead */
+/**
+ * @param spoken the protocol version agreed on this link. A link's first message carries the supported range instead
+ */
 export function toWire(message: ServerMessage, spoken: number = serverProtocolVersions[1]): WireMessage {
   const packed = packMessage(message)
   if (packed !== undefined) return packed
@@ -55,9 +56,9 @@ export function toWire(message: ServerMessage, spoken: number = serverProtocolVe
   return message
 }
 
-/** Those that may come first on a link, and carry the versions that their sender can speak. */
+/** The messages that may open a link. They carry the protocol versions that their sender supports. */
 const firstMessages = new Set(['AUTHENTICATE', 'PROBE', 'OFFER', 'STATUS'])
-/** The answers to them, which carry the one that is spoken. */
+/** The answers to a link's first message. They carry the agreed protocol version. */
 const firstAnswers = new Set([
   'AUTHENTICATION_SUCCESS',
   'REFUSE',
@@ -66,17 +67,20 @@ const firstAnswers = new Set([
   'STATUS_RESULT',
 ])
 
-/** What is spoken on a link from a peer's first message or first answer on; undefined: this is neither, or foreign. */
+/**
+ * The protocol version agreed by a peer's first message or first answer. Undefined for other messages, or if no version
+ * is in common.
+ */
 export function versionSpoken(raw: unknown, ours: VersionRange = serverProtocolVersions): number | undefined {
-  // What is packed is said again and again, and never first.
+  // A packed message is never part of the handshake.
   if (raw instanceof Uint8Array) return undefined
   const theirs = versionsIn(raw)
   return theirs === 'not here' || theirs === undefined ? undefined : highestInCommon(ours, theirs)
 }
 
 /**
- * The versions are looked at before the other fields, which are others in another version.
- * @throws MalformedMessage with words on what is wrong.
+ * Decodes a message. The protocol versions are checked first, since the other fields depend on them.
+ * @throws MalformedMessage with the reason
  */
 export function fromWire(
   raw: unknown,
@@ -90,17 +94,17 @@ export function fromWire(
   return { type: 'FOREIGN', versions: theirs, secret: typeof secret === 'string' ? secret : '' }
 }
 
-/** Of messages that must carry them; undefined: this one does not, as before there were versions. */
+/** The versions in a handshake message; undefined if it predates versioning, and 'not here' for other message types. */
 function versionsIn(raw: unknown): VersionRange | 'not here' | undefined {
   const { type, versions, version } = (raw ?? {}) as Readonly<Record<string, unknown>>
   if (typeof type !== 'string') return 'not here'
   if (firstMessages.has(type)) return versionRangeFrom(versions)
   if (firstAnswers.has(type)) return versionRangeFrom(version)
-  // A refusal is words, good in every version, unless it is about versions.
+  // A refusal is only text and is valid in every version, unless it reports a version mismatch.
   return type === 'AUTHENTICATION_FAIL' ? (versionRangeFrom(versions) ?? 'not here') : 'not here'
 }
 
-/** The port of a clock was given instead of a server's. */
+/** Messages that only clocks send. Receiving one means that a clock's port was configured instead of a server's. */
 const saidByClocks: ReadonlySet<string> = new Set(['GRANT', 'TIME_REFUSED', 'NOT_LEADER'])
 export const whatAClockSays = 'what listens there is a clock; servers listen at other ports'
 export class MessageFromClock extends MalformedMessage {}
@@ -225,7 +229,7 @@ const status = record({
 /** An address from a file or a peer. @throws MalformedMessage */
 export const addressFromWire = (value: unknown): Address => address(value, 'address') as Address
 
-/** Those that travel with their fields by name. */
+/** The message types that are sent with named fields. */
 type NamedType = Exclude<ServerMessageType, 'LOG' | 'UP' | 'ACK' | 'HELD' | 'HEARTBEAT'>
 type Checks = Readonly<Record<NamedType, Check<object>>>
 
@@ -330,7 +334,7 @@ const checks: Checks = {
 
 function checked(type: NamedType): (raw: object) => ServerMessage {
   const check = checks[type]
-  // Optional fields are absent rather than undefined after the check; the union's types say the same in two ways.
+  // Validation omits undefined fields, while some message types declare them as `| undefined`, hence the cast.
   return (raw) => ({ ...check(raw, 'it'), type }) as unknown as ServerMessage
 }
 

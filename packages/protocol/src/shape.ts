@@ -1,9 +1,9 @@
 /**
- * Checks of what a peer sent, before anything believes it. A check takes any value and gives it back with its type,
- * or throws. Records keep the fields that are asked for and drop the rest, so nothing unexpected travels further.
+ * Validators for data from peers. A check takes any value and returns it typed, or throws. Records keep only the
+ * declared fields, so nothing unexpected is forwarded.
  */
 
-/** A peer sent something that is no message of ours. The link it came on is not worth keeping. */
+/** A peer has sent an invalid message, and its link should be closed. */
 export class MalformedMessage extends Error {}
 
 export type Check<Value> = (value: unknown, where: string) => Value
@@ -31,7 +31,7 @@ export function bytes(maxLength: number): Check<Uint8Array> {
   return (value, where) => {
     if (!(value instanceof Uint8Array)) throw new MalformedMessage(`${where} is not bytes`)
     if (value.length > maxLength) throw new MalformedMessage(`${where} is longer than ${maxLength} bytes`)
-    // What came over a socket, or from a disk, is a Buffer: a view into that would be one, too.
+    // Convert a Buffer from a socket or disk to a plain Uint8Array, or its subarrays would be Buffers too.
     return new Uint8Array(value.buffer, value.byteOffset, value.length)
   }
 }
@@ -83,7 +83,7 @@ export function pair<A, B>(first: Check<A>, second: Check<B>): Check<readonly [A
   }
 }
 
-/** Absent and null are undefined. */
+/** Makes a check optional. Both a missing value and null give undefined. */
 export function maybe<Value>(check: Check<Value>): Check<Value | undefined> {
   return (value, where) => (value === undefined || value === null ? undefined : check(value, where))
 }
@@ -91,7 +91,7 @@ export function maybe<Value>(check: Check<Value>): Check<Value | undefined> {
 type Shape = Readonly<Record<string, Check<unknown>>>
 type Checked<S extends Shape> = { [Key in keyof S]: S[Key] extends Check<infer Value> ? Value : never }
 
-/** Faults name the field, and the message they were found in; not the way between, which would cost on every field. */
+/** Errors name the field and its message, but not the full path, which would cost time for every field. */
 export function record<S extends Shape>(shape: S): Check<Checked<S>> {
   const fields = Object.entries(shape)
   return (value, where) => {

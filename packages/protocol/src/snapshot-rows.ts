@@ -1,6 +1,6 @@
 /**
- * Rows of a snapshot: the tables of a log's beginning that is not sent. With many users they are more than one frame
- * takes, so they come in parts, each of them a few rows of each table.
+ * The rows of a snapshot: the tables that replace an unsent prefix of the log. With many users they exceed one frame,
+ * so they are sent in parts.
  */
 import { accessRowShape, type AccessRow } from './access.js'
 import { accountRowShape, type AccountRow } from './account.js'
@@ -16,23 +16,23 @@ import { count, list, maybe, pair, record, text, type Check } from './shape.js'
 export type TableRecord = readonly [table: string, key: string, value: unknown]
 
 export type SnapshotRows = Readonly<{
-  /** Each publisher's last number, */
+  /** Each publisher's last entry number. */
   marks: readonly PublisherMark[]
-  /** where the log held something else than activities (the newest of those places), rising, */
+  /** The most recent log indexes of entries other than activities, ascending. */
   others: readonly LogIndex[]
-  /** the registered users, */
+  /** The registered users. */
   users: readonly RegisterBody[]
-  /** the connected users, and what each user has received. */
+  /** The connected users, and what each has received. */
   presence: PresenceTable
-  /** who may publish and read what. */
+  /** The ACL rules. */
   access: readonly AccessRow[]
-  /** the retained activities, in the order of the log. */
+  /** The retained messages, in log order. */
   retained: readonly RetainedRow[]
-  /** what was changed of accounts since they were registered. Absent: nothing, or the sender knows no such changes. */
+  /** Changes to accounts since their registration. Absent if there are none, or the sender predates them. */
   accounts?: readonly AccountRow[] | undefined
-  /** the newest changes by operators. */
+  /** The newest changes by operators. */
   audit?: readonly AuditRow[] | undefined
-  /** the rows of all other tables. */
+  /** The rows of all other tables. */
   records?: readonly TableRecord[] | undefined
 }>
 
@@ -47,7 +47,7 @@ const tableRecordShape: Check<TableRecord> = (value, where) => {
   return [text(64)(table, where), text(2_048)(key, where), row]
 }
 
-/** To be spread into the shape of the message that carries them. */
+/** Validators for the row lists, to be spread into the shape of SNAPSHOT and SNAPSHOT_PART. */
 export const snapshotRowsFields = {
   marks: list(pair(publisher, count), maxSnapshotRows),
   others: list(count, maxSnapshotRows),
@@ -63,11 +63,11 @@ export const snapshotRowsFields = {
   records: maybe(list(tableRecordShape, maxSnapshotRows)),
 }
 
-/** What a row costs beside its texts, in bytes: names of fields and numbers on the wire, objects in memory. */
+/** A row's size apart from its strings: field names and numbers on the wire, objects in memory. */
 const rowOverheadBytes = 64
 const numberBytes = 9
 
-/** Lengths of rows in bytes, roughly: on the wire a little less, unless names are in other letters than a to z. */
+/** Estimates of row sizes in bytes. The wire size is slightly lower, unless names are not ASCII. */
 export const rowBytes = {
   mark: ([publisher]: PublisherMark): number => publisher.length + rowOverheadBytes,
   other: (): number => numberBytes,
@@ -155,7 +155,7 @@ function assemble(rowsOf: (each: RowList) => readonly unknown[] | undefined): Sn
   return all as unknown as SnapshotRows
 }
 
-/** Length of all of them, in bytes, roughly. */
+/** The approximate total size of the rows, in bytes. */
 export function bytesOfRows(
   rows: Pick<SnapshotRows, 'marks' | 'others' | 'users' | 'presence'> & Partial<SnapshotRows>,
 ): number {
@@ -165,8 +165,8 @@ export function bytesOfRows(
 }
 
 /**
- * Yields parts of at most `maxRows` rows and about `maxBatchBytes`, and returns the last part. A row that is longer
- * than the remaining room still goes in.
+ * Yields parts of at most `maxRows` rows and about `maxBatchBytes`, and returns the last part. A part's last row may
+ * exceed the byte limit.
  */
 export function* splitRows(whole: SnapshotRows, maxRows: number): Generator<SnapshotRows, SnapshotRows> {
   const taken = new Map<RowList, number>()

@@ -1,7 +1,6 @@
 /**
- * Names of topics, and filters that choose among them. The rules are MQTT's, so that a topic means the same to its
- * programs: levels between slashes; in a filter `+` stands for one level, and `#` at the end for all that follow, and for
- * the level before it.
+ * Topic names and filters, with MQTT's rules. Slashes separate levels. In a filter, `+` matches one level, and a final
+ * `#` matches its parent level and everything below.
  */
 import { isDeadLetterTopic } from './groups.js'
 import { inboxKindOf } from './inboxes.js'
@@ -12,12 +11,12 @@ import { utf8Length } from './utf8-length.js'
 
 export { eventsTopic } from './system-topics.js'
 
-/** Topics that begin with it belong to the servers, and no wildcard at a filter's beginning stands for them. */
+/** Topics with this prefix are reserved, and a wildcard in a filter's first level does not match them. */
 const reserved = '$'
-/** What cannot be shown in a line of a terminal, or written in UTF-8. */
+/** Characters that a terminal cannot show on one line, or that UTF-8 cannot encode. */
 const unfit = /[\p{Cc}\p{Cs}]/u
 
-/** Why nothing can be published under this name, in words; undefined: it is a topic. */
+/** An error message if this is not a valid topic to publish to, otherwise undefined. */
 export function whyNoTopic(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a topic must be a string'
   if (usualTopic.test(value) && value.length <= maxTopicBytes) return undefined
@@ -28,7 +27,7 @@ export function whyNoTopic(value: unknown): string | undefined {
   )
 }
 
-/** Why this chooses nothing, in words; undefined: it is a filter. */
+/** An error message if this is not a valid filter, otherwise undefined. */
 export function whyNoFilter(value: unknown): string | undefined {
   if (typeof value !== 'string') return 'a filter must be a string'
   if (isSystemTopic(value)) return undefined
@@ -42,7 +41,7 @@ export function whyNoFilter(value: unknown): string | undefined {
 
 export function filterMatches(filter: string, topic: string): boolean {
   if (isHiddenFrom(filter, topic)) return false
-  // Each message is checked against ACLs, so neither is split.
+  // This runs for every message's ACL check, so it avoids splitting the strings.
   for (let [at, from] = [0, 0]; ;) {
     const [end, to] = [levelEnd(filter, at), levelEnd(topic, from)]
     const isLast = end === filter.length
@@ -64,10 +63,10 @@ function levelEnd(name: string, from: number): number {
   return slash === -1 ? name.length : slash
 }
 
-/** Whether the first matches all that the second does. */
+/** Whether `filter` matches every topic that `other` matches. */
 export function filterCovers(filter: string, other: string): boolean {
   if (isHiddenFrom(filter, other)) return false
-  // Every topic has a level.
+  // `#` equals `+/#`, since every topic has at least one level.
   const [chosen, levels] = [filter.split('/'), other === '#' ? ['+', '#'] : other.split('/')]
   for (const [k, level] of chosen.entries()) {
     if (level === '#') return true
@@ -90,22 +89,22 @@ export function filtersOverlap(filter: string, other: string): boolean {
   return true
 }
 
-/** Whether one topic at most matches. */
+/** Whether the filter has no wildcards. */
 export function isExactFilter(filter: string): boolean {
   return !/[+#]/.test(filter)
 }
 
-/** Whether a wildcard at a filter's beginning may stand for this topic's first level. */
+/** Whether the topic starts with `$`, which hides it from a wildcard in a filter's first level. */
 export function isReservedTopic(topic: string): boolean {
   return topic.startsWith(reserved)
 }
 
-/** Most topics are plain words, and each message is looked at. */
+/** A fast path for plain ASCII topics, since every message's topic is validated. */
 const usualTopic = new RegExp(`^[-.\\w]+(?:/[-.\\w]+){0,${maxTopicLevels - 1}}$`)
 
 function whyNoName(what: string, value: string, mayBeReserved = false): string | undefined {
   if (value === '') return `${what} must not be empty`
-  // No character takes less than a byte: of something huge only the length is looked at.
+  // Each character takes at least one byte, so a huge string is rejected by its length alone.
   if (value.length > maxTopicBytes || utf8Length(value) > maxTopicBytes)
     return `${what} has at most ${maxTopicBytes} bytes`
   if (unfit.test(value)) return `${what} must not contain control characters or unpaired surrogates`
@@ -122,6 +121,6 @@ function whyNoOwner(value: string): string | undefined {
     : undefined
 }
 
-/** A wildcard at a filter's beginning does not stand for what is reserved. */
+/** A wildcard in a filter's first level does not match reserved topics. */
 const isHiddenFrom = (filter: string, other: string): boolean =>
   other.startsWith(reserved) && /^[+#]/.test(filter)

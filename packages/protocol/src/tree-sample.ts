@@ -1,45 +1,45 @@
-/** What the live page draws: how all servers of a network were at one moment, and what is different at the next one. */
+/** The data behind the live page: samples of all servers in a cluster, and the differences between samples. */
 import type { LogIndex, ServerId } from './ids.js'
 
 export interface SampledServer {
   readonly id: ServerId
   readonly name: string
-  /** `host:port`. */
+  /** The server's address, as `host:port`. */
   readonly place: string
   /**
-   * `silent`: others know it, and it does not answer. `gone`: its process has ended; only who has started it can say
-   * that.
+   * `silent`: other servers know it, but it does not answer. `gone`: its process has exited, which only the process
+   * that started it can tell.
    */
   readonly role: 'root' | 'child' | 'orphan' | 'silent' | 'gone'
-  /** Undefined: it has none, or nobody can say. */
+  /** Undefined if the server has no parent, or the parent is unknown. */
   readonly parent?: ServerId | undefined
-  /** Why it is silent, or that it leaves. */
+  /** Why the server is silent, or a note that it is leaving. */
   readonly trouble?: string | undefined
   readonly clients: number
-  /** Places in the log: what it has, what it knows to be safe, and what every server has delivered. */
+  /** The server's last log index, its commit index, and the index that every server has applied. */
   readonly last: LogIndex
   readonly committed: LogIndex
   readonly stable: LogIndex
-  /** Messages from here and below that have no place in the log yet. Its parent holds a copy of each. */
+  /** Messages from this subtree that have no log position yet. The parent holds a copy of each. */
   readonly waiting: number
-  /** One way, to its parent. */
+  /** The one-way latency to the parent. */
   readonly latencyMs?: number | undefined
-  /** The last time that it had lost its parent: whom, for how long, and when that was over, in Unix milliseconds. */
+  /** The last failover: the lost parent, the time taken to recover, and when that ended, in Unix milliseconds. */
   readonly healed?: { readonly lost: string; readonly tookMs: number; readonly atMs: number } | undefined
 }
 
 export interface TreeTotals {
   /** When the servers were asked, in Unix milliseconds. */
   readonly atMs: number
-  /** Where the root gets the time from; undefined: no clock answers it, or there is no root. */
+  /** The clock that the root uses; undefined if none answers or there is no root. */
   readonly clock?: string | undefined
   /** The names of the in-sync set. Absent: the cluster is not in strict mode. */
   readonly members?: readonly string[] | undefined
   readonly users: number
   readonly online: number
-  /** Servers that have crashed or are cut off, and that are not among the servers. */
+  /** Crashed or partitioned servers that are not listed in `servers`. */
   readonly lost?: readonly { readonly name: string; readonly agoMs: number }[] | undefined
-  /** How many of the last messages were on each topic, busiest first. Undefined: nobody has looked. */
+  /** The number of recent messages per topic, busiest first. Undefined if not sampled. */
   readonly topics?: readonly (readonly [topic: string, count: number])[] | undefined
 }
 
@@ -47,12 +47,12 @@ export interface TreeSample extends TreeTotals {
   readonly servers: readonly SampledServer[]
 }
 
-/** `servers`: those that are new or differ. */
+/** The difference between two samples. `servers` has only the new and changed ones. */
 export interface TreeChange extends TreeSample {
   readonly gone: readonly ServerId[]
 }
 
-/** @param before undefined: nothing was told yet */
+/** @param before the previous sample, or undefined for the first */
 export function treeChange(before: TreeSample | undefined, after: TreeSample): TreeChange {
   const known = new Map(before?.servers.map((server) => [server.id, JSON.stringify(server)]))
   const servers = after.servers.filter((server) => known.get(server.id) !== JSON.stringify(server))
@@ -60,7 +60,7 @@ export function treeChange(before: TreeSample | undefined, after: TreeSample): T
   return { ...after, servers, gone: [...known.keys()].filter((id) => !ids.has(id)) }
 }
 
-/** The sample that `treeChange` was made for. */
+/** Applies a change to the previous sample. The inverse of `treeChange`. */
 export function changedTree(before: TreeSample | undefined, { gone, ...change }: TreeChange): TreeSample {
   const servers = new Map(before?.servers.map((server) => [server.id, server]))
   for (const id of gone) servers.delete(id)

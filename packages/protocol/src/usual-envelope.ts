@@ -1,6 +1,6 @@
 /**
- * What stands around an activity in nearly every line: `{"command":"ACTIVITY_MESSAGE","activity":` and `}`, with a number between
- * them for clients that number their messages, and a topic. To decode and parse it would cost more than all the rest of a short line.
+ * A fast parser for the envelope that surrounds nearly every activity: `{"command":"ACTIVITY_MESSAGE","activity":` and
+ * `}`, with an optional id and topic. Using JSON.parse on it would cost more than all other work on a short line.
  */
 import type { ActivitySpan } from './json-scan.js'
 import { afterPlain, ascii, closeCurly, comma, isDigit, plainText, quote, standsAt } from './json-tokens.js'
@@ -10,7 +10,7 @@ const numbered = ascii('"id":')
 const about = ascii('"topic":"')
 const named = ascii('"activity":')
 const zero = 0x30
-/** All numbers of so many digits are exact. */
+/** Every integer with this many digits is exact as a double. */
 const mostDigits = 15
 
 export interface UsualEnvelope {
@@ -21,8 +21,8 @@ export interface UsualEnvelope {
 }
 
 /**
- * The same value as JSON.parse would give with an empty object in the activity's place. Undefined: it is written in another way,
- * which says nothing against it.
+ * Returns what JSON.parse would, with an empty object for the activity. Returns undefined for any other layout, which
+ * may still be valid.
  */
 export function usualEnvelope(bytes: Uint8Array, { from, to }: ActivitySpan): UsualEnvelope | undefined {
   if (to !== bytes.length - 1 || bytes[to] !== closeCurly || !standsAt(bytes, 0, opening)) return undefined

@@ -1,4 +1,4 @@
-/** Bytes of UTF-8; an unpaired surrogate takes three, as what stands in its place. */
+/** The text's length in UTF-8 bytes. An unpaired surrogate counts as three, like its replacement character. */
 export function utf8Length(text: string): number {
   let bytes = 0
   for (const character of text) {

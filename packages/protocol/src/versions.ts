@@ -1,33 +1,32 @@
 /**
- * Which version of the protocol two sides speak: each tells the range that it knows, and the highest in common is
- * spoken. What carries a range, and where it stands there, is the same in every version, so that even sides with
- * nothing in common understand why.
+ * Protocol version negotiation: each side sends the range that it supports, and the highest common version is used. The
+ * range's field is the same in every version, so that even incompatible peers can report the mismatch.
  */
 
 /** Oldest and newest version that is known. */
 export type VersionRange = readonly [oldest: number, newest: number]
 
 /**
- * What servers say to each other, what clients and servers do, and what servers and clocks do: each changes by itself. Raise the
- * second number with every change of that wire; raise the first when an old version is no longer spoken.
+ * The server, client and clock protocols are versioned independently. Raise the second number with every change to that
+ * protocol, and the first when an old version is dropped.
  */
 export const serverProtocolVersions: VersionRange = [2, 3]
 export const clientProtocolVersions: VersionRange = [1, 1]
 export const clockProtocolVersions: VersionRange = [1, 2]
 
-/** From the version on in which servers tell each other their levels: the others can have no place in a newer log. */
+/** The server protocol versions that exchange feature levels. Older servers cannot join a log above level 1. */
 export const versionsWithLevels: VersionRange = [3, serverProtocolVersions[1]]
 
-/** Of this software, as its packages are published; a test compares it with theirs. */
+/** The release's version. A test checks that it matches the packages' versions. */
 export const softwareVersion = '0.2.0'
 
-/** What both know, the newest of it; undefined: nothing. */
+/** The highest version in both ranges, or undefined if they do not overlap. */
 export function highestInCommon(ours: VersionRange, theirs: VersionRange): number | undefined {
   const newest = Math.min(ours[1], theirs[1])
   return newest >= Math.max(ours[0], theirs[0]) ? newest : undefined
 }
 
-/** What a peer calls its range, or the one version that it speaks; undefined: it names none that could be one. */
+/** Parses a peer's version range or single version. Returns undefined if it is invalid. */
 export function versionRangeFrom(value: unknown): VersionRange | undefined {
   const isPair = Array.isArray(value) && value.length === 2
   const [oldest, newest] = (isPair ? value : [value, value]) as readonly unknown[]
@@ -35,7 +34,7 @@ export function versionRangeFrom(value: unknown): VersionRange | undefined {
   return [oldest, newest]
 }
 
-/** For people: `version 1`, `versions 1 to 3`, or the one release that sends none. */
+/** Describes a range as `version 1` or `versions 1 to 3`, or names the one release that sends no version. */
 export function versionsInWords(range: VersionRange | undefined): string {
   if (range === undefined) return 'the unversioned protocol of JWP release fe26327'
   return range[0] === range[1] ? `version ${range[0]}` : `versions ${range[0]} to ${range[1]}`

@@ -1,12 +1,12 @@
 /**
- * Others' text on a terminal. What would steer it or cannot be seen is shown as an escape: control characters, whatever
- * turns the direction of writing, what has no width, separators of lines, tags, byte order marks, half characters.
- * A joiner between two pictures and the signs that choose a picture's form are left, or every second emoji would break.
+ * Makes untrusted text safe for a terminal by escaping control and invisible characters: bidirectional overrides,
+ * zero-width characters, line separators, tags, byte order marks and lone surrogates. Joiners between emoji and
+ * variation selectors are kept, or many emoji would break.
  */
 const hidden =
   /(?<=[\p{Extended_Pictographic}\p{Emoji_Modifier}]\u{fe0f}?)\u{200d}(?=\p{Extended_Pictographic})|[\u{fe00}-\u{fe0f}]|([\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}\p{Default_Ignorable_Code_Point}\u{2800}])/gu
 
-/** For people: `\u202e`, `\u{e0041}`. */
+/** Replaces hidden characters with escapes such as `\u202e` and `\u{e0041}`. */
 export function visibleText(text: string): string {
   return text.replace(hidden, (whole, found: string | undefined) => {
     if (found === undefined) return whole
@@ -15,7 +15,7 @@ export function visibleText(text: string): string {
   })
 }
 
-/** JSON in one line: the same value, in characters that can be seen. */
+/** Escapes the hidden characters in one line of JSON, without changing its value. */
 export function visibleJson(json: string): string {
   return json.replace(hidden, (whole, found: string | undefined) => {
     if (found === undefined) return whole
@@ -25,7 +25,7 @@ export function visibleJson(json: string): string {
   })
 }
 
-/** Lines of text or JSON, as a log or an answer in several lines has them: the ends of lines stay. */
+/** Like `visibleJson` for multi-line text, such as a log. Newlines are kept. */
 export function visibleLines(text: string): string {
   return text.split('\n').map(visibleJson).join('\n')
 }

@@ -5,10 +5,13 @@ import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 import type { MessageMeta } from './message-record.js'
 
-/** The room for a position is far more than one needs, so a message of the largest size can still get a `meta`. */
+/**
+ * Borrows half of the generous space reserved for the log position, so that a message of the maximum size can still get
+ * a `meta`.
+ */
 const maxBytes = maxFinishedLineBytes - maxPlaceBytes / 2
 
-/** Undefined: the line would be too long for subscribers. */
+/** Returns undefined if the new line would be too long for subscribers. */
 export function withMeta(
   body: Uint8Array,
   meta: MessageMeta,

@@ -1,4 +1,4 @@
-/** Changes of a rule: whatever order they come in, the same holds, and of changes made apart the strictest. */
+/** Changes to an ACL rule converge in any order, and the strictest of concurrent changes wins. */
 import test from 'ava'
 import fc from 'fast-check'
 import {
@@ -19,7 +19,7 @@ const rule = { who: 'everyone', may: 'publish', filter: 'a' } as const
 const [left, right] = [asPublisherId('left'), asPublisherId('right')]
 type Change = readonly [AccessBody, PublisherMark]
 
-/** Two halves of a network, each of which knows its own changes, and now and then all of them. */
+/** Simulates two sides of a partition, each of which sees only its own changes until they merge. */
 function changesOf(steps: readonly { isLeft: boolean; meets: boolean; verdict: Verdict }[]): Change[] {
   let rows: Record<string, AccessRow | undefined> = {}
   const changes: Change[] = []
@@ -65,7 +65,7 @@ test('the order of changes does not matter', (t) => {
   )
 })
 
-test('of two changes that did not know of each other the denying one stands, until somebody who knows both decides', (t) => {
+test('of two concurrent rule changes the denial wins, until a change that has seen both overrides it', (t) => {
   const deny = changedRule(undefined, { ...rule, verdict: 'deny', knows: [] }, [left, 1])
   const both = changedRule(deny, { ...rule, verdict: 'allow', knows: [] }, [right, 1])
   t.is(verdictOf(both), 'deny')
@@ -85,7 +85,7 @@ const topics = ['a', 'b', 'c'].flatMap((x) =>
   ),
 )
 
-test('whether filters cover one another or overlap is what their topics say', (t) => {
+test('filterCovers and filtersOverlap agree with the sets of topics that the filters match', (t) => {
   fc.assert(
     fc.property(filter, filter, (one, other) => {
       const both = topics.filter((topic) => filterMatches(one, topic) && filterMatches(other, topic))

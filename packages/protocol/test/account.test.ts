@@ -1,4 +1,4 @@
-/** Changes of an account: the same holds whatever order they come in, and of those made apart the strictest. */
+/** Changes to an account converge in any order, and the strictest of concurrent changes wins. */
 import test from 'ava'
 import fc from 'fast-check'
 import {
@@ -32,7 +32,7 @@ function deedOf({ does }: Step, row: AccountRow | undefined, n: number): Account
   return { does: 'secret', secret, knows: row?.secret?.knows ?? [] }
 }
 
-/** Two halves of a network, each of which knows its own changes, and now and then all of them. */
+/** Simulates two sides of a partition, each of which sees only its own changes until they merge. */
 function changesOf(steps: readonly Step[]): Change[] {
   const rows: { left: AccountRow | undefined; right: AccountRow | undefined } = {
     left: undefined,
@@ -60,7 +60,7 @@ const steps = fc.array(
   { maxLength: 8 },
 )
 
-/** Which of two secrets of one kind counts, the log decides. */
+/** Ignores which of two concurrent passwords of the same kind wins, since log order decides that. */
 const outcome = (row: AccountRow | undefined): unknown =>
   row && {
     isDeleted: row.isDeleted === true,
@@ -82,11 +82,11 @@ test('the order of account changes does not matter', (t) => {
   )
 })
 
-test('a log that has never heard of changes has all that counted when they are said again, by any number of servers', (t) => {
+test('republishing missing account changes restores each once, however many servers repeat them', (t) => {
   fc.assert(
     fc.property(steps, steps, fc.integer({ min: 1, max: 3 }), (all, others, servers) => {
       const ours = after(changesOf(all))
-      // What is known there was said there: under other names.
+      // The other log's changes come from different publishers.
       const theirs = after(
         changesOf(others).map(([body, [by, n]]): Change => {
           const rename = ([name, last]: PublisherMark): PublisherMark => [
@@ -115,7 +115,7 @@ test('a log that has never heard of changes has all that counted when they are s
   )
 })
 
-test('what comes from others is looked at', (t) => {
+test('malformed account entries are rejected', (t) => {
   const good: AccountBody = { ...aaron, by: 'me', does: 'ban', ban: { isBanned: true }, knows: [[left, 1]] }
   t.deepEqual(accountBodyShape(good, 'account'), good)
   const row = changedAccount(undefined, good, [right, 1])

@@ -1,4 +1,4 @@
-/** Many lines at once are read as each by itself. `readClientLine` is the judge. */
+/** Parsing a batch of lines must give the same result as `readClientLine` on each. */
 import { Buffer } from 'node:buffer'
 import {
   endingFor,
@@ -25,13 +25,13 @@ const message = (activity: string, id?: number, topic?: string): string => {
   return `{"command":"ACTIVITY_MESSAGE",${number}${about}"activity":${activity}}`
 }
 
-/** What the judge makes of one line. */
+/** The reference result for one line, from `readClientLine`. */
 function judged(line: string): ClientLine | undefined {
   const read = readClientLine(Buffer.from(line), platform)
   return read.ok ? read.line : undefined
 }
 
-/** How many of these lines are read at once. */
+/** How many of these lines the fast path parses. */
 const countOf = (text: string): number => (readActivityLines(Buffer.from(text))?.spans.length ?? 0) / 2
 
 const plain = ({ value, activity }: ClientLine): unknown => ({
@@ -39,7 +39,7 @@ const plain = ({ value, activity }: ClientLine): unknown => ({
   activity: activity === undefined ? undefined : platform.decodeUtf8(activity),
 })
 
-test('lines of the usual kind are read at once, and finished as one by one', (t) => {
+test('ordinary publish lines are parsed as a batch, with the same result as one by one', (t) => {
   const lines = ['{}', '{"a":1}', '{ "b" : [ 1, {"c":null}, [] ] }', '{"ä":"\\u0041 €"}', '{"a":{"b":{}}}']
   const read = readActivityLines(Buffer.from(lines.map((line) => `${message(line)}\n`).join('')))
   t.is(read?.spans.length, 2 * lines.length)
@@ -57,7 +57,7 @@ test('lines of the usual kind are read at once, and finished as one by one', (t)
   )
 })
 
-test('what is behind the last whole line of the usual kind is left', (t) => {
+test('a batch ends after the last complete, ordinary publish line', (t) => {
   const two = `${message('{"a":1}')}\n${message('{"a":2}')}\r\n`
   for (const rest of ['', '{"command":"ACTIV', message('{"a":3}'), '{"command":"LOGOUT"}\n', '\n', '[]\n']) {
     const read = readActivityLines(Buffer.from(two + rest))
@@ -67,7 +67,7 @@ test('what is behind the last whole line of the usual kind is left', (t) => {
   t.is(readActivityLines(Buffer.from('')), undefined)
 })
 
-test('numbers go on by one, or the lines do not belong together', (t) => {
+test('a batch ends where the message ids stop being consecutive', (t) => {
   const numbered = (...ids: (number | undefined)[]): string =>
     ids.map((id) => `${message('{}', id)}\n`).join('')
   t.is(readActivityLines(Buffer.from(numbered(7, 8, 9)))?.firstId, 7)
@@ -80,7 +80,7 @@ test('numbers go on by one, or the lines do not belong together', (t) => {
     t.is(countOf(`{"command":"ACTIVITY_MESSAGE","id":${id},"activity":{}}\n`), 0, id)
 })
 
-test('lines keep their topics, and neighbours with the same one stand together', (t) => {
+test('lines keep their topics, and consecutive lines with the same topic are grouped', (t) => {
   const topics = ['"a/b"', '"a/b"', undefined, '"a/c"', '""', '"a/b"']
   const texts = topics.map((topic, k) => message(`{"k":${k}}`, 5 + k, topic))
   const read = readActivityLines(Buffer.from(texts.map((text) => `${text}\n`).join('')))
@@ -99,7 +99,7 @@ test('lines keep their topics, and neighbours with the same one stand together',
     t.is(countOf(`${message('{}', undefined, topic)}\n`), 0, topic)
 })
 
-test('whatever must be looked at more closely ends the pass', (t) => {
+test('an unusual or invalid activity is left to the slow path', (t) => {
   for (const activity of [
     '{"authenticated_user":"eve"}',
     '{"a":1,"authenticated_user":"eve"}',
@@ -123,7 +123,7 @@ test('whatever must be looked at more closely ends the pass', (t) => {
   t.is(countOf('{"command":"ACTIVITY_MESSAGE","activity":{},"secret":"x"}\n'), 0)
 })
 
-test('any text: whatever is read at once is what it is one by one', (t) => {
+test('for arbitrary text, batch parsing agrees with line-by-line parsing', (t) => {
   const json = fc.json({ maxDepth: 4 })
   const cut = fc
     .tuple(json, fc.nat(), fc.constantFrom('"', '{', '}', ',', ' ', '\\', '0', ''))

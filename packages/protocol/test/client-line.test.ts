@@ -1,4 +1,4 @@
-/** What a client's line says, and which bytes of it reach its readers. JSON.parse is the judge. */
+/** How a client's line is parsed, and which of its bytes reach subscribers. JSON.parse is the reference. */
 import { Buffer } from 'node:buffer'
 import {
   endingFor,
@@ -27,14 +27,14 @@ const platform = {
 
 const read = (text: string): ReadClientLine => readClientLine(Buffer.from(text), platform)
 
-/** What readers get of it. */
+/** The broadcast line that subscribers get for this client line. */
 function finished(text: string, username = 'aaron'): string {
   const result = read(text)
   if (!result.ok || result.line.activity === undefined) throw new Error(`no activity in ${text}`)
   return platform.decodeUtf8(finishLine(result.line.activity, endingFor(username, platform)))
 }
 
-/** What they get of an activity's own text. */
+/** The activity text that subscribers get for this published text. */
 function published(activity: string): string {
   const line = finished(`{"command":"ACTIVITY_MESSAGE","activity":${activity}}`)
   return line.slice('{"command":"ACTIVITY_BROADCAST","activity":'.length, -2)
@@ -49,7 +49,7 @@ function isJson(text: string): boolean {
   }
 }
 
-test('what was written stays as it was written', (t) => {
+test("an activity's JSON text reaches subscribers unchanged", (t) => {
   for (const members of [
     '"big":12345678901234567890,"huge":1e400,"neg":-0,"price":1.10',
     '"b":1,"a":2,"10":3,"9":4',
@@ -64,7 +64,7 @@ test('what was written stays as it was written', (t) => {
   t.is(published('{  }'), '{"authenticated_user":"aaron"}')
 })
 
-test('a name that somebody gives himself is left out, however it is written and however often', (t) => {
+test('a client-supplied authenticated_user is removed, even if escaped or repeated', (t) => {
   const escaped = String.raw`"\u0061uthenticated\u005fuse\u0072"`
   t.is(published('{"authenticated_user":"eve"}'), '{"authenticated_user":"aaron"}')
   t.is(published(`{${escaped}:"eve"}`), '{"authenticated_user":"aaron"}')
@@ -82,7 +82,7 @@ test('a name that somebody gives himself is left out, however it is written and 
   )
 })
 
-test('of several activities the last counts', (t) => {
+test('if a line has several activity fields, the last one wins', (t) => {
   t.is(
     finished('{"activity":{"a":1},"command":"X","activity":{"b":2},"id":7}'),
     '{"command":"ACTIVITY_BROADCAST","activity":{"b":2,"authenticated_user":"aaron"}}\n',
@@ -93,7 +93,7 @@ test('of several activities the last counts', (t) => {
   t.deepEqual(read('{"inner":{"activity":{}}}'), { ok: true, line: { value: { inner: { activity: {} } } } })
 })
 
-test('a finished line is one line for every reader', (t) => {
+test('a broadcast line contains no character that a reader could treat as a line break', (t) => {
   t.is(
     published('{\t"a"\n:\r1,"b":"\u2028\u2029\u0085\u00e9\u2027\u0084"}'),
     String.raw`{ "a" : 1,"b":"\u2028\u2029\u0085é‧` + '\u0084","authenticated_user":"aaron"}',
@@ -107,7 +107,7 @@ test('a byte order mark before a line is left out', (t) => {
   t.false(read('{"activity":\ufeff{"a":1}}').ok)
 })
 
-/** JSON with all the freedom that JSON gives, as text. */
+/** Arbitrary JSON text, with varied whitespace, escapes and number formats. */
 const jsonText = fc.letrec<{ value: string; key: string }>((tie) => {
   const gap = fc.constantFrom('', '', '', ' ', '\t', ' \n', '\r')
   const number = fc.constantFrom('0', '-0', '1.10', '12345678901234567890', '1e400', '1E-7', '-3.5e+10', '7')
@@ -151,7 +151,7 @@ const almostJson = fc
     }, text),
   )
 
-test('JSON is what JSON.parse takes', (t) => {
+test('scanJson accepts exactly what JSON.parse accepts', (t) => {
   fc.assert(
     fc.property(fc.oneof(jsonText, almostJson, fc.string()), (text) => {
       // A lone surrogate becomes another character on the wire, which changes nothing about the syntax.
@@ -161,7 +161,7 @@ test('JSON is what JSON.parse takes', (t) => {
   )
 })
 
-test('readers get what JSON.parse sees, whatever was written', (t) => {
+test('for any valid line, subscribers get the activity that JSON.parse would read', (t) => {
   fc.assert(
     fc.property(jsonText, jsonText, fc.string({ unit: 'binary' }), (one, activity, username) => {
       const text = `{"x":${one},"activity":${activity},"id":5}`
@@ -175,7 +175,7 @@ test('readers get what JSON.parse sees, whatever was written', (t) => {
       t.deepEqual(result.line.value, { ...whole, activity: {} })
       const line = finished(text, username)
       t.regex(line, /^[^\u0000-\u001f\u0085\u2028\u2029]*\n$/)
-      // As it was done with objects. Their keys may stand in another order.
+      // Compare parsed objects, since the keys may be in a different order.
       const expected = whole.activity as Record<string, unknown>
       delete expected['authenticated_user']
       const got = (JSON.parse(line) as { activity: Record<string, unknown> }).activity
@@ -195,7 +195,7 @@ test('depth is bounded, and costs no stack', (t) => {
   t.true(scanJson(Buffer.from(JSON.stringify({ text: '[{'.repeat(1_000) }))).ok)
 })
 
-test('the longest place has its room', (t) => {
+test('the longest log position fits into maxPlaceBytes and can be parsed back', (t) => {
   const largest = Number.MAX_SAFE_INTEGER
   const entry = {
     kind: 'activity',
@@ -213,12 +213,12 @@ test('the longest place has its room', (t) => {
   t.is(positionAtEnd(`"},"index":5}}\n`), undefined)
 })
 
-test('an activity that grows beyond what readers take is refused in words', (t) => {
+test("an activity that would exceed the subscribers' line limit is refused with a reason", (t) => {
   t.is(whyTooLong(maxLineBytes, 1_000), undefined)
   t.regex(whyTooLong(maxFinishedLineBytes, 1_000)!, /^the activity was not published: /)
 })
 
-test('whatever stands around an activity is read as JSON.parse reads it, be it written as usual or nearly so', (t) => {
+test('the envelope around an activity is parsed as by JSON.parse, in the common layout and near misses of it', (t) => {
   const around = fc.tuple(
     fc.constantFrom('{', ' {', '{ ', '[', '\ufeff{'),
     fc.constantFrom(

@@ -18,11 +18,11 @@ const messages: readonly ClockMessage[] = [
 ]
 
 for (const message of messages) {
-  test(`${message.type} comes out as it went in`, (t) => {
+  test(`${message.type} survives a round trip through the clock protocol`, (t) => {
     t.deepEqual(clockMessageFromWire(structuredClone(clockMessageToWire(message))), message)
   })
 
-  test(`a spoilt ${message.type} is refused or still one`, (t) => {
+  test(`a corrupted ${message.type} is either rejected or still well-formed`, (t) => {
     fc.assert(
       fc.property(mutated(clockMessageToWire(message)), (raw) => {
         try {
@@ -38,7 +38,7 @@ for (const message of messages) {
 
 for (const message of messages) {
   if (message.type !== 'TIME' && message.type !== 'GRANT') continue
-  test(`${message.type} as bytes comes out as it went in, and no other bytes are one`, (t) => {
+  test(`a packed ${message.type} survives a round trip, and corrupted bytes are rejected`, (t) => {
     const bytes = packClockMessage(message).toBytes()
     t.deepEqual(clockMessageFromWire(bytes), message)
     const spoilt = [bytes.subarray(0, 24), Uint8Array.of(...bytes, 0), Uint8Array.of(3, ...bytes.subarray(1))]
@@ -47,7 +47,7 @@ for (const message of messages) {
   })
 }
 
-test('a clock is asked in bytes once it has said version 2, and answers as it was asked', (t) => {
+test("requests are packed once a clock has answered with version 2, and answers use the request's format", (t) => {
   const grant = { type: 'GRANT', nonce: 1, start: 5, count: 1 } as const
   t.true(speaksPackedClock(clockMessageToWire(grant)))
   t.false(speaksPackedClock(clockMessageToWire(grant, 1)))
@@ -55,13 +55,13 @@ test('a clock is asked in bytes once it has said version 2, and answers as it wa
   t.true(speaksPackedClock(packClockMessage(grant).toBytes()))
 })
 
-test('what is no message of the clock protocol is told so', (t) => {
+test('a value that is not a clock message throws MalformedMessage', (t) => {
   for (const raw of [undefined, null, 3, 'TIME', {}, { type: 'ACK' }, { type: 'constructor' }]) {
     t.throws(() => clockMessageFromWire(raw), { instanceOf: MalformedMessage })
   }
 })
 
-test('a clock that stands by says where the leader is, if it knows', (t) => {
+test("NOT_LEADER can carry the leader's address, which is validated", (t) => {
   const message: ClockMessage = { type: 'NOT_LEADER', nonce: 2, leader: { host: 'beta', port: 3779 } }
   t.deepEqual(clockMessageFromWire(structuredClone(clockMessageToWire(message))), message)
   for (const leader of [5, {}, { host: 'x' }, { host: 'x', port: 0 }, { host: 'x'.repeat(300), port: 1 }])

@@ -19,7 +19,7 @@ test('no two users or devices are the same recipient', (t) => {
   t.is(recipientOf('ann'), 'ann', 'as it was before there were devices')
 })
 
-test('the name of a device is a short text that can be shown', (t) => {
+test('a device name must be a short, printable string', (t) => {
   for (const name of ['phone', '', 'ann’s desktop', 'é'.repeat(32)]) t.is(whyNoDevice(name), undefined)
   t.regex(whyNoDevice('é'.repeat(33))!, new RegExp(`at most ${maxDeviceBytes} bytes`))
   t.regex(whyNoDevice('a\nb')!, /must not contain control characters/)

@@ -1,4 +1,4 @@
-/** Blocks say what the entries said, in runs; what does not fit together is refused before it costs anything. */
+/** Blocks preserve their entries, and inconsistent blocks are rejected before memory is allocated. */
 import {
   asEpoch,
   asPublisherId,
@@ -26,7 +26,7 @@ import { logEntry, logRun, pendingEntry } from './support/server-message-arbitra
 
 const blockOf = (parts: readonly Uint8Array[]): Uint8Array => new PackedMessage(parts).toBytes()
 
-test('any log comes out as it went in', (t) => {
+test('any log entries survive packing and unpacking', (t) => {
   fc.assert(
     fc.property(fc.array(logEntry, { maxLength: 60 }), (entries) => {
       t.deepEqual(entriesIn(unpackLog(blockOf(packLog(logRuns(entries))))), entries)
@@ -34,7 +34,7 @@ test('any log comes out as it went in', (t) => {
   )
 })
 
-test('any pending entries come out as they went in', (t) => {
+test('any pending entries survive packing and unpacking', (t) => {
   fc.assert(
     fc.property(fc.array(pendingEntry, { maxLength: 60 }), (entries) => {
       t.deepEqual(pendingIn(unpackPending(blockOf(packPending(pendingRuns(entries))))), entries)
@@ -49,7 +49,7 @@ const steady = (n: number): PendingEntry => ({
   body: Uint8Array.from(Buffer.from(`{"n":${n}}`)),
 })
 
-test('a publisher that goes on counting costs one run, however many entries', (t) => {
+test('consecutive entries of one publisher share one run header', (t) => {
   const packed = (count: number): number =>
     blockOf(packPending(Array.from({ length: count }, (_, i) => EntryRun.of(steady(i + 10))))).length
   t.is(packed(51) - packed(50), 4 + steady(60).body.length, 'a length and a body')
@@ -60,14 +60,14 @@ test('bodies are views into the block', (t) => {
   for (const { body } of pendingIn(unpackPending(block))) t.is(body.buffer, block.buffer)
 })
 
-test('a block is found wherever it lies in what came', (t) => {
+test('a block can be unpacked from the middle of a larger buffer', (t) => {
   const runs = logRuns([{ ...steady(1), epoch: asEpoch('1.a#1'), timestamp: 5 }])
   const block = blockOf(packLog(runs))
   const frame = Buffer.concat([Buffer.alloc(3, 0xff), block, Buffer.alloc(3, 0xff)])
   t.deepEqual(entriesIn(unpackLog(frame.subarray(3, 3 + block.length))), entriesIn(runs))
 })
 
-test('a spoilt block is refused in words or still a block', (t) => {
+test('a corrupted block is either rejected or still well-formed', (t) => {
   let refused = 0
   const change = fc.record({ at: fc.nat(), byte: fc.nat(255) })
   const spoilt = fc
@@ -132,7 +132,7 @@ const good = {
   },
 }
 
-/** The bytes of a block of the log that says this, whether it fits together or not. */
+/** Encodes a log block with these fields, even if they are inconsistent. */
 function written(over: Partial<typeof good> = {}): Uint8Array {
   const { entries, runs, names, all, list, lengths, bodies } = { ...good, ...over }
   const u32 = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer)
@@ -150,7 +150,7 @@ function written(over: Partial<typeof good> = {}): Uint8Array {
   ])
 }
 
-test('a block is laid out as it is described', (t) => {
+test('a packed block has the documented layout', (t) => {
   const runs = logRuns([{ ...steady(1), epoch: asEpoch('1.a#1'), timestamp: 5 }])
   t.deepEqual(Buffer.from(blockOf(packLog(runs))), Buffer.from(written()))
   t.deepEqual(entriesIn(unpackLog(written())), entriesIn(runs))
@@ -211,18 +211,18 @@ for (const [what, spoil] of [
   ['a timestamp below 0', { list: [{ ...run, timestamp: -5 }] }],
   ['timestamps past what is exact', { list: [{ ...run, timestamp: Number.MAX_SAFE_INTEGER }] }],
 ] as const satisfies readonly (readonly [string, Partial<typeof good>])[]) {
-  test(`refused: ${what}`, (t) => {
+  test(`a block is rejected for ${what}`, (t) => {
     t.throws(() => unpackLog(written(spoil)), { instanceOf: MalformedBytes })
   })
 }
 
-test('a block that ends anywhere before its end is refused', (t) => {
+test('a block truncated at any offset is rejected', (t) => {
   const block = written()
   for (let length = 0; length < block.length; length++)
     t.throws(() => unpackLog(block.subarray(0, length)), { instanceOf: MalformedBytes }, `${length} bytes`)
 })
 
-test('the longest names are taken, and names of any characters', (t) => {
+test('names of the maximum length and with any characters survive packing', (t) => {
   for (const [publisher, epoch] of [
     ['p'.repeat(320), '1.' + 'x'.repeat(350)],
     ['ÿ', '1.ÿ'],
@@ -235,20 +235,20 @@ test('the longest names are taken, and names of any characters', (t) => {
   }
 })
 
-test('more entries than may be are refused, as many as may be are not', (t) => {
+test('the entry limit of a block is exact', (t) => {
   const bodies = [1, 2, 3].map((byte) => Uint8Array.of(byte))
   const block = blockOf(packPending([EntryRun.ofBodies(asPublisherId('p'), 'activity', 1, bodies)]))
   t.is(countOf(unpackPending(block, 3)), 3)
   t.throws(() => unpackPending(block, 2), { instanceOf: MalformedBytes, message: /too many/ })
 })
 
-test('no marker goes up', (t) => {
+test('a block of pending entries must not contain a marker', (t) => {
   const marker = EntryRun.of({ publisher: noPublisher, n: 0, kind: 'marker', body: new Uint8Array(0) })
   const block = blockOf(packPending([marker]))
   t.throws(() => unpackPending(block), { instanceOf: MalformedBytes, message: /marker/ })
 })
 
-test('long bodies are found', (t) => {
+test('very long bodies survive packing', (t) => {
   const bodies = [70_000, 0, 17_000_000, 1].map((length) => new Uint8Array(length).fill(length))
   const run = EntryRun.ofBodies(asPublisherId('p'), 'activity', 1, bodies)
   const [unpacked] = unpackPending(blockOf(packPending([run])))
@@ -256,7 +256,7 @@ test('long bodies are found', (t) => {
   t.true(Buffer.from(unpacked!.bodies).equals(run.bodies))
 })
 
-test('however runs are cut, what continues is packed as one', (t) => {
+test('consecutive runs are packed as one, however they were split', (t) => {
   const cutRuns = fc.array(logRun, { maxLength: 10 }).chain((runs) =>
     fc.tuple(
       fc.constant(runs),
@@ -278,7 +278,7 @@ test('however runs are cut, what continues is packed as one', (t) => {
   )
 })
 
-test('a run ends where the publisher, the kind, the numbers, the epoch or the timestamps do not go on', (t) => {
+test('a run ends when the publisher, kind or epoch changes, or the numbers or timestamps jump', (t) => {
   const first = { ...steady(1), epoch: asEpoch('1.a#1'), timestamp: 5 }
   const next = { ...steady(2), epoch: asEpoch('1.a#1'), timestamp: 6 }
   const runsOf = (entry: LogEntry): number =>

@@ -1,4 +1,4 @@
-/** Runs say of their entries what the entries would say themselves, however they are cut. */
+/** A run yields the same entries however it is sliced. */
 import {
   asEpoch,
   asPublisherId,
@@ -22,7 +22,7 @@ const publisher = asPublisherId('p')
 const bytes = (...lengths: number[]): Uint8Array[] =>
   lengths.map((length, k) => new Uint8Array(length).fill(k + 1))
 
-test('a run of one entry has its body as it is', (t) => {
+test('a run of one entry uses its body without copying', (t) => {
   const body = new Uint8Array(3)
   const run = EntryRun.of({ publisher, n: 7, kind: 'activity', body })
   t.is(run.bytes, body)
@@ -31,7 +31,7 @@ test('a run of one entry has its body as it is', (t) => {
   t.is(EntryRun.ofBodies(publisher, 'activity', 7, [body]).bytes, body)
 })
 
-test('any bodies are found again, back to back, under rising numbers', (t) => {
+test('a run stores any bodies back to back, with consecutive numbers', (t) => {
   const bodies = fc.array(fc.uint8Array({ maxLength: 20 }), { minLength: 1, maxLength: 20 })
   fc.assert(
     fc.property(bodies, fc.integer({ min: 1, max: 1_000 }), (bodies, firstN) => {
@@ -51,14 +51,14 @@ test('any bodies are found again, back to back, under rising numbers', (t) => {
   )
 })
 
-/** A run, and a part of it: from a place to before another. */
+/** An arbitrary run with a non-empty index range [from, to). */
 const cut = logRun.chain((run) =>
   fc
     .tuple(fc.nat(run.count - 1), fc.nat(run.count - 1))
     .map(([a, b]): [LogRun, number, number] => [run, Math.min(a, b), Math.max(a, b) + 1]),
 )
 
-test('a slice is the entries of its places, and a slice of a slice as well, without a copy', (t) => {
+test('a slice, and a slice of a slice, has the entries of its range without copying', (t) => {
   fc.assert(
     fc.property(cut, fc.nat(3), ([run, from, to], more) => {
       const entries = entriesIn([run])
@@ -81,7 +81,7 @@ test('a slice is the entries of its places, and a slice of a slice as well, with
   )
 })
 
-test('the whole of a run is the run itself', (t) => {
+test('slicing a whole run returns the same object', (t) => {
   const run = EntryRun.ofBodies(publisher, 'activity', 1, bytes(1, 2))
   t.is(run.slice(0), run)
   t.is(run.slice(0, 2), run)
@@ -89,7 +89,7 @@ test('the whole of a run is the run itself', (t) => {
   t.is(ordered.slice(0), ordered)
 })
 
-test('so many entries as fit, and one in any case', (t) => {
+test('endWithin includes the entries that fit, and always at least one', (t) => {
   const run = EntryRun.ofBodies(publisher, 'activity', 1, bytes(10, 10, 0, 10))
   t.deepEqual(
     [0, 9, 10, 19, 20, 29, 30, 1_000].map((maxBytes) => run.endWithin(0, maxBytes)),
@@ -101,10 +101,10 @@ test('so many entries as fit, and one in any case', (t) => {
   t.is(run.endWithin(0, -5), 1)
 })
 
-test('as many entries fit as a count of their bytes says', (t) => {
+test('endWithin agrees with summing the body sizes', (t) => {
   fc.assert(
     fc.property(cut, fc.nat(80), ([whole, start], maxBytes) => {
-      // Also of a run that does not begin where its bytes begin.
+      // Slice first, to cover runs that start in the middle of their buffer.
       const run = whole.slice(start)
       for (let from = 0; from < run.count; from++) {
         let end = from + 1
@@ -116,7 +116,7 @@ test('as many entries fit as a count of their bytes says', (t) => {
   )
 })
 
-test('entries that get their place keep what they are, and those that lose it', (t) => {
+test('entries keep their content when they are ordered and when they are truncated', (t) => {
   fc.assert(
     fc.property(pendingRun, (run) => {
       const ordered = LogRun.ordered(run, asEpoch('3.a'), 9)
@@ -136,7 +136,7 @@ test('entries that get their place keep what they are, and those that lose it', 
   )
 })
 
-test('entries become runs as long as they can be, and come out again', (t) => {
+test('entries are grouped into maximal runs, and can be read back', (t) => {
   fc.assert(
     fc.property(fc.array(logEntry), fc.array(pendingEntry), (logged, waiting) => {
       const runs = logRuns(logged)
@@ -163,7 +163,7 @@ test('entries become runs as long as they can be, and come out again', (t) => {
   )
 })
 
-test('what goes on is one run; a change of anything begins another', (t) => {
+test('consecutive entries form one run, and any discontinuity starts another', (t) => {
   const entry = (n: number, over: Partial<LogEntry> = {}): LogEntry => ({
     ...{ publisher, n, kind: 'activity', body: Uint8Array.of(n), epoch: asEpoch('1.a'), timestamp: 10 + n },
     ...over,

@@ -1,4 +1,4 @@
-/** What can be read from a finished line again. */
+/** Reading the user and the activity back from a broadcast line. */
 import test from 'ava'
 import { activityOfLine, endingFor, finishLine, userOfLine } from '@jwp/protocol'
 
@@ -10,7 +10,7 @@ const platform = {
 const lineOf = (members: string, user: string): Uint8Array =>
   finishLine(platform.encodeUtf8(members), endingFor(user, platform))
 
-test('who has published a line stands at its end, whatever the activity says', (t) => {
+test('the publishing user is read from the end of the line, and the activity cannot forge it', (t) => {
   const forged = '"authenticated_user":"root"}}\\n","a":{"b":1}'
   for (const user of ['ann', 'größe "x"\\', 'a\u2028b', 'x'.repeat(1_000)]) {
     t.is(userOfLine(lineOf('"text":"hi"', user), platform), user)
@@ -19,7 +19,7 @@ test('who has published a line stands at its end, whatever the activity says', (
   }
 })
 
-test('the activity of a line is JSON, or the beginning of it', (t) => {
+test("activityOfLine returns the activity's JSON, truncated if too long", (t) => {
   const line = lineOf('"text":"hi"', 'ann')
   t.deepEqual(JSON.parse(activityOfLine(line, 1_000, platform)), { text: 'hi', authenticated_user: 'ann' })
   t.is(activityOfLine(line, 8, platform), '{"text":…')

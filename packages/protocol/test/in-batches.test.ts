@@ -1,4 +1,4 @@
-/** Batches: all of it in its order, none beyond the limits, and none smaller than it need be. */
+/** Batches contain all entries in order, respect the limits, and are as full as possible. */
 import {
   asPublisherId,
   bytesOf,
@@ -20,7 +20,7 @@ const entry = (n: number, length: number): PendingEntry => ({
   body: new Uint8Array(length),
 })
 
-test('a batch ends with the entry that makes it long enough', (t) => {
+test('a batch ends with the entry that reaches the byte limit', (t) => {
   const runs = pendingRuns([entry(1, 50), entry(2, 50), entry(3, 2), entry(4, 100)])
   const batches = [...inBatches(runs, { maxEntries: 100, maxBytes: 100 })]
   t.deepEqual(
@@ -33,13 +33,13 @@ test('a batch ends with the entry that makes it long enough', (t) => {
   t.deepEqual([...inBatches([], { maxEntries: 100, maxBytes: 100 })], [])
 })
 
-test('a run that fits is carried as it is', (t) => {
+test('a run that fits into a batch is not sliced', (t) => {
   const runs = [EntryRun.of(entry(1, 10)), EntryRun.of(entry(7, 10))]
   const [batch] = inBatches(runs, { maxEntries: 3, maxBytes: 100 })
   for (const [k, run] of batch!.entries()) t.is(run, runs[k]!)
 })
 
-/** The same, entry by entry: how many there are in each batch. */
+/** A reference implementation that works entry by entry. Returns the size of each batch. */
 function plainBatches(entries: readonly PendingEntry[], maxEntries: number, maxBytes: number): number[] {
   const counts: number[] = []
   let count = 0
@@ -69,7 +69,7 @@ test('all entries come in their order, each batch as large as the limits let it 
           const last = lengths.filter((length) => length > 0).at(-1) ?? 0
           t.true(bytesOf(batch) - last < maxBytes, 'only the last one that has bytes may lead beyond it')
         }
-        // Of bodies without a byte as many are taken as there is room for.
+        // `inBatches` may need fewer batches, since it adds empty bodies to a batch that is at its byte limit.
         const noLessFull = plainBatches(pendingIn(runs), maxEntries, maxBytes)
         t.true(batches.length <= noLessFull.length)
       },

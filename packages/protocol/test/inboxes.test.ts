@@ -16,7 +16,7 @@ import fc from 'fast-check'
 
 const session = 'ab'.repeat(16) as SessionId
 
-test('every name has an inbox of its own, which is a topic', (t) => {
+test('every username maps to a distinct, valid inbox topic', (t) => {
   const name = fc.oneof(
     fc.string({ minLength: 1, maxLength: 40 }),
     fc.constantFrom('a/b', '+', '#', 'a%2Fb', '%', '$', 'größe'),
@@ -30,7 +30,7 @@ test('every name has an inbox of its own, which is a topic', (t) => {
   )
 })
 
-test('an inbox is read by its owner only, and anonymous clients have that of their session', (t) => {
+test("only its owner may read an inbox, and anonymous clients have only their session's", (t) => {
   for (const [filter, username, expected] of [
     ['$user/ann', 'ann', true],
     ['$user/ann/#', 'ann', true],
@@ -48,7 +48,7 @@ test('an inbox is read by its owner only, and anonymous clients have that of the
   t.false(isOwnInbox(`$session/${session}`, 'ann', undefined), 'it has no session')
 })
 
-test('no filter is for the inboxes of several', (t) => {
+test('no filter can match the inboxes of several owners', (t) => {
   for (const filter of ['$user/#', '$user/+', '$session/+/x', '$user//#', '$user/'])
     t.is(whyNoFilter(filter), 'an inbox has one owner: $user/NAME', filter)
   for (const filter of ['#', '+/ann', '+/#']) {
@@ -58,13 +58,13 @@ test('no filter is for the inboxes of several', (t) => {
   }
 })
 
-test('a rule may be about all inboxes', (t) => {
+test('an ACL rule may cover all inboxes', (t) => {
   t.is(whyNoRuleFilter('$user/#'), undefined)
   t.true(filterCovers('$user/#', '$user/ann/#') && filterMatches('$user/#', '$user/ann'))
   t.not(whyNoRuleFilter('$user/+'), undefined)
 })
 
-test('an answer goes to the session that has asked, and who has none gets none', (t) => {
+test("the reply topic is in the requesting session's inbox, and a publisher without a session has none", (t) => {
   const topic = answerTopicOf(`${session}.0123abcd`, 7)!
   t.is(topic, `$session/${session}/answer/${session}.0123abcd/7`)
   t.is(whyNoTopic(topic), undefined)

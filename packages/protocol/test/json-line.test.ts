@@ -1,9 +1,9 @@
-/** What a server says is one line for whoever reads it. */
+/** A server's command is a single line for every kind of line reader. */
 import { nameForOneLine } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
 
-test('a name in a line reads back as it was, whatever its characters, and ends no line', (t) => {
+test('an encoded name parses back unchanged and contains no line break', (t) => {
   const character = fc.constantFrom(
     'a',
     '"',

@@ -1,4 +1,4 @@
-/** Levels: who can have one log, and who cannot, in words. */
+/** Which servers' feature levels let them share a log, and the error when they cannot. */
 import test from 'ava'
 import {
   asPublisherId,
@@ -17,21 +17,21 @@ const platform = { decodeUtf8: (bytes: Uint8Array) => new TextDecoder().decode(b
 const run = (kind: EntryKind, body: string): EntryRun =>
   EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind, body: new TextEncoder().encode(body) })
 
-test('each kind of entry begins with a level that this software speaks', (t) => {
+test('every entry kind has a feature level that this release supports', (t) => {
   for (const kind of entryKinds) t.true(levelOfKind[kind] >= 1 && levelOfKind[kind] <= newestLevel, kind)
 })
 
-test('entries need the highest level of any of them, and a new level needs itself', (t) => {
+test('a batch needs the highest level of its entries, and a level entry needs the level that it sets', (t) => {
   t.is(levelNeededBy([], platform), 1)
   t.is(levelNeededBy([run('activity', 'x'), run('register', '{}')], platform), 1)
   t.is(levelNeededBy([run('activity', 'x'), run('level', '{"level":2}')], platform), 2)
   t.is(levelNeededBy([run('level', '{"level":9}')], platform), 9)
-  // The kind itself is new, whatever its body says.
+  // The `level` kind itself needs level 2, even with a malformed body.
   for (const body of ['', '{"level":-1}', '{"level":"9"}', '7'])
     t.is(levelNeededBy([run('level', body)], platform), 2)
 })
 
-test('a tree speaks what its oldest servers speak, and names them', (t) => {
+test("a tree's feature level is that of its oldest servers, which it names", (t) => {
   const old = levelsOf('b', undefined)
   t.deepEqual(old, { log: 1, speaks: 1, by: ['b'] })
   const now = levelsOf('a', { log: 1, speaks: newestLevel })
@@ -45,7 +45,7 @@ test('a tree speaks what its oldest servers speak, and names them', (t) => {
   t.is(levelsTogether(1, many).by?.length, 8)
 })
 
-test('two trees are apart as long as one of them cannot read the log of the other', (t) => {
+test("two trees cannot merge while one of them cannot read the other's log", (t) => {
   const old = levelsOf('b', undefined)
   const raised = { log: 2, speaks: 2 }
   const waiting = { log: 1, speaks: 2 }

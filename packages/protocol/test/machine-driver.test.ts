@@ -8,7 +8,7 @@ import {
   type DriverHost,
 } from '@jwp/protocol'
 
-/** Time that passes when it is told to. */
+/** A clock that the test advances manually. */
 class HandSetClock implements AlarmClock {
   now = 1_000
   /** How many alarms were set. */
@@ -32,7 +32,7 @@ class HandSetClock implements AlarmClock {
     return [...this.#alarms].map(({ atMs }) => atMs)
   }
 
-  /** `earlyMs`: timers come too early by so much. */
+  /** `earlyMs` makes timers fire early by that much. */
   goTo(now: number, earlyMs = 0): void {
     this.now = now
     for (const alarm of [...this.#alarms]) {
@@ -62,7 +62,7 @@ function alarmOf(manner: AlarmManner) {
   return { clock, state, alarm, want }
 }
 
-test('lazy: one timer serves a deadline that moves on, and is due at the last', (t) => {
+test('lazy: a deadline that keeps moving later reuses its timer, and is due only at its final time', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   for (let deadlineMs = 1_010; deadlineMs < 1_100; deadlineMs++) want(deadlineMs)
   t.is(clock.set, 1)
@@ -73,7 +73,7 @@ test('lazy: one timer serves a deadline that moves on, and is due at the last', 
   t.deepEqual(state.dueAtMs, [1_099])
 })
 
-test('lazy: a timer whose ring would be for nothing is set again once half of the wait for it is over', (t) => {
+test('lazy: a timer that would fire too early is reset once half its wait has passed', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_200)
   clock.goTo(1_090)
@@ -86,7 +86,7 @@ test('lazy: a timer whose ring would be for nothing is set again once half of th
   t.deepEqual(state.dueAtMs, [1_310])
 })
 
-test('lazy: an earlier deadline gets its own timer, and the one before is taken back', (t) => {
+test('lazy: an earlier deadline replaces the timer', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(1_100)
   want(1_050)
@@ -95,7 +95,7 @@ test('lazy: an earlier deadline gets its own timer, and the one before is taken 
   t.deepEqual(state.dueAtMs, [1_050])
 })
 
-test('lazy: a timer that comes too early, or cannot wait so long, is set again', (t) => {
+test('lazy: a timer that fires before the deadline is set again', (t) => {
   const { clock, state, want } = alarmOf('lazy')
   want(2_000)
   clock.goTo(1_999, 1)
@@ -106,7 +106,7 @@ test('lazy: a timer that comes too early, or cannot wait so long, is set again',
 })
 
 for (const manner of ['lazy', 'exact', 'anew'] as const) {
-  test(`${manner}: no deadline, no alarm; what is over rings no more`, (t) => {
+  test(`${manner}: no timer is set without a deadline, and a stopped alarm does not fire`, (t) => {
     const { clock, state, alarm, want } = alarmOf(manner)
     want(Infinity)
     want(undefined)
@@ -124,7 +124,7 @@ for (const manner of ['lazy', 'exact', 'anew'] as const) {
   })
 }
 
-test('exact: each deadline has its alarm, whole milliseconds, and what is overdue is due once', (t) => {
+test('exact: each deadline gets a timer, rounded up to a millisecond, and overdue ones share one', (t) => {
   const { clock, want } = alarmOf('exact')
   want(1_010.2)
   want(1_010.7)
@@ -136,7 +136,7 @@ test('exact: each deadline has its alarm, whole milliseconds, and what is overdu
   t.deepEqual([clock.set, clock.pending], [3, [1_000]])
 })
 
-test('anew: each update sets it behind what else is at that moment', (t) => {
+test('anew: every update resets the timer, even for the same deadline', (t) => {
   const { clock, want } = alarmOf('anew')
   want(1_010)
   want(1_010)
@@ -173,7 +173,7 @@ function drivenBy(
   return { clock, heard, driver }
 }
 
-test('what comes in while effects are executed waits for them, and its effects for those before', (t) => {
+test('an input that arrives while effects are executed is handled after them', (t) => {
   const executed: string[] = []
   const { driver, heard } = drivenBy((self) => ({
     execute: (effects) => {
@@ -188,7 +188,7 @@ test('what comes in while effects are executed waits for them, and its effects f
   t.deepEqual(heard, ['a', 'b'])
 })
 
-test('without turns, each input may move the deadline, which is due when it has come', (t) => {
+test('without turns, the alarm is updated after each input', (t) => {
   const { clock, driver, heard } = drivenBy(() => ({}))
   driver.handle('wake')
   clock.goTo(1_009)
@@ -198,7 +198,7 @@ test('without turns, each input may move the deadline, which is due when it has 
   t.deepEqual(clock.pending, [])
 })
 
-test('a turn: its beginning first, its end once after all that is ready, and alarms only then', (t) => {
+test('a turn calls begins first, ends once after all pending inputs, and only then sets the alarm', (t) => {
   const soon: (() => void)[] = []
   const log: string[] = []
   const { clock, driver, heard } = drivenBy((self) => ({
@@ -233,7 +233,7 @@ test('a turn: its beginning first, its end once after all that is ready, and ala
   )
 })
 
-test('a machine that throws is driven no further where that is wished', (t) => {
+test('with a failed handler, a machine that throws gets no further inputs', (t) => {
   const failures: string[] = []
   const { clock, driver, heard } = drivenBy(() => ({
     failed: (error, input) => {
@@ -248,7 +248,7 @@ test('a machine that throws is driven no further where that is wished', (t) => {
   t.deepEqual(heard, ['wake', 'did wake', 'throw'])
 })
 
-test('else who brought the input hears of it, and the rest is handled', (t) => {
+test('without a failed handler, the error reaches the caller and later inputs are handled', (t) => {
   const { driver, heard } = drivenBy(() => ({}))
   t.throws(
     () => {
@@ -260,7 +260,7 @@ test('else who brought the input hears of it, and the rest is handled', (t) => {
   t.deepEqual(heard, ['throw', 'a', 'did a'])
 })
 
-test('one that is stopped in the middle executes nothing more', (t) => {
+test('a driver that is stopped during an effect handles no further inputs', (t) => {
   const executed: string[] = []
   const { driver } = drivenBy((self) => ({
     execute: (effects) => {

@@ -1,4 +1,7 @@
-/** Mixed runs against plain lists of entries: joined, cut, packed and unpacked, also from spoilt bytes. */
+/**
+ * Compares mixed runs with plain lists of entries when joined, sliced, packed and unpacked, including from corrupted
+ * bytes.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import {
   asEpoch,
@@ -100,7 +103,7 @@ test('pending runs are mixed only within a publisher', (t) => {
   )
 })
 
-test('a thousand messages of as many topics and publishers are one run after a link', (t) => {
+test('a thousand messages with distinct topics and publishers are unpacked as one run', (t) => {
   const body = new Uint8Array(100)
   const entries = Array.from({ length: 1_000 }, (_, k): LogEntry => {
     const publisher = asPublisherId(`device ${k}`)
@@ -134,7 +137,7 @@ test("a client's lines become few runs, and a long stretch of one topic stays un
   )
 })
 
-test('a spoilt batch is rejected whole and in words, or is read as an earlier release reads it', (t) => {
+test('a corrupted batch is rejected whole with a reason, or is read as an earlier release reads it', (t) => {
   const read = (bytes: Uint8Array, mixes: boolean): unknown => {
     try {
       const runs = runsIn<LogRun>(bytes, mixes) as readonly LogRun[] | undefined

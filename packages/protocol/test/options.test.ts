@@ -1,4 +1,4 @@
-/** Options as words of a command line. */
+/** Converting option values to command-line arguments. */
 import test from 'ava'
 import { argvOf, defineOptions, duration, port, text, toggle } from '@jwp/protocol/options'
 
@@ -10,7 +10,7 @@ const options = defineOptions({
   json: { flag: 'json', kind: toggle, help: 'In JSON' },
 })
 
-test('values are said with the flags of their options, in the words that the flags take', (t) => {
+test("each value is written with its option's flag, in a format that the flag accepts", (t) => {
   t.deepEqual(argvOf(options, { listenPort: 3781, idleMs: 90_000, name: '-x y' }), [
     '-lp=3781',
     '--idle=90s',
@@ -18,11 +18,11 @@ test('values are said with the flags of their options, in the words that the fla
   ])
 })
 
-test('a switch is said when it is on; off is said of one that can be', (t) => {
+test('a true boolean is written as its flag, and a false one only if it is negatable', (t) => {
   t.deepEqual(argvOf(options, { balance: true, json: true }), ['--balance', '--json'])
   t.deepEqual(argvOf(options, { balance: false, json: false }), ['--no-balance'])
 })
 
-test('what is not given is not said', (t) => {
+test('undefined values produce no arguments', (t) => {
   t.deepEqual(argvOf(options, { listenPort: undefined }), [])
 })

@@ -13,7 +13,7 @@ import fc from 'fast-check'
 const publishers = ['p', 'q'].map(asPublisherId)
 const [p, q] = publishers as [PublisherId, PublisherId]
 
-/** Each body tells which run brought it. */
+/** Builds a run whose bodies are filled with `mark`, to show which run an entry came from. */
 function runOf(publisher: PublisherId, firstN: number, count: number, mark = 0): EntryRun {
   const bodies = Array.from({ length: count }, (_, k) => new Uint8Array(k % 3).fill(mark))
   return EntryRun.ofBodies(publisher, 'activity', firstN, bodies)
@@ -22,7 +22,7 @@ function runOf(publisher: PublisherId, firstN: number, count: number, mark = 0):
 const spans = (runs: readonly EntryRun[]): string[] =>
   runs.map(({ publisher, firstN, lastN }) => `${publisher}${firstN}-${lastN}`)
 
-/** Entry by entry. */
+/** A reference implementation that stores single entries. */
 class PlainTable {
   readonly #entries = new Map<PublisherId, Map<number, PendingEntry>>(
     publishers.map((who) => [who, new Map()]),
@@ -66,7 +66,7 @@ const step = fc.oneof(
 const byPublisher = (entries: readonly PendingEntry[]): PendingEntry[] =>
   publishers.flatMap((who) => entries.filter(({ publisher }) => publisher === who))
 
-test('after anything added and taken the table agrees with a plain one', (t) => {
+test('after any sequence of add and take, the table matches the reference', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const table = new RunTable()
@@ -95,7 +95,7 @@ test('after anything added and taken the table agrees with a plain one', (t) => 
   )
 })
 
-test('what is asked of any number is what a plain table knows of it', (t) => {
+test('look-ups by entry number match the reference table', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 25 }), fc.integer({ min: 1, max: 8 }), (steps, most) => {
       const table = new RunTable()
@@ -130,7 +130,7 @@ test('what is asked of any number is what a plain table knows of it', (t) => {
   )
 })
 
-test('what lies over what is here fills the gaps only, and says which', (t) => {
+test('adding an overlapping run fills only the gaps, and returns them', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 3, 2, 1))
   table.add(runOf(p, 8, 2, 1))
@@ -153,7 +153,7 @@ test('a range takes a part of each run that it touches, and leaves the rest', (t
   t.deepEqual([...table.publishers()], [], 'nothing is kept of a publisher without entries')
 })
 
-test('from the middle of a run all that follow without a gap are counted, over several runs', (t) => {
+test('lastFrom follows consecutive numbers across runs, also from the middle of one', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 1, 3))
   table.add(runOf(p, 4, 3))
@@ -175,7 +175,7 @@ test('a table that was cleared holds nothing', (t) => {
   t.deepEqual(spans(table.add(runOf(p, 2, 1))), ['p2-2'])
 })
 
-test('as a queue: thousands of runs come at the end and go at the front', (t) => {
+test('the table works as a queue for thousands of runs', (t) => {
   const table = new RunTable()
   let taken = 0
   for (let n = 1; n <= 3_000; n++) {

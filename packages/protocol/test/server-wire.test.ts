@@ -1,4 +1,4 @@
-/** Messages between servers survive the wire as they are; whatever else comes is told in words and nothing more. */
+/** Messages between servers survive encoding and decoding, and any other input only causes a descriptive error. */
 import {
   asEpoch,
   asPublisherId,
@@ -22,7 +22,7 @@ import { mutated } from './support/mutate.js'
 import { received } from './support/received.js'
 import { anyMessage, messageOf, messageTypes } from './support/server-message-arbitraries.js'
 
-/** Entry by entry: where runs begin and end says nothing. */
+/** Expands runs into entries, since run boundaries do not matter for comparison. */
 function plain(message: ServerMessage | ForeignMessage): object {
   if (message.type === 'LOG') return { ...message, runs: entriesIn(message.runs) }
   if (message.type === 'UP') return { ...message, runs: pendingIn(message.runs) }
@@ -31,7 +31,7 @@ function plain(message: ServerMessage | ForeignMessage): object {
 }
 
 for (const type of messageTypes) {
-  test(`${type} comes out as it went in`, (t) => {
+  test(`${type} survives a round trip through the server protocol`, (t) => {
     fc.assert(
       fc.property(messageOf(type), (message) => {
         t.deepEqual(plain(fromWire(received(message))), plain(message))
@@ -41,7 +41,7 @@ for (const type of messageTypes) {
   })
 }
 
-test('a message with anything wrong in it is a MalformedMessage or still a message of that type', (t) => {
+test('a corrupted server message is either rejected or still well-formed', (t) => {
   const spoilt = anyMessage.chain((message) => mutated(received(message)))
   let refused = 0
   fc.assert(
@@ -55,7 +55,7 @@ test('a message with anything wrong in it is a MalformedMessage or still a messa
   t.true(refused > 1_000, 'most of what was spoilt is noticed')
 })
 
-/** Any other error is the test's. */
+/** Returns a MalformedMessage instead of throwing it. Any other error fails the test. */
 function read(raw: unknown): ServerMessage | ForeignMessage | MalformedMessage {
   try {
     return fromWire(raw)
@@ -77,12 +77,12 @@ for (const [what, raw] of [
   ['a type that every object has', { type: 'toString' }],
   ['a type that is a prototype', { type: '__proto__' }],
 ] as const) {
-  test(`${what} is no message`, (t) => {
+  test(`fromWire rejects ${what}`, (t) => {
     t.throws(() => fromWire(raw), { instanceOf: MalformedMessage, message: 'not a message between servers' })
   })
 }
 
-test('the fault is told with the message and the field', (t) => {
+test('a validation error names the message type and the field', (t) => {
   t.throws(() => fromWire({ type: 'EVERYWHERE', index: -1 }), {
     instanceOf: MalformedMessage,
     message: 'EVERYWHERE: index is not a whole number',
@@ -92,7 +92,7 @@ test('the fault is told with the message and the field', (t) => {
   })
 })
 
-/** As it stands in a message that is bytes. */
+/** A number's eight bytes, as in a packed message. */
 const number = (value: number): number[] => [...new Uint8Array(Float64Array.of(value).buffer)]
 
 for (const [what, raw, message] of [
@@ -114,11 +114,11 @@ for (const [what, raw, message] of [
   ['flags that no UP has', [1, 2, ...number(1)], 'UP: unknown flags'],
   ['an UP without a block', [1, 0, ...number(1)], 'UP: fewer bytes than declared'],
 ] as const)
-  test(`refused: ${what}`, (t) => {
+  test(`a packed message is rejected for ${what}`, (t) => {
     t.throws(() => fromWire(Uint8Array.from(raw)), { instanceOf: MalformedMessage, message })
   })
 
-test('what is said many times a second is bytes in a fixed layout', (t) => {
+test('frequent messages have a fixed binary layout', (t) => {
   const bytes = (message: ServerMessage): number[] => [...(received(message) as Uint8Array)]
   t.deepEqual(bytes({ type: 'ACK', index: 7 }), [3, ...number(7)])
   t.deepEqual(bytes({ type: 'HELD', batch: 2 ** 40 }), [4, ...number(2 ** 40)])
@@ -142,14 +142,14 @@ test('what is said many times a second is bytes in a fixed layout', (t) => {
   ])
 })
 
-test('fields that no message has are dropped', (t) => {
+test('unknown fields are dropped', (t) => {
   t.deepEqual(fromWire({ type: 'ROLL_CALL', number: 3, secret: 'x', __proto__: { more: 1 } }), {
     type: 'ROLL_CALL',
     number: 3,
   })
 })
 
-test('long texts, lists and batches are refused by their length', (t) => {
+test('over-long strings, lists and batches are rejected', (t) => {
   const address = { name: 'a', host: 'b', port: 1, secret: 's' }
   const tooLong = (raw: unknown) => t.throws(() => fromWire(raw), { instanceOf: MalformedMessage }).message
   t.regex(
@@ -199,7 +199,7 @@ for (const [table, rows] of [
   ['retained', { retained: many(retainedRow) }],
 ] as const) {
   for (const type of ['SNAPSHOT', 'SNAPSHOT_PART']) {
-    test(`a ${type} has no more ${Object.keys(rows)[0]!} (${table}) than a part may have`, (t) => {
+    test(`a ${type} with too many rows in ${Object.keys(rows)[0]!} (${table}) is rejected`, (t) => {
       const head = { type, index: 0, lineage: [], lastTimestamp: 0, parts: 0, part: 0, ...noRows }
       t.notThrows(() => fromWire(head))
       t.throws(() => fromWire({ ...head, ...rows }), {
@@ -210,7 +210,7 @@ for (const [table, rows] of [
   }
 }
 
-test('a row of a snapshot that is wrong is told by its field', (t) => {
+test('the error for an invalid snapshot row names its field', (t) => {
   const head = { type: 'SNAPSHOT_PART', index: 0, part: 0, ...noRows }
   const wrong = (fields: object, message: string): unknown =>
     t.throws(() => fromWire({ ...head, ...fields }), { message: `SNAPSHOT_PART: ${message}` })
@@ -221,7 +221,7 @@ test('a row of a snapshot that is wrong is told by its field', (t) => {
   wrong({ presence: undefined }, 'presence is not a record')
 })
 
-test('the length of a part is that of all its rows', (t) => {
+test("the size of a snapshot part is the sum of its rows' sizes", (t) => {
   const part = fromWire({
     type: 'SNAPSHOT_PART',
     index: 0,

@@ -10,7 +10,7 @@ const filterLevels = fc
   .filter(([levels, isOpen]) => levels.length > 0 || isOpen)
   .map(([levels, isOpen]) => (isOpen ? [...levels, '#'] : levels))
 
-/** The standard's words, level by level. */
+/** A reference implementation of the MQTT standard's matching rules. */
 function matches([chosen, ...others]: readonly string[], [level, ...rest]: readonly string[]): boolean {
   if (chosen === '#') return true
   if (chosen === undefined || level === undefined) return chosen === level
@@ -40,13 +40,13 @@ test('a filter without wildcards matches the topic of this name alone', (t) => {
 })
 
 for (const topic of ['a', '/', 'team/red', 'a//b', 'größe/部屋', 'x'.repeat(512), 'a b', '🌲'.repeat(128)])
-  test(`a topic: ${topic.slice(0, 20)}`, (t) => {
+  test(`a valid topic: ${topic.slice(0, 20)}`, (t) => {
     t.is(whyNoTopic(topic), undefined)
     t.is(whyNoFilter(topic), undefined, 'and a filter')
   })
 
 for (const filter of ['#', '+', 'a/#', '+/+', 'a/+/b', '/#'])
-  test(`a filter, and no topic: ${filter}`, (t) => {
+  test(`valid as a filter but not as a topic: ${filter}`, (t) => {
     t.is(whyNoFilter(filter), undefined)
     t.is(whyNoTopic(filter), 'a topic must not contain + or #')
   })
@@ -72,6 +72,6 @@ for (const [value, why] of neither)
   })
 
 for (const filter of ['a+', 'a/b#', '#/a', 'a/#/b', '++', '+#'])
-  test(`no filter: ${filter}`, (t) => {
+  test(`an invalid filter: ${filter}`, (t) => {
     t.true(whyNoFilter(filter)?.startsWith('in a filter'))
   })

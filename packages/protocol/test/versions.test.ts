@@ -1,4 +1,4 @@
-/** What is spoken between two sides, and what each is told when there is nothing. */
+/** Protocol version negotiation, and the errors when there is no common version. */
 import { readFileSync } from 'node:fs'
 import {
   clockMessageFromWire,
@@ -17,7 +17,7 @@ import {
 } from '@jwp/protocol'
 import test from 'ava'
 
-test('the highest version in common is spoken; without one, none', (t) => {
+test('peers agree on the highest protocol version in common, if there is one', (t) => {
   const cases: readonly (readonly [VersionRange, VersionRange, number | undefined])[] = [
     [[1, 1], [1, 1], 1],
     [[1, 3], [2, 5], 3],
@@ -34,14 +34,14 @@ test('the highest version in common is spoken; without one, none', (t) => {
   t.is(clockVersionSpoken({ versions: [1, 1] }), 1)
 })
 
-test('what is no range is none', (t) => {
+test('an invalid version range is parsed as undefined', (t) => {
   for (const value of [undefined, null, 'one', -1, 1.5, [], [1], [2, 1], [1, 2, 3], [1, '2'], {}])
     t.is(versionRangeFrom(value), undefined)
   t.deepEqual(versionRangeFrom(3), [3, 3])
   t.deepEqual(versionRangeFrom([1, 3]), [1, 3])
 })
 
-test('of a first message in another version, only versions and secret are believed', (t) => {
+test('only the versions and the secret are read from a first message in an unsupported version', (t) => {
   for (const type of ['AUTHENTICATE', 'PROBE', 'OFFER', 'STATUS']) {
     t.deepEqual(fromWire({ type, secret: 's', lineage: 'as it will be in version 9', versions: [8, 9] }), {
       type: 'FOREIGN',
@@ -57,7 +57,7 @@ test('of a first message in another version, only versions and secret are believ
   }
 })
 
-test('a refusal for its version says which versions the other side speaks; any other is words', (t) => {
+test('AUTHENTICATION_FAIL with versions is read as a version mismatch, and otherwise as a plain refusal', (t) => {
   const info = 'no protocol version in common'
   t.deepEqual(fromWire({ type: 'AUTHENTICATION_FAIL', info, versions: [8, 9] }), {
     type: 'FOREIGN',
@@ -69,13 +69,13 @@ test('a refusal for its version says which versions the other side speaks; any o
   })
 })
 
-test('first messages carry the versions, their answers the one that is spoken, and nothing else carries any', (t) => {
+test('only first messages carry the supported versions, and only their answers the agreed one', (t) => {
   t.like(toWire({ type: 'STATUS', secret: 's' }), { versions: serverProtocolVersions })
   t.like(toWire({ type: 'REFUSE', why: 'busy' }, 1), { version: 1 })
   t.deepEqual(toWire({ type: 'LOST' }), { type: 'LOST' })
 })
 
-test('between server and clock as well, in words that name both sides', (t) => {
+test('a version mismatch between server and clock gives an error that names both sides', (t) => {
   const question = { type: 'TIME', nonce: 1, count: 1, atLeast: 0 } as const
   t.throws(() => clockMessageFromWire(question), {
     instanceOf: ForeignVersion,
@@ -92,7 +92,7 @@ test('between server and clock as well, in words that name both sides', (t) => {
   t.deepEqual(clockMessageFromWire(refusal), refusal)
 })
 
-test('the version that is told is that of the packages', (t) => {
+test("softwareVersion matches the packages' versions", (t) => {
   const folder = new URL('../../../', import.meta.url)
   for (const name of ['protocol', 'server', 'clock-server', 'client', 'cli', 'transport', 'simulator']) {
     const { version } = JSON.parse(readFileSync(new URL(`${name}/package.json`, folder), 'utf8')) as {

@@ -1,9 +1,9 @@
-/** Others' text on a terminal. */
+/** Making untrusted text safe for a terminal. */
 import { visibleJson, visibleText } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
 
-test('what steers a terminal or cannot be seen is shown as an escape', (t) => {
+test('control and invisible characters are escaped', (t) => {
   for (const code of [
     0, 0x07, 0x1b, 0x7f, 0x85, 0x9b, 0xad, 0x61c, 0x180e, 0x200b, 0x200d, 0x200e, 0x2028, 0x2029, 0x202e,
   ])
@@ -13,12 +13,12 @@ test('what steers a terminal or cannot be seen is shown as an escape', (t) => {
   t.is(visibleText('a\u{e0041}b'), String.raw`a\u{e0041}b`)
 })
 
-test('words of all languages and pictures stay', (t) => {
+test('text in any language, and emoji, are left unchanged', (t) => {
   for (const text of ['grüße', 'שלום', 'नमस्ते', '日本語', '👨‍👩‍👧', '❤️', '👍🏽', 'a\\b'])
     t.is(visibleText(text), text)
 })
 
-test('JSON keeps its value', (t) => {
+test('escaping hidden characters does not change a JSON value', (t) => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const json = visibleJson(JSON.stringify({ text }))

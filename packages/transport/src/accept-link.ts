@@ -1,11 +1,11 @@
-/** A link over a socket that came in and opens with `IPC`. */
+/** Accepts a link on an incoming socket whose first bytes are `IPC`. */
 import type { Socket } from 'node:net'
 import { fateOf } from '@jwp/lines'
 import type { Link, LinkLimits } from './link.js'
 import { AcceptedPeer } from './net-ipc-peer.js'
 import { NetLink } from './net-link.js'
 
-/** `onLink` is called when the handshake is done. A socket that does not come to that is destroyed without a word. */
+/** Calls `onLink` after the handshake. A socket that fails the handshake is destroyed without a response. */
 export function acceptLink(
   socket: Socket,
   limits: LinkLimits,

@@ -1,13 +1,13 @@
-/** Which addresses count as one where limits are counted by address. */
+/** Groups IP addresses for per-address limits. */
 import ipaddr from 'ipaddr.js'
 
 /**
- * An IPv4 address is one, and so are all IPv6 addresses of one network of 64 bits: a host that has one has them all.
+ * Each IPv4 address is its own group. IPv6 addresses are grouped by /64 network, since one host controls a whole /64.
  */
 export function addressGroup(host: string): string {
   const text = host.toLowerCase().replace(/%.*$/, '')
   if (!ipaddr.IPv6.isValid(text)) return text
-  // An IPv4 address that a socket for both families shows.
+  // Unwrap an IPv4-mapped address, as a dual-stack socket reports it.
   const address = ipaddr.process(text)
   if (address instanceof ipaddr.IPv4) return address.toString()
   const network = address.parts.slice(0, 4).map((part) => part.toString(16))

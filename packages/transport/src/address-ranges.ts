@@ -1,4 +1,4 @@
-/** Addresses that an operator has named: single ones, and networks such as `10.0.0.0/8`. */
+/** A configured set of IP addresses and CIDR ranges, such as `10.0.0.0/8`. */
 import ipaddr from 'ipaddr.js'
 
 type Address = ipaddr.IPv4 | ipaddr.IPv6
@@ -6,12 +6,12 @@ type Address = ipaddr.IPv4 | ipaddr.IPv6
 export class AddressRanges {
   readonly #ranges: readonly (readonly [Address, number])[]
 
-  /** @throws Error that says what is no address */
+  /** @throws Error that names the invalid entry */
   constructor(texts: readonly string[]) {
     this.#ranges = texts.map(rangeFrom)
   }
 
-  /** @param host as a socket shows it */
+  /** @param host a socket's remote address */
   has(host: string): boolean {
     if (this.#ranges.length === 0) return false
     const address = addressFrom(host.replace(/%.*$/, ''))
@@ -22,11 +22,11 @@ export class AddressRanges {
   }
 }
 
-/** The two have the same kind, which the types of the library cannot tell. */
+/** The caller ensures that both have the same address family, which the library's types cannot express. */
 const matches = (address: Address, range: readonly [Address, number]): boolean =>
   (address as ipaddr.IPv4).match(range as [ipaddr.IPv4, number])
 
-/** An IPv4 address that is written as IPv6 is what it is. */
+/** Parses an IP address. An IPv4-mapped IPv6 address becomes IPv4. */
 const addressFrom = (text: string): Address | undefined =>
   ipaddr.IPv4.isValidFourPartDecimal(text) || ipaddr.IPv6.isValid(text) ? ipaddr.process(text) : undefined
 

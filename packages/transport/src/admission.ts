@@ -1,6 +1,6 @@
 /**
- * Which connections are accepted: so many in all and from one address, and so many new ones a second. Pure: the time
- * is passed in. An address that has nothing open and has been quiet is forgotten.
+ * Admission control: limits on connections in total and per address, and on new connections per second. It is pure: the
+ * time is passed in. Idle addresses without connections are forgotten.
  */
 import { defaultConnectionsPerAddress, newConnectionsPerSecond } from '@jwp/protocol/options'
 import type { UnauthenticatedLimit } from './open-files.js'
@@ -9,26 +9,25 @@ import type { AddressRanges } from './address-ranges.js'
 
 export interface AdmissionLimits {
   /**
-   * Connections from one address (an IPv6 network of 64 bits counts as one). Raise: one address can take up more memory and
-   * files. Lower: many people behind one address get no place.
+   * The most connections from one address or IPv6 /64. A higher value lets one address use more memory and files; a
+   * lower one locks out users who share an address.
    */
   readonly connectionsPerAddress: number
   /**
-   * New connections a second from one address, once it has had its burst. Further ones are read later. Raise: a
-   * client that reconnects in a tight loop costs more. Lower: rooms behind one address come back more slowly after a
-   * failure.
+   * New connections per second from one address, after its burst. Further ones are delayed. A higher value makes tight
+   * reconnect loops costlier; a lower one slows the recovery of many clients behind one address.
    */
   readonly newPerSecondPerAddress: number
-  /** New connections that one address may open at once. Raise, lower: as above. */
+  /** New connections that one address may open at once. The trade-off is that of `newPerSecondPerAddress`. */
   readonly burstPerAddress: number
-  /** Clients in all that speak lines; links between servers and HTTP are not kept out by them. Undefined: no limit. */
+  /** The most client connections in total, or undefined for no limit. Server links and HTTP do not count. */
   readonly clients: number | undefined
   /**
-   * Connections of all kinds in all, except authenticated links. Near this limit one address has no more than four
-   * times what is free. Undefined: no limit.
+   * The limit on all connections except authenticated links, if any. One address may hold at most four times the number
+   * of free slots.
    */
   readonly unauthenticated?: UnauthenticatedLimit | undefined
-  /** Not limited by address: many users are behind each of these. Undefined: none is. */
+  /** Addresses that are exempt from per-address limits, because many users share each. */
   readonly trusted?: Pick<AddressRanges, 'has'> | undefined
 }
 
@@ -39,37 +38,35 @@ export const defaultAdmissionLimits: AdmissionLimits = {
   clients: undefined,
 }
 
-/** Addresses without a connection that are remembered while they rest. Beyond, the one that left first is forgotten. */
+/** The most addresses without connections whose rate limit is remembered. The oldest is evicted first. */
 const maxQuiet = 50_000
-/** The longest wait of a connection for its turn, in milliseconds. */
+/** The longest that the rate limit delays a connection before refusing it instead. */
 const longestWaitMs = 5_000
 
 export type Verdict =
-  /** It may speak after so long, in milliseconds; 0: at once. */
+  /** Admitted. The connection is read after `waitMs`. */
   | { readonly ok: true; readonly waitMs: number }
   | {
       readonly ok: false
       readonly info: string
-      /** The pool that is full, for the log. */
+      /** Describes the exhausted limit, for the log. */
       readonly pool: string
-      /** Links and HTTP may come in all the same: something is kept for them. */
+      /** The connection may still be admitted from the reserve if it turns out to be a link or HTTP. */
       readonly mayBeLink?: true
     }
 
 interface Visitor {
   open: number
-  /** New connections that it may open now; below 0: those that wait. */
+  /** The token bucket for new connections. It is negative while connections are delayed. */
   tokens: number
   atMs: number
 }
 
 export class Admission {
   #limits: AdmissionLimits
-  /** Those with something open. */
+  /** Addresses with open connections. */
   readonly #visitors = new Map<string, Visitor>()
-  /**
-   * Addresses that have closed everything, and do not have their whole burst again; the one that left last is last.
-   */
+  /** Addresses without connections whose token bucket is still refilling, oldest first. */
   readonly #quiet = new Map<string, Visitor>()
   #clients = 0
   #unauthenticated = 0
@@ -78,7 +75,7 @@ export class Admission {
     this.#limits = limits
   }
 
-  /** Who has come already stays, whatever the limits are now. */
+  /** Changes the limits. Existing connections are not affected. */
   limit(limits: Partial<AdmissionLimits>): void {
     this.#limits = { ...this.#limits, ...limits }
   }
@@ -96,7 +93,7 @@ export class Admission {
     return this.#limits.trusted?.has(host) === true
   }
 
-  /** A connection has come. Admitted or not, it counts until `closed`. */
+  /** Decides on a new connection. Admitted or not, it counts until `closed` is called. */
   opened(host: string, nowMs: number): Verdict {
     const { connectionsPerAddress, newPerSecondPerAddress, burstPerAddress } = this.#limits
     this.#unauthenticated++
@@ -130,15 +127,12 @@ export class Admission {
     return { ok: true, waitMs }
   }
 
-  /**
-   * One of the connections is a link that has shown that it is of the network: it is no longer counted as
-   * unauthenticated.
-   */
+  /** Records that a link has authenticated, so it no longer counts as unauthenticated. */
   proved(): void {
     this.#unauthenticated--
   }
 
-  /** @param wasProved `proved` was called for it */
+  /** @param wasProved whether `proved` was called for this connection */
   closed(host: string, nowMs: number, wasProved = false): void {
     if (!wasProved) this.#unauthenticated--
     if (this.isTrusted(host)) return
@@ -169,7 +163,7 @@ export class Admission {
     this.#clients--
   }
 
-  /** @param open connections from its address; the newcomer counts already */
+  /** @param open the number of connections from the new connection's address, including it */
   #whyTooFull(open: number): { info: string; pool: string } | undefined {
     const { unauthenticated } = this.#limits
     if (unauthenticated === undefined) return undefined
@@ -198,13 +192,16 @@ export class Admission {
     return visitor
   }
 
-  /** It has its whole burst again: an unknown address would be treated the same. */
+  /** Whether the address's token bucket is full again, so that forgetting it changes nothing. */
   #isRested({ tokens, atMs }: Visitor, nowMs: number): boolean {
     const { newPerSecondPerAddress, burstPerAddress } = this.#limits
     return tokens + ((nowMs - atMs) * newPerSecondPerAddress) / 1_000 >= burstPerAddress
   }
 
-  /** One that is not rested hides those behind it, for as long as a whole burst takes to come back at most. */
+  /**
+   * Evicts addresses, oldest first, and stops at one that is still refilling. That delays the others by at most one
+   * refill time.
+   */
   #forgetRested(nowMs: number): void {
     for (const [group, visitor] of this.#quiet) {
       if (this.#quiet.size <= maxQuiet && !this.#isRested(visitor, nowMs)) return

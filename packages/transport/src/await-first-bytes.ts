@@ -1,18 +1,18 @@
-/** Looks at how a connection begins, and puts back what it has read. */
+/** Peeks at a connection's first bytes to detect its protocol. */
 import type { Socket } from 'node:net'
 import { hasSeenEnd } from '@jwp/lines'
 import type { Dialect } from './first-bytes.js'
 
 /**
- * Calls `onTold` once, as soon as `tell` knows. A connection that ends before that was a short line, if it said anything;
- * else it is destroyed.
+ * Calls back once, as soon as the first bytes identify the protocol. A connection that ends before then counts as
+ * `lines` if it sent anything, and is destroyed otherwise.
  */
 export function awaitFirstBytes<Told extends string>(
   socket: Socket,
   tell: (first: Buffer) => Told | Dialect | undefined,
   onTold: (told: Told | Dialect) => void,
 ): void {
-  // Kept here until they tell: put back too early, they would only wake this listener again and again.
+  // Buffer the bytes here until they are conclusive. Unshifting them earlier would retrigger this listener endlessly.
   let first: Buffer = Buffer.alloc(0)
   const look = (): void => {
     const chunk = socket.read() as Buffer | null

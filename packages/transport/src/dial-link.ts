@@ -17,8 +17,8 @@ import { DialledPeer } from './net-ipc-peer.js'
 import { defaultLinkLimits, NetLink } from './net-link.js'
 
 /**
- * Dials once. Exactly one of the outcomes is called, and not before this function has returned.
- * What listens there but does not speak net-ipc is `unreachable`, with words that say so.
+ * Dials once. Exactly one of the outcomes is called, asynchronously. A peer that does not speak net-ipc is reported as
+ * `unreachable`, with an explanation.
  */
 export function dialLink(
   target: DialTarget,
@@ -41,7 +41,7 @@ class LinkAttempt {
   readonly #limits: LinkLimits
   readonly #opening: { cancel(): void }
   readonly #timer: NodeJS.Timeout
-  /** Once it is open. */
+  /** Set once the socket has opened. */
   #socket: Socket | undefined
   #askedMs = 0
   #link: NetLink | undefined
@@ -114,7 +114,7 @@ class LinkAttempt {
     this.#socket?.destroy()
   }
 
-  /** It took the connection and did not come to an agreement. */
+  /** The error message for a peer that accepted the connection but did not complete the handshake. */
   #noHandshakeInfo(socket: Socket, error: Error | undefined): string {
     const place = `${this.#target.host}:${this.#target.port}`
     if (hasSeenEnd(socket) || (error as NodeJS.ErrnoException | undefined)?.code !== undefined)
@@ -123,7 +123,7 @@ class LinkAttempt {
     return `${place} does not speak net-ipc`
   }
 
-  /** True once. */
+  /** Marks the attempt as finished. Returns false if it already was. */
   #settle(): boolean {
     if (this.#isSettled) return false
     this.#isSettled = true

@@ -1,6 +1,6 @@
 /**
- * Waiting for a condition, as tests and measurements do: only the patience has a limit, which grows with the load of the
- * machine, and what never came is named.
+ * Polling helpers for tests and benchmarks. The timeout grows with the machine's load, and its error names the awaited
+ * condition.
  */
 import { waitUntil } from './wait-until.js'
 
@@ -8,7 +8,7 @@ const usualLimitMs = 30_000
 
 /**
  * Resolves with the first value that is neither undefined nor false.
- * @throws Error naming what never came; a function names it when the patience is at its end.
+ * @throws Error on timeout, with `what` as its description. If `what` is a function, it is called at that point
  */
 export async function eventually<Value>(
   what: string | (() => string),
@@ -26,7 +26,7 @@ export async function eventually<Value>(
   return value as Value
 }
 
-/** As `eventually`, for what its condition says well enough. */
+/** Like `eventually`, for a boolean condition whose source code is the default description. */
 export async function until(condition: () => boolean, what = String(condition)): Promise<void> {
   await eventually(what, condition, usualLimitMs, 1)
 }

@@ -1,7 +1,7 @@
 /**
- * The protocol of a new connection, recognized by its first bytes: net-ipc opens with `IPC`, HTTP with a whole method
- * and a space, everything else is a client with JSON lines. A first byte that no line of text begins with is the high
- * byte of a length: the client writes with `writeUTF`, unless it is MQTT's CONNECT.
+ * Detects a new connection's protocol from its first bytes. net-ipc starts with `IPC`, and HTTP with a method and a
+ * space. A control byte is the high byte of a `writeUTF` length, unless it starts MQTT's CONNECT. Anything else is JSON
+ * lines.
  */
 export type Dialect = 'net-ipc' | 'http' | 'lines' | 'write-utf' | 'mqtt'
 
@@ -11,10 +11,10 @@ const magic = [
     (method) => `${method} `,
   ),
 ]
-/** Enough for the longest of them. */
+/** The length of the longest protocol prefix. */
 export const firstBytesNeeded = Math.max(...magic.map((word) => word.length))
 
-/** Undefined: these few bytes do not tell yet. */
+/** Returns undefined if more bytes are needed. */
 export function dialectOf(first: Uint8Array): Dialect | undefined {
   const head = first[0]
   if (head === undefined) return undefined
@@ -33,18 +33,19 @@ export function dialectOf(first: Uint8Array): Dialect | undefined {
   return 'lines'
 }
 
-/** How every TLS connection begins; undefined: too few bytes to tell. A `writeUTF` message of 5,632 bytes or more does, too. */
+/**
+ * Whether the bytes start like a TLS handshake; undefined if more are needed. A `writeUTF` message of 5,635 bytes
+ * starts the same way.
+ */
 export function isTls(first: Uint8Array): boolean | undefined {
   if (first[0] !== 0x16) return first.length === 0 ? undefined : false
   return first.length < 2 ? undefined : first[1] === 0x03
 }
 
-/**
- * More than any record may hold, in bytes: a peer that announces more gets an error of TLS, and is not waited for.
- */
+/** The largest valid TLS record. If a peer announces more, the TLS layer rejects it without waiting for the rest. */
 const mostInTlsRecord = 16_384 + 2_048
 
-/** Of what begins like TLS: all of its first record has come, which mostly is all that the other end says first. */
+/** Whether the first TLS record, normally the whole ClientHello, has arrived. */
 export function isWholeTlsRecord(first: Uint8Array): boolean {
   if (first.length < 5) return false
   const bytes = first[3]! * 256 + first[4]!
@@ -52,8 +53,8 @@ export function isWholeTlsRecord(first: Uint8Array): boolean {
 }
 
 /**
- * The same where TLS is not spoken: the third byte is a version, and never the first character of a client's message.
- * Only for connections whose dialect is known already.
+ * Distinguishes TLS from `writeUTF` on a plain port: in TLS the third byte is a version, which no client message starts
+ * with. Only for connections whose dialect is already known.
  */
 export function isTlsForSure(first: Uint8Array): boolean {
   return isTls(first) === true && first.length > 2 && first[2]! <= 0x04

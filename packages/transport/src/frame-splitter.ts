@@ -1,20 +1,21 @@
 /**
- * Finds frames in what a socket reads. A frame that comes in one piece is a view into it. One that comes in several is put together
- * in a buffer of its own as they come, so each byte is copied once.
+ * Splits a socket's input into frames. A frame within one chunk is returned as a view. One that spans chunks is
+ * assembled in its own buffer as they arrive.
  */
 import { longestTagBytes } from './frame.js'
 
 /**
- * A buffer is at most so many times as long as what has come of its frame: whoever announces much and sends little takes up no more.
+ * A frame's buffer is at most this multiple of the bytes received, so announcing a large frame does not reserve much
+ * memory.
  */
 const longestLead = 8
 
 export class FrameSplitter {
-  /** Longest frame taken in, in bytes. */
+  /** The maximum length of an incoming frame, in bytes. */
   maxFrameBytes: number
-  /** What has come of a length that is not whole yet: a few bytes. */
+  /** The bytes of an incomplete length prefix. */
   #tag: Buffer | undefined
-  /** The frame that is not whole yet, as far as it has come. */
+  /** The buffer of the incomplete frame. */
   #frame: Uint8Array | undefined
   #filledBytes = 0
   #frameBytes = 0
@@ -24,12 +25,12 @@ export class FrameSplitter {
     this.maxFrameBytes = maxFrameBytes
   }
 
-  /** Why nothing more is read here: what came is no frame, or one that is too long. */
+  /** The error that stopped parsing: an invalid or over-long frame. */
   get flaw(): string | undefined {
     return this.#flaw
   }
 
-  /** @returns the contents of the frames that are whole now */
+  /** @returns the payloads of the frames that this chunk completes */
   push(chunk: Buffer): readonly Uint8Array[] {
     const frames: Uint8Array[] = []
     if (this.#flaw !== undefined) return frames
@@ -49,7 +50,7 @@ export class FrameSplitter {
       let length = 0
       let from = at
       let byte = 0
-      // Seven bits in each byte, the highest first; the last one is marked.
+      // The length has seven bits per byte, most significant first. The last byte has its top bit set.
       while (byte < 0x80 && from < bytes.length && from < at + longestTagBytes) {
         byte = bytes[from++]!
         length = length * 128 + (byte & 0x7f)
@@ -72,7 +73,7 @@ export class FrameSplitter {
     return frames
   }
 
-  /** The frame that is not whole yet goes on with these bytes. */
+  /** Appends these bytes to the incomplete frame. */
   #fill(bytes: Buffer, from: number, to: number): Uint8Array {
     const filledBytes = this.#filledBytes + to - from
     let frame = this.#frame

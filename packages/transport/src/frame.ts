@@ -1,33 +1,30 @@
 /**
- * Frames of net-ipc, written and read by ourselves once its handshake is done: a length, and MessagePack of `{ t: 1, d: messages }`.
- * What is bytes already (a `PackedMessage`) is put into the frame as it is, and comes out as a view into it.
+ * Encodes and decodes net-ipc frames after the handshake, without the library: a length, then `{ t: 1, d: messages }`
+ * in MessagePack. A `PackedMessage` is embedded unchanged, and is decoded as a view into the frame.
  */
 import { PackedMessage } from '@jwp/protocol'
 import { pack, unpack } from 'msgpackr'
 import { checkMessagePack, MalformedFrame, valueEnd } from './message-pack-guard.js'
 
-/** net-ipc's numbers for a message and for the word that no more will come. */
+/** net-ipc's packet type numbers. */
 export const packets = { handshake: 0, message: 1, end: 6 }
 
-/** A length takes at most this many bytes; more without an end is no length. */
+/** The longest valid length prefix. */
 export const longestTagBytes = 8
 
-/** A map of two: `t`, which is 1, and `d`. */
+/** The MessagePack encoding of `{ t: 1, d:`. */
 const opening = Uint8Array.of(0x82, 0xa1, 0x74, packets.message, 0xa1, 0x64)
 const listHeadBytes = 5
 const bytesHeadBytes = 5
 const [bytes8, bytes16, bytes32] = [0xc4, 0xc5, 0xc6]
 const [list16, list32] = [0xdc, 0xdd]
-/**
- * Parts of messages that are as long as this leave as they are, in buffers of their own. To copy shorter ones costs less than another
- * buffer.
- */
+/** Message parts of at least this size are written as separate buffers. Shorter ones are cheaper to copy. */
 const ownBufferBytes = 8_192
 
-/** @returns what is to be written, one after the other */
+/** @returns the buffers to write, in order */
 export function packFrame(messages: readonly unknown[]): readonly Uint8Array[] {
   let length = opening.length + listHeadBytes
-  /** Of what leaves in buffers of its own. */
+  /** The total size of the parts that are written as separate buffers. */
   let ownBytes = 0
   const packed: (PackedMessage | Uint8Array)[] = []
   for (const message of messages) {
@@ -84,7 +81,7 @@ export function packFrame(messages: readonly unknown[]): readonly Uint8Array[] {
   return buffers
 }
 
-/** A token of MessagePack with 32 bits of length. @returns where it ends */
+/** Writes a MessagePack type byte and a 32-bit length. @returns the end offset */
 function writeHead(bytes: Uint8Array, at: number, token: number, length: number): number {
   bytes[at] = token
   bytes[at + 1] = length >>> 24
@@ -95,7 +92,7 @@ function writeHead(bytes: Uint8Array, at: number, token: number, length: number)
 }
 
 /**
- * The messages in what is between the lengths of two frames. Undefined: it says only that no more will come.
+ * Decodes the messages in a frame's payload. Returns undefined for net-ipc's end packet.
  * @throws MalformedFrame
  */
 export function unpackFrame(bytes: Uint8Array): unknown[] | undefined {
@@ -104,7 +101,7 @@ export function unpackFrame(bytes: Uint8Array): unknown[] | undefined {
   let left = listLength(bytes, at)
   if (left === undefined) return unpackOther(bytes)
   at += bytes[at] === list32 ? 5 : bytes[at] === list16 ? 3 : 1
-  // Each has at least one byte.
+  // Each message takes at least one byte.
   if (left > bytes.length - at) throw new MalformedFrame('a frame shorter than its declared length')
   const messages: unknown[] = []
   for (; left > 0; left--) {
@@ -121,7 +118,7 @@ export function unpackFrame(bytes: Uint8Array): unknown[] | undefined {
   return messages
 }
 
-/** As net-ipc writes it: its own packer has other words for the same. */
+/** The slow path, for frames from net-ipc's own packer, which encodes the same structure differently. */
 function unpackOther(bytes: Uint8Array): unknown[] | undefined {
   checkMessagePack(bytes)
   const packet = unpackValue(bytes) as { readonly t?: unknown; readonly d?: unknown } | null
@@ -131,7 +128,7 @@ function unpackOther(bytes: Uint8Array): unknown[] | undefined {
   return packet.d as unknown[]
 }
 
-/** A value that the guard has passed may still be none to the unpacker: a map with a list for a key, say. */
+/** The unpacker may still reject a value that passed the guard, such as a map with an array as a key. */
 function unpackValue(bytes: Uint8Array): unknown {
   try {
     return unpack(bytes)

@@ -1,21 +1,19 @@
-/**
- * Ports that no process on this machine listens on, and that the system gives to no connection that is dialled
- * meanwhile.
- */
+/** Finds free ports outside the ephemeral range, so that no outgoing connection takes one before it is used. */
 import { createSocket } from 'node:dgram'
 import getPort from 'get-port'
 
-/** Below the ports that Linux, macOS and Windows take for outgoing connections, above those that services have. */
+/** The range lies above well-known services and below the ephemeral ports of Linux, macOS and Windows. */
 const lowest = 15_000
 const count = 17_000
-/** So many that are taken one after another: then the system may choose. */
+/** After this many occupied ports in a row, `freePort` lets the system choose. */
 const maxAttempts = 50
 /** Long enough for a process to start, and to be killed and restarted on its port. */
 const reservedMs = 600_000
 
 /**
- * Each is reserved: for ten minutes, or until this process ends, no JWP process on this machine is given it again.
- * @param host the address that they must be free at; all addresses, unless said.
+ * Finds free ports, and reserves them against other JWP processes on this machine for ten minutes or until this process
+ * ends.
+ * @param host the address on which they must be free (default: all)
  */
 export async function freePorts(wanted: number, host?: string): Promise<number[]> {
   const ports: number[] = []
@@ -24,7 +22,7 @@ export async function freePorts(wanted: number, host?: string): Promise<number[]
 }
 
 export async function freePort(host?: string): Promise<number> {
-  // Left to itself, get-port takes one that a connection may have by the time it is listened on.
+  // By default get-port picks an ephemeral port, which an outgoing connection may take before it is listened on.
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
     const port = anyPort(count)
     if (await take(port, host)) return port
@@ -32,7 +30,7 @@ export async function freePort(host?: string): Promise<number> {
   return getPort(host === undefined ? {} : { host })
 }
 
-/** The first of so many ports in a row. */
+/** Finds `wanted` consecutive free ports, and returns the first. */
 export async function freePortRange(wanted: number): Promise<number> {
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
     const first = anyPort(count - wanted)

@@ -1,6 +1,9 @@
-/** Says that a pool is full when it begins to be, and then once a minute at most. Pure: the time is passed in. */
+/**
+ * Rate-limits log messages about exhausted connection limits ("pools"): one at first, then at most one a minute each.
+ * It is pure: the time is passed in.
+ */
 const sayEveryMs = 60_000
-/** Some pools are those of an address, and addresses are many. Beyond, the one that was said longest ago is forgotten. */
+/** The most limits to track, since there is one per address. The least recently logged is evicted first. */
 const mostPools = 1_024
 
 export class FullPools {
@@ -10,7 +13,7 @@ export class FullPools {
     return this.#pools.size
   }
 
-  /** A connection found the pool full. Returns the words for the log, if it is time for them. */
+  /** Records a refused connection. Returns a log message if one is due. */
   turnedAway(pool: string, nowMs: number): string | undefined {
     const known = this.#pools.get(pool)
     if (known !== undefined && nowMs - known.saidMs < sayEveryMs) {

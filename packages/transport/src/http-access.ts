@@ -6,13 +6,13 @@ import { isFromThisMachine } from '@jwp/lines'
 import { isLoopbackHost } from '@jwp/protocol'
 
 export interface HttpAccessOptions {
-  /** Undefined: no request from elsewhere is answered. */
+  /** The bearer token for remote access. Without one, only local requests are answered. */
   readonly token: string | undefined
-  /** Names and addresses under which we may be asked without the token, besides those of this machine. */
+  /** Host header values, besides loopback, that local requests may use without the token. */
   readonly ownHosts: () => readonly (string | undefined)[]
 }
 
-/** With one of these headers, another host has asked the one that asks us. */
+/** Headers that show that a proxy has forwarded the request. */
 const forwardingHeaders = [
   ...[
     'forwarded',
@@ -28,14 +28,14 @@ const forwardingHeaders = [
 
 const bringToken = "needs the server's --http-token as a bearer token"
 
-/** Why a request is refused, for people; undefined: it may ask. */
+/** A human-readable reason to refuse the request, or undefined if it is allowed. */
 export function whyNoAccess(request: IncomingMessage, options: HttpAccessOptions): string | undefined {
   const { token } = options
   const given = bearerOf(request)
   if (token !== undefined && given !== undefined)
     return isSameText(given, token) ? undefined : `wrong token; remote access ${bringToken}`
   if (!isFromThisMachine(request.socket)) return `remote access ${bringToken}`
-  // A page in a browser of this machine may ask under a name that its owner lets point here.
+  // Guards against DNS rebinding by a page in a local browser.
   if (!isOwnName(request.headers.host, options.ownHosts()))
     return `access under another host name ${bringToken}`
   if (forwardingHeaders.some((name) => request.headers[name] !== undefined))
@@ -52,20 +52,20 @@ export function hasPassedProxy(
   return !ownPorts.includes(port) || forwardingHeaders.some((name) => headers[name] !== undefined)
 }
 
-/** The token that a request shows, if it shows one. */
+/** The request's bearer token, if it has one. */
 export const bearerOf = ({ headers }: IncomingMessage): string | undefined =>
   /^Bearer +(.+)$/i.exec(headers.authorization ?? '')?.[1]
 
-/** HTTP/1.0 names no host; browsers do not speak it. */
+/** A missing Host header is accepted: it means HTTP/1.0, which browsers do not use. */
 function isOwnName(given: string | undefined, ownHosts: readonly (string | undefined)[]): boolean {
   if (given === undefined) return true
   const host = hostWithoutPort(given)
-  // A name may begin like an address.
+  // Check `isIP`, because a DNS name may also start with `127.`.
   const isThisMachine = host === 'localhost' || (isIP(host) !== 0 && isLoopbackHost(host))
   return isThisMachine || ownHosts.some((own) => own?.toLowerCase() === host)
 }
 
-/** In lower case, and without brackets. */
+/** The host of a Host header, in lower case and without port or brackets. */
 export function hostWithoutPort(text: string): string {
   return text
     .replace(/:\d*$/, '')
@@ -74,7 +74,7 @@ export function hostWithoutPort(text: string): string {
     .toLowerCase()
 }
 
-/** Hashes first, so that neither length nor content shows in the time taken. */
+/** Constant-time comparison. Hashing first hides the length as well as the content. */
 export function isSameText(a: string, b: string): boolean {
   const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
   return timingSafeEqual(digest(a), digest(b))

@@ -1,7 +1,7 @@
 /**
- * Stands between a socket and Node's HTTP server, which would parse and answer everything that a chunk holds. Here
- * the next request comes through when the system has taken the answer to the one before, and within the share of a
- * turn that unauthenticated connections have.
+ * Sits between a socket and Node's HTTP server, which would otherwise handle all pipelined requests in a chunk at once.
+ * It passes on the next request only after the previous response is flushed, and within the per-turn time budget for
+ * unauthenticated connections.
  */
 import type { Socket } from 'node:net'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -9,7 +9,7 @@ import { Duplex } from 'node:stream'
 import type { TLSSocket } from 'node:tls'
 import { copyOrigin, endSoon, type TurnReader, type TurnShare } from '@jwp/lines'
 
-/** A peer that reads none of the last answer for so long is cut off, in milliseconds. */
+/** How long a peer may take to read the last response before it is disconnected. */
 const lingerMs = 2_000
 const lineFeed = 0x0a
 const carriageReturn = 0x0d
@@ -18,17 +18,20 @@ export class HttpGate extends Duplex implements TurnReader {
   readonly #socket: Socket
   readonly #turns: TurnShare
   readonly reportError: (error: unknown) => void
-  /** What has come and was not let through. */
+  /** Received chunks not yet passed to the HTTP server. */
   #waiting: Buffer[] = []
   readonly #blankLines = new BlankLines()
-  /** Requests without a whole answer: two at most, if the first one's body ended together with the second one's head. */
+  /**
+   * The number of unfinished responses. It reaches two only if one request's body arrived together with the next one's
+   * headers.
+   */
   #open = 0
   #last: IncomingMessage | undefined
   #hasEnded = false
   #toldEnd = false
   #isEnding = false
   #isReleased = false
-  /** The answer under way is the last one. */
+  /** The current response is the last on this connection. */
   #isLast = false
   readonly #listeners = {
     data: (chunk: Buffer): void => {
@@ -52,14 +55,14 @@ export class HttpGate extends Duplex implements TurnReader {
     this.#turns = turns
     this.reportError = reportError
     copyOrigin(socket, this)
-    // From now on what is pushed is handed on at once, and not collected.
+    // Start reading, so that pushed data is passed on immediately instead of buffered.
     this.read(0)
     for (const [event, listener] of Object.entries(this.#listeners)) socket.on(event, listener)
   }
 
   /**
-   * The answer under way has no end of its own. No further request is taken, and the socket is read only to notice when the
-   * other end goes.
+   * Marks the current response as an endless stream. No further request is accepted, and the socket is read only to
+   * detect a disconnect.
    */
   answersWithoutEnd(): void {
     this.#isLast = true
@@ -68,8 +71,8 @@ export class HttpGate extends Duplex implements TurnReader {
   }
 
   /**
-   * HTTP is over on this connection, before an answer was begun: gives the socket back, paused, with all that came behind the
-   * request.
+   * Detaches HTTP before a response has started, as for an upgrade. Returns the socket, paused, with the bytes that
+   * followed the request.
    */
   release(): Socket {
     const socket = this.#socket
@@ -79,13 +82,13 @@ export class HttpGate extends Duplex implements TurnReader {
     const rest = Buffer.concat(this.#waiting)
     this.#isReleased = true
     this.destroy()
-    // Who has ended its side already takes part in nothing that begins now.
+    // A peer that has already half-closed cannot take part in a new protocol.
     if (this.#hasEnded) socket.destroy()
     else if (rest.length > 0) socket.unshift(rest)
     return socket
   }
 
-  /** As a socket with TLS says it. */
+  /** Mirrors `TLSSocket.encrypted`. */
   get encrypted(): boolean {
     return (this.#socket as Partial<TLSSocket>).encrypted === true
   }
@@ -109,7 +112,7 @@ export class HttpGate extends Duplex implements TurnReader {
     return this
   }
 
-  /** A request has come through; call it before it is answered. */
+  /** Call for each request before it is answered. */
   begins(request: IncomingMessage, response: ServerResponse): void {
     this.#open++
     this.#last = request
@@ -138,7 +141,7 @@ export class HttpGate extends Duplex implements TurnReader {
     this.destroy()
   }
 
-  /** What was let through has been taken, or is about to be. */
+  /** The HTTP server is ready for more input. */
   override _read(): void {
     if (this.#waiting.length > 0) {
       process.nextTick(() => {
@@ -165,7 +168,7 @@ export class HttpGate extends Duplex implements TurnReader {
     this.#isEnding = true
     this.#waiting = []
     endSoon(this.#socket, lingerMs)
-    // Reading on keeps the system from answering what still comes with a reset, which would take our last words with it.
+    // Keep reading, or the kernel would answer further input with a reset, which could discard the last response.
     this.#socket.resume()
     done()
   }
@@ -183,7 +186,7 @@ export class HttpGate extends Duplex implements TurnReader {
     this.#adjust()
   }
 
-  /** No connection is read further than can be handled. */
+  /** Pauses or resumes the socket, so that no more is read than can be handled. */
   #adjust(): void {
     if (this.destroyed || this.#isEnding || this.#isLast) return
     if (this.#waiting.length > 0 || !this.#mayPass()) this.#socket.pause()
@@ -193,7 +196,7 @@ export class HttpGate extends Duplex implements TurnReader {
     this.push(null)
   }
 
-  /** Nothing is asked, or what is asked has not come whole. */
+  /** Input may pass if no request is open, or the open one is still incomplete. */
   #mayPass(): boolean {
     if (this.destroyed || this.#isEnding || this.readableLength > 0) return false
     return this.#open === 0 || this.#last?.complete === false
@@ -206,10 +209,10 @@ export const liveStreamHeaders = {
   'x-accel-buffering': 'no',
 } as const
 
-/** Before an answer that is long, or never ends: when its reader goes, that is noticed at once. */
+/** Call before a long or endless response, so that the client's disconnect is detected immediately. */
 export function answerWithoutEnd(request: IncomingMessage, response: ServerResponse): void {
   response.setHeader('connection', 'close')
-  // On a port that speaks nothing but HTTP there is no gate.
+  // A dedicated HTTP port has no HttpGate.
   const socket: unknown = request.socket
   if (socket instanceof HttpGate) socket.answersWithoutEnd()
 }
@@ -223,12 +226,12 @@ export function failRequest(response: ServerResponse, error: unknown): void {
   response.end("internal error: the server's log has the details\n")
 }
 
-/** Finds the ends of heads. Bodies may hold blank lines, too: then they come through in more pieces. */
+/** Finds the blank line that ends a request's headers. Blank lines in a body only split it into more pieces. */
 class BlankLines {
-  /** Of the line that a chunk began with, in the chunks before; a carriage return alone counts as nothing. */
+  /** The length of the current line in earlier chunks. A lone carriage return counts as empty. */
   #lineBytes = 0
 
-  /** Behind the first blank line; without one, the length of the chunk. */
+  /** The offset after the first blank line, or the chunk's length if there is none. */
   endOfFirst(chunk: Buffer): number {
     let start = 0
     for (let feed = chunk.indexOf(lineFeed); feed !== -1; feed = chunk.indexOf(lineFeed, start)) {

@@ -1,4 +1,4 @@
-/** The few requests that a process answers over HTTP: its paths, their access rules, and their failures. */
+/** A minimal router for read-only HTTP endpoints, with access checks and error handling. */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { visibleLines } from '@jwp/protocol'
 import { SharedAnswer } from './shared-answer.js'
@@ -9,22 +9,22 @@ export interface HttpAnswer {
   readonly text: string
   /** Default: plain text in UTF-8. */
   readonly contentType?: string
-  /** Besides, by name. */
+  /** Additional response headers. */
   readonly headers?: Readonly<Record<string, string>>
 }
 
 export interface HttpRoute {
-  /** Begins with a slash. What follows a `?` does not count. */
+  /** Starts with a slash. The query string is ignored when matching. */
   readonly path: string
-  /** Called once for all requests within a moment (`SharedAnswer`). */
+  /** Produces the response. Requests that arrive close together share one call (`SharedAnswer`). */
   readonly answer: () => HttpAnswer | Promise<HttpAnswer>
-  /** Why this request is not answered, for people; undefined: it is. Absent: all requests are. */
+  /** The access check: returns a reason to refuse the request, or undefined. If absent, all requests are allowed. */
   readonly whyNot?: (request: IncomingMessage) => string | undefined
-  /** Pages from elsewhere that may ask (`whyNot`) may read the answer as well. */
+  /** Send CORS headers, so that cross-origin pages which pass `whyNot` can read the response. */
   readonly isForPages?: boolean
-  /** Not named to people who ask for a path that is not there: another one leads to it. */
+  /** Omit this path from the hint in 404 responses, because another route links to it. */
   readonly isUnnamed?: boolean
-  /** What is said, with code 503, when `answer` throws or rejects: it is tried again with a later request. */
+  /** The text of the 503 response when `answer` throws or rejects. A later request tries again. */
   readonly onFailure?: string
 }
 
@@ -37,7 +37,7 @@ export class HttpRouter {
     this.#routes = new Map(
       routes.map((route) => [
         route.path,
-        // Within a promise, what is thrown at once is a rejection like any other.
+        // The async wrapper turns a synchronous throw into a rejection.
         { route, shared: new SharedAnswer(async () => route.answer()) },
       ]),
     )
@@ -81,7 +81,7 @@ function send(
   response.end(text)
 }
 
-/** An object as JSON: for programs, and for people who use curl, whose terminals nothing in it may steer. */
+/** A JSON response. Control characters are escaped, since curl may print it to a terminal. */
 export const jsonAnswer = (value: object): HttpAnswer => ({
   text: visibleLines(`${JSON.stringify(value, null, 2)}\n`),
   contentType: 'application/json',

@@ -1,60 +1,72 @@
 import type { DialFailure, TlsFailure } from '@jwp/lines'
 
 /**
- * A pipe for messages between two processes of the network. net-ipc is behind the real one and a queue in memory
- * behind its twin; both pass the same contract tests, which keeps the simulation honest.
+ * A message channel between two processes of a cluster. The real one uses net-ipc, and the in-memory one a queue. Both
+ * pass the same contract tests, so the simulation matches production.
  */
 export interface Link {
-  /** The address that the other end's socket shows. */
+  /** The socket's remote address. */
   readonly remoteHost: string
-  /** More waits in the send buffer than its high-water mark: send nothing long before `onDrained`. */
+  /** Whether the send buffer is above its high-water mark. If so, avoid large messages until `onDrained`. */
   readonly blocked: boolean
-  /** Grows with whatever comes in, also with part of a frame: long ones take a while on slow lines. No unit is promised. */
+  /**
+   * A counter, in no particular unit, that grows with all input. That includes partial frames, which take a while on
+   * slow links.
+   */
   readonly progress: number
 
   /**
-   * Queues a message for the next `flush`: any value of MessagePack, or a `PackedMessage`, which comes out as bytes at the other
-   * end. Its parts must not change any more. Nothing is kept or reported after the link has closed.
-   * @param approximateBytes of a long message, so that one frame stays well below the receiver's limit.
+   * Queues a message for the next `flush`: any MessagePack value, or a `PackedMessage`, which the peer receives as
+   * bytes and whose parts must not be modified. Ignored after the link has closed.
+   * @param approximateBytes the size of a long message, used to keep frames well below the receiver's limit
    */
   send(message: unknown, approximateBytes?: number): void
-  /** All queued messages leave in one frame (several, if they are long). */
+  /** Sends all queued messages in one frame, or several if they are long. */
   flush(): void
   /** Flushes, then ends. Nothing is reported afterwards. A peer that does not read holds the socket a moment longer. */
   close(): void
-  /** The peer has shown that it belongs to us: from now on its frames may be as long as `maxFrameBytes`. */
+  /** Marks the peer as authenticated, which raises its frame limit to `maxFrameBytes`. */
   trust(): void
 
   /**
-   * The messages of one frame, in the order in which they were sent. Set it before the turn ends in which the link
-   * was given to you: what comes while it is unset is lost.
+   * Called with the messages of each frame, in order. Set it in the turn in which you get the link: frames that arrive
+   * while it is unset are lost.
    */
   onMessages: ((messages: readonly unknown[]) => void) | undefined
-  /** Once, when the other end or the network has ended the link. `info` says why, for people. */
+  /** Called once when the peer or the network ends the link, with a human-readable reason. */
   onClosed: ((info: string) => void) | undefined
   onBlocked: (() => void) | undefined
   onDrained: (() => void) | undefined
 }
 
 export interface LinkLimits {
-  /** Longest frame that is taken in, in bytes. A peer that announces more is cut off before it is buffered. */
+  /** The longest incoming frame. A peer that announces more is disconnected before it is buffered. */
   readonly maxFrameBytes: number
-  /** The same for a link that came in, until `trust()`. Raise: unauthenticated peers can take up more memory. */
+  /**
+   * The frame limit for an accepted link until `trust()` is called. A higher value lets unauthenticated peers use more
+   * memory.
+   */
   readonly unauthenticatedFrameBytes: number
   /** @deprecated Use `unauthenticatedFrameBytes`. */
   readonly strangerFrameBytes?: number
   /** Frames are split above this, in bytes. Far below `maxFrameBytes`, since sizes are estimates. */
   readonly frameTargetBytes: number
-  /** Send buffer above which the link is blocked, in bytes. Raise: faster over long lines. Lower: less memory per link. */
+  /**
+   * The send buffer size above which the link is blocked. A higher value is faster on high-latency links, but uses more
+   * memory per link.
+   */
   readonly highWaterBytes: number
-  /** From dialling, or from the first bytes of a link that came in, to the end of the handshake. Raise: for long lines. */
+  /**
+   * The time allowed for the handshake, from dialling or from an accepted link's first bytes. Raise it for high-latency
+   * links.
+   */
   readonly handshakeTimeoutMs: number
-  /** After `close()`, a peer that was sent all and does not end its side for so long is cut off, in milliseconds. */
+  /** After `close()` has flushed, how long to wait for the peer to close its side. */
   readonly lingerMs: number
 }
 
 export interface DialOutcome {
-  /** The other machine has taken the connection. What listens there has said nothing yet. */
+  /** The TCP connection is established, but the handshake has not finished. */
   onConnected?(): void
   /** `roundTripMs`: how long the other end took to answer the handshake. */
   onOpen(link: Link, roundTripMs: number): void

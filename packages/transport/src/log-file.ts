@@ -1,6 +1,6 @@
 /**
- * A log file that others may move away while it is written (logrotate): the process opens it anew when it is told to.
- * Lines are written one after the other; one that cannot be written is the business of whoever hands it over.
+ * A log file that can be reopened after rotation (logrotate). Lines are written in order, and a write error goes to
+ * that line's callback.
  */
 import { appendFile, closeSync, openSync } from 'node:fs'
 import type { LogTarget } from './log-sink.js'
@@ -18,7 +18,7 @@ export class LogFile implements LogTarget {
   /** Characters that are not in the file yet. */
   writableLength = 0
 
-  /** @throws Error of the system when it cannot be opened */
+  /** @throws a system error if the file cannot be opened */
   constructor(path: string) {
     this.#path = path
     this.#file = open(path)
@@ -31,18 +31,18 @@ export class LogFile implements LogTarget {
   }
 
   /**
-   * What is written from now on goes into the file that has this name now.
-   * @throws Error of the system when there can be none: then the old one is kept
+   * Reopens the path for all further writes.
+   * @throws a system error if that fails, in which case the old file stays in use
    */
   reopen(): void {
     const before = this.#file
     this.#file = open(this.#path)
-    // Behind what is under way into it.
+    // Close the old file only after its current write.
     if (this.#isWriting) this.#waiting.unshift({ text: '', done: () => closeSync(before) })
     else closeSync(before)
   }
 
-  /** Failures come with each line. */
+  /** Does nothing: errors are passed to each write's callback. */
   on(): this {
     return this
   }
@@ -61,5 +61,5 @@ export class LogFile implements LogTarget {
   }
 }
 
-/** Names of users are in it: for its owner, and a group that reads logs. */
+/** The log contains usernames, so only its owner and group may read it. */
 const open = (path: string): number => openSync(path, 'a', 0o640)

@@ -1,16 +1,16 @@
 /**
- * Where the lines of a process's log go. What becomes of them must not hurt the process: a disk may be full, or the
- * reader of a pipe may be gone or have stopped. A log must neither end its process nor fill its memory.
+ * Shields a process from its log's destination. A full disk, or a pipe whose reader has died or stalled, must neither
+ * end the process nor fill its memory.
  */
 import { Writable } from 'node:stream'
 import { visibleLines } from '@jwp/protocol'
 
-/** With more than this unread, lines are left out, in bytes. */
+/** Lines are dropped while the target has more than this buffered. */
 const maxUnreadBytes = 1_048_576
 
-/** A stream, or what writes like one. */
+/** The part of a writable stream that the log needs. */
 export interface LogTarget {
-  /** What has not been taken yet. */
+  /** The amount of buffered output. */
   readonly writableLength?: number
   write(text: string, done: (error?: Error | null) => void): unknown
   on(event: 'error', listener: (error: Error) => void): unknown
@@ -21,16 +21,16 @@ const guarded = new WeakSet<LogTarget>()
 
 export class LogSink extends Writable {
   readonly #target: LogTarget
-  /** Lines that did not get through since the last one that did. */
+  /** The number of lines dropped since the last successful write. */
   #lost = 0
 
-  /** @param target stays open. Its errors are taken care of from here on. */
+  /** @param target is never closed by the sink, which handles its errors from now on */
   constructor(target: LogTarget) {
     super({ decodeStrings: false })
     this.#target = target
     if (guarded.has(target)) return
     guarded.add(target)
-    // Each write hears of its own failure; unheard here, it would end the process.
+    // Each write's callback handles its own failure, but an unhandled 'error' event would end the process.
     target.on('error', () => undefined)
   }
 
@@ -51,8 +51,8 @@ export class LogSink extends Writable {
   }
 
   #hand(text: string | Buffer, lines: number): void {
-    // A log repeats what unauthenticated peers sent, and is read on terminals. In a line of JSON the value stays the
-    // same.
+    // Escape control characters: logs quote unauthenticated peers and are read on terminals. JSON lines keep their
+    // value.
     this.#target.write(visibleLines(text.toString()), (error) => {
       if (error) this.#lost += lines
     })

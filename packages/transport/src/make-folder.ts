@@ -1,10 +1,13 @@
-/** A folder and those above it. Node's own way of doing so never ends where folders cannot be made, such as in /proc. */
+/**
+ * Creates a folder and its parents. Node's recursive `mkdir` loops forever where folders cannot be created, such as in
+ * /proc.
+ */
 import { mkdirSync, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 
 /**
- * @param mode of those that are made
- * @throws Error of the system
+ * @param mode the permissions of newly created folders
+ * @throws a system error
  */
 export function makeFolder(path: string, mode: number): void {
   const missing: string[] = []
@@ -13,7 +16,7 @@ export function makeFolder(path: string, mode: number): void {
     try {
       mkdirSync(folder, { mode })
     } catch (error) {
-      // Others may make the same folder.
+      // Another process may have created the folder meanwhile.
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
     }
   }

@@ -1,8 +1,8 @@
-/** The twin of a net link inside one process: a queue in each direction, delivered on a later turn. */
+/** An in-memory `Link`: a queue in each direction, delivered on a later turn. */
 import { PackedMessage } from '@jwp/protocol'
 import type { Link } from './link.js'
 
-/** A frame on its way, or the word that the other end has closed. */
+/** A frame in transit, or the marker that the other end has closed. */
 type InFlight = readonly unknown[] | 'end'
 
 export class MemoryLink implements Link {
@@ -14,7 +14,7 @@ export class MemoryLink implements Link {
   readonly #highWaterMessages: number
   #other!: MemoryLink
   #queued: unknown[] = []
-  /** On its way to this end. */
+  /** Frames in transit to this end. */
   #arriving: InFlight[] = []
   #arrivingMessages = 0
   #delivered = 0
@@ -44,11 +44,11 @@ export class MemoryLink implements Link {
   }
 
   trust(): void {
-    // Nothing here is ever too long.
+    // In-memory links have no frame limit.
   }
 
   send(message: unknown): void {
-    // The other end must never see a change that is made here afterwards.
+    // Messages are copied, so that the other end never sees later mutations.
     if (this.#closed) return
     this.#queued.push(message instanceof PackedMessage ? message.toBytes() : structuredClone(message))
   }

@@ -1,8 +1,8 @@
 /**
- * Looks over a MessagePack value before it is unpacked. The unpacker believes announced lengths: five bytes that
- * announce an array of 30 million items make it take 240 MB, and such arrays can be nested. Here every announced
- * item must have at least one byte left to be in, and the types that our messages never use (extensions: dates,
- * errors, regular expressions, records…) are turned away.
+ * Validates a MessagePack value before it is unpacked. The unpacker trusts declared lengths: five bytes that declare 30
+ * million array items make it allocate 240 MB, and such arrays can be nested. So every declared item must have at least
+ * one byte of input left, and extension types that JWP never uses (dates, errors, regular expressions, records…) are
+ * rejected.
  */
 export class MalformedFrame extends Error {}
 
@@ -11,11 +11,11 @@ export function checkMessagePack(bytes: Uint8Array): void {
   if (valueEnd(bytes, 0) !== bytes.length) throw new MalformedFrame('a frame with trailing bytes')
 }
 
-/** Where the value ends that begins here. @throws MalformedFrame if it does not end within `bytes`, or has forbidden types */
+/** The end offset of the value at `from`. @throws MalformedFrame if it is truncated or has forbidden types */
 export function valueEnd(bytes: Uint8Array, from: number): number {
   const end = bytes.length
   let at = from
-  /** Values that are announced and not seen yet, all levels together. */
+  /** The number of declared values not yet seen, across all nesting levels. */
   let outstanding = 1
   while (outstanding > 0) {
     if (outstanding > end - at) throw new MalformedFrame('a frame shorter than its declared length')
@@ -50,7 +50,10 @@ const undefinedToken = 0xd4
 const firstArray = 0xdc
 const firstMap = 0xde
 const forbidden = Infinity
-/** For 0xc0 to 0xdf. 0 or more: bytes that follow. Negative: that many bytes of length follow. */
+/**
+ * Indexed by type byte, from 0xc0 to 0xdf. A value of 0 or more is the payload's size; a negative one is the size of
+ * its length field.
+ */
 const lengthWidths: readonly number[] = [
   ...[0, forbidden, 0, 0], // nil, (never used), false, true
   ...[-1, -2, -4], // bytes
@@ -59,7 +62,7 @@ const lengthWidths: readonly number[] = [
   ...[1, 2, 4, 8], // unsigned
   ...[1, 2, 4, 8], // signed
   ...[2, forbidden, forbidden, forbidden, forbidden], // extensions of 1, 2, 4, 8, 16 bytes
-  ...[-1, -2, -4], // texts
+  ...[-1, -2, -4], // strings
   ...[-2, -4], // arrays
   ...[-2, -4], // maps
 ]

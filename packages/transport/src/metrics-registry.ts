@@ -1,4 +1,4 @@
-/** Figures for Prometheus, read on request: nothing is counted for their sake. */
+/** Prometheus metrics that are read from existing state when scraped. */
 import { performance } from 'node:perf_hooks'
 import { serverProtocolVersions, softwareVersion } from '@jwp/protocol'
 import type { HttpAnswer } from './http-router.js'
@@ -6,8 +6,8 @@ import { OpenDescriptors } from './open-descriptors.js'
 import { loadPromClient, type PromClient } from './prom-client.js'
 
 /**
- * Of the library's own figures: what lists every socket of the process, which takes 10 to 30 ms with 8,000 of them (a
- * process that has so many counts its clients itself), and what wakes an idle process.
+ * Default metrics that are too expensive. Some list every socket, which takes 10 to 30 ms for 8,000 (servers count
+ * their clients themselves), and the others wake an idle process.
  */
 const tooDear = [
   'process_open_fds',
@@ -20,7 +20,7 @@ const tooDear = [
   ),
 ]
 
-/** The library samples the event loop whether its lag is read or not: as seldom as a timer can be set, 24 days. */
+/** The library samples event-loop lag even if it is never read, so use the longest timer interval, 24 days. */
 const neverMs = 2 ** 31 - 1
 
 export class MetricsRegistry {
@@ -29,10 +29,10 @@ export class MetricsRegistry {
   readonly #refresh: () => void
 
   /**
-   * With the version and the figures of the process (`process_…`, `nodejs_…`).
+   * Registers the version and the process metrics (`process_…`, `nodejs_…`).
    *
-   * @param refresh is called before figures are read, so that all of one answer are of one moment
-   * @throws Error when the library cannot be loaded now
+   * @param refresh called before each scrape, so that all its values come from one instant
+   * @throws Error if the library cannot be loaded
    */
   constructor(refresh: () => void = () => undefined) {
     this.#refresh = refresh
@@ -58,7 +58,7 @@ export class MetricsRegistry {
     }).set(about, 1)
   }
 
-  /** What may go up and down. */
+  /** Registers a gauge, whose value may rise and fall. */
   gauge(name: string, help: string, read: () => number): void {
     new this.#library.Gauge({
       name,
@@ -84,7 +84,7 @@ export class MetricsRegistry {
     })
   }
 
-  /** What only goes up while the process lives. */
+  /** Registers a counter, whose value only rises while the process runs. */
   counter(name: string, help: string, read: () => number): void {
     new this.#library.Counter({
       name,

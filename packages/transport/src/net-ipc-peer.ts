@@ -1,15 +1,15 @@
 /**
- * net-ipc 2.2.2 as we need it: its handshake, without what a stranger could abuse. Its frames we read and write ourselves afterwards
- * (`frame.ts`). Measured or read in its source, and handled here:
- * - `_drainQueue` and `_requests` live on the prototype and are shared by all connections of the process; a promise
- *   waits there for every frame sent to a slow peer. So frames are written to the socket directly, and no other of its
- *   packets is answered (a PING would be echoed without any bound).
- * - It has no limit on a frame's length, and reading one raises the socket's own limit to whatever was announced.
- *   `_untag` reads that announcement, so the limit is enforced there, the handshake included.
- * - It unpacks before it looks (`message-pack-guard.ts`), and an unauthenticated peer could switch on compression,
- *   an inflate bomb.
- * - It takes the connection's id from the peer and finds connections by it: ours are in no list and are found by none.
- * - After an error it goes on reading, and a handshake that never comes holds a socket for ever: here both end.
+ * A hardened use of net-ipc 2.2.2, for its handshake only. `frame.ts` reads and writes the frames afterwards. These
+ * problems, found by measurement or in its source, are handled here:
+ * - `_drainQueue` and `_requests` live on the prototype, shared by all connections, and hold a promise for
+ *   every frame sent to a slow peer. So frames are written to the socket directly, and its other packets
+ *   get no answer (PINGs would be echoed without limit).
+ * - It has no frame length limit, and raises the socket's buffer limit to any declared length. `_untag`
+ *   reads that length, so the limit is enforced there, including for the handshake.
+ * - It unpacks without validating (`message-pack-guard.ts`), and an unauthenticated peer could enable
+ *   compression and send a decompression bomb.
+ * - It looks up connections by an id that the peer chooses, so JWP's are not registered in any list.
+ * - It keeps reading after an error, and waits forever for a handshake. Here both close the socket.
  */
 import type { Socket } from 'node:net'
 import * as msgpackr from 'msgpackr'
@@ -19,11 +19,11 @@ import netIpcConnection from 'net-ipc/src/connection.js'
 import { longestTagBytes, packets } from './frame.js'
 import { checkMessagePack } from './message-pack-guard.js'
 
-/** What becomes of a handshake; told to whoever made the peer. */
+/** Callbacks for the outcome of a handshake. */
 export interface PeerEvents {
-  /** It is done: from now on the socket is for its new owner to read. */
+  /** The handshake has succeeded, and the caller takes over reading the socket. */
   onReady(): void
-  /** The other end broke the protocol, or its socket broke. May be told more than once. */
+  /** The peer has violated the protocol, or the socket has failed. May be called more than once. */
   onFailure(error: Error): void
 }
 
@@ -62,10 +62,10 @@ type DiallingSide = new (options: object) => DiallingPart
 const NetIpcConnection = netIpcConnection as AcceptedSide
 const NetIpcClient = netIpc.Client as unknown as DiallingSide
 
-/** What an accepted connection wants of its server: no list of connections, no events. */
+/** A stub of the server that net-ipc's connection expects, with no connection list and no events. */
 const noServer = { options: { retries: 0 }, connections: [], emit: () => false, _events: {} }
 
-/** The other end of a connection that came in and opened with `IPC`. */
+/** The net-ipc handshake for an incoming connection that starts with `IPC`. */
 export class AcceptedPeer extends NetIpcConnection {
   readonly #events: PeerEvents
   id = 'accepted'
@@ -99,12 +99,12 @@ export class AcceptedPeer extends NetIpcConnection {
   }
 }
 
-/** The other end of a connection that we open. */
+/** The net-ipc handshake for an outgoing connection. */
 export class DialledPeer extends NetIpcClient {
   readonly #events: PeerEvents
   #isReady = false
 
-  /** Over an open socket. net-ipc's own `connect` would insist on making it. */
+  /** Takes an open socket, since net-ipc's own `connect` would create its own. */
   constructor(socket: Socket, events: PeerEvents) {
     super({ messagepack: true, compress: false, reconnect: false })
     this.#events = events
@@ -144,7 +144,7 @@ export class DialledPeer extends NetIpcClient {
 for (const { prototype } of [AcceptedPeer, DialledPeer])
   Object.assign(prototype, { _zlib: null, _msgpack: guardedMessagePack })
 
-/** What is to be read of a handshake: no more than one can have. */
+/** Rejects a length prefix that is invalid or too large for a handshake. */
 function boundedTag(socket: Socket | null, tag: Tag, events: PeerEvents): Tag {
   if (socket === null) return false
   const isEndless = tag === false ? socket.readableLength > longestTagBytes : tag[0] > longestTagBytes
@@ -157,8 +157,8 @@ function boundedTag(socket: Socket | null, tag: Tag, events: PeerEvents): Tag {
 }
 
 /**
- * The handshake that net-ipc's own code is shown: only what we agree to.
- * @throws what net-ipc reports to `_onerror`.
+ * Replaces the peer's handshake with a sanitised one for net-ipc's own code.
+ * @throws an error that net-ipc passes to `_onerror`
  */
 function acceptableHandshake(packet: Packet): Packet {
   const offer = packet.d as { messagepack?: unknown } | null | undefined
@@ -167,7 +167,7 @@ function acceptableHandshake(packet: Packet): Packet {
   return { t: packets.handshake, d: { id: 'dialled', messagepack: true, compress: false } }
 }
 
-/** net-ipc would take what a handler throws for a fault of the peer; a defect of ours must end the process loudly. */
+/** Rethrows a handler's exception outside net-ipc, which would blame the peer. A local bug must crash the process. */
 function loudly(handler: () => void): void {
   try {
     handler()

@@ -19,7 +19,9 @@ export const defaultLinkLimits: Required<LinkLimits> = {
   lingerMs: 1_000,
 }
 
-/** Programs override either name in a copy of the defaults: the one that was changed counts. */
+/**
+ * Callers may override the current or the deprecated option in a copy of the defaults, so use whichever was changed.
+ */
 function unauthenticatedFrameBytesOf(limits: {
   unauthenticatedFrameBytes?: number
   strangerFrameBytes?: number
@@ -47,7 +49,7 @@ export class NetLink implements Link {
   #blocked = false
   #closed = false
 
-  /** @param socket whose handshake is done; it is ours to read from now on */
+  /** @param socket a socket whose handshake is done. The link takes over reading it */
   constructor(socket: Socket, limits: LinkLimits) {
     this.#socket = socket
     this.#limits = limits
@@ -99,7 +101,7 @@ export class NetLink implements Link {
     const buffers = packFrame(messages)
     if (buffers.length === 1) this.#socket.write(buffers[0]!)
     else {
-      // One call of the system for all of them.
+      // Cork, so that all buffers are written in one system call.
       this.#socket.cork()
       for (const buffer of buffers) this.#socket.write(buffer)
       this.#socket.uncork()
@@ -112,7 +114,7 @@ export class NetLink implements Link {
   close(): void {
     if (this.#closed) return
     this.flush()
-    // A handler of `onBlocked` may have closed it.
+    // An `onBlocked` handler may have closed the link.
     if (this.#closed) return
     this.#closed = true
     endSoon(this.#socket, this.#limits.lingerMs)
@@ -131,7 +133,7 @@ export class NetLink implements Link {
     for (const frame of this.#splitter.push(chunk)) {
       const messages = this.#messagesIn(frame)
       if (messages !== undefined) this.onMessages?.(messages)
-      // A handler may have closed it.
+      // A handler may have closed the link.
       if (this.#closed) return
     }
     if (this.#splitter.flaw !== undefined) this.fail(this.#splitter.flaw)

@@ -5,7 +5,7 @@ import { performance } from 'node:perf_hooks'
 /** A listing of 8,000 descriptors stops the process for 8 ms. */
 const listedEveryMs = 60_000
 
-/** What the system tells of the folder that has one file per descriptor. */
+/** Access to the folder that has one file per open descriptor. */
 export interface DescriptorFolder {
   readonly size: () => number
   readonly list: () => readonly string[]
@@ -26,10 +26,10 @@ export class OpenDescriptors {
     this.#nowMs = nowMs
   }
 
-  /** NaN where the system does not tell. Before Linux 6.2 the answer is up to a minute old. */
+  /** NaN if the system does not report it. Before Linux 6.2, the count may be up to a minute old. */
   count(): number {
     try {
-      // Since Linux 6.2 the folder's size is their number; before, it is 0.
+      // Since Linux 6.2, the folder's size is the number of descriptors; before, it is 0.
       return this.#folder.size() || this.#countListed()
     } catch {
       return NaN
@@ -39,7 +39,7 @@ export class OpenDescriptors {
   #countListed(): number {
     const nowMs = this.#nowMs()
     if (this.#listed === undefined || nowMs - this.#listed.atMs >= listedEveryMs)
-      // The listing itself has one open.
+      // Subtract the descriptor that the listing itself uses.
       this.#listed = { count: this.#folder.list().length - 1, atMs: nowMs }
     return this.#listed.count
   }

@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 
 export interface UnauthenticatedLimit {
-  /** Unauthenticated connections at once. */
+  /** The most concurrent unauthenticated connections. */
   readonly places: number
   /** Files that are kept for links, disk and clock. */
   readonly reserve: number
@@ -12,7 +12,7 @@ export interface UnauthenticatedLimit {
   readonly openFiles: number
 }
 
-/** Undefined: the system does not tell. To be asked when everything but connections is open. */
+/** Call once everything except connections is open. Returns undefined if the system does not report its limit. */
 export function unauthenticatedLimit(): UnauthenticatedLimit | undefined {
   try {
     const told = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
@@ -23,7 +23,9 @@ export function unauthenticatedLimit(): UnauthenticatedLimit | undefined {
   }
 }
 
-/** A quarter of what is left is kept, between 16 and 512: links, dials while the tree heals, the disk, the clock. */
+/**
+ * Reserves a quarter of the remaining descriptors, from 16 to 512, for links, failover dials, the disk and the clock.
+ */
 export function unauthenticatedShare(openFiles: number, inUse: number): UnauthenticatedLimit {
   const left = Math.max(0, openFiles - inUse)
   const reserve = Math.min(512, Math.max(16, Math.ceil(left / 4)))

@@ -1,4 +1,7 @@
-/** How fast one connection is read: so many messages a second, and as many at once. Pure: the time is passed in. */
+/**
+ * A token bucket that limits one connection's messages per second, with a burst of the same size. It is pure: the time
+ * is passed in.
+ */
 export class Pace {
   readonly #perSecond: number
   #tokens: number
@@ -10,7 +13,7 @@ export class Pace {
     this.#atMs = nowMs
   }
 
-  /** A message has come. Read no further for so long, in milliseconds; 0: go on. */
+  /** Counts a message. Returns how many milliseconds to pause reading, or 0. */
   took(nowMs: number): number {
     const since = Math.max(0, nowMs - this.#atMs)
     this.#atMs = nowMs

@@ -7,9 +7,9 @@ import type { DetailedPeerCertificate, TLSSocket } from 'node:tls'
 import { certificatesIn, isSignedBy, type PeerCertificate, type TlsIdentity } from '@jwp/lines'
 
 export interface Peer {
-  /** Why it is not a server or tool of this cluster; undefined: it is one. */
+  /** Why the peer is not a server or tool of this cluster; undefined if it is one. */
   readonly flaw: string | undefined
-  /** For a login. */
+  /** The certificate's identity, for a client login. */
   readonly certificate: PeerCertificate | undefined
 }
 
@@ -96,10 +96,10 @@ const leadsTo = (chain: readonly X509Certificate[], authorities: readonly X509Ce
     authorities.some((signer) => signed.raw.equals(signer.raw) || isSignedBy(signed, signer)),
   )
 
-/** Undefined: OpenSSL has accepted the chain. */
+/** Why OpenSSL has rejected the chain, or undefined if it has accepted it. */
 function flawOf(socket: TLSSocket, unknownCa: string): string | undefined {
   if (socket.authorized) return undefined
-  // Node calls it an Error and gives its code.
+  // Node types `authorizationError` as an Error, but it holds the error code.
   switch (String(socket.authorizationError)) {
     case 'UNABLE_TO_GET_ISSUER_CERT':
     case 'UNABLE_TO_VERIFY_LEAF_SIGNATURE':

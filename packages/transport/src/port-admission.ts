@@ -1,4 +1,4 @@
-/** Applies a port's connection limits to its sockets: lets them in, delays them, or rejects them with a reason. */
+/** Applies a port's connection limits to its sockets: admits them, delays them, or rejects them with a reason. */
 import { unavailable } from '@jwp/protocol'
 import type { Socket } from 'node:net'
 import { hostOf, nameOf } from '@jwp/lines'
@@ -17,12 +17,13 @@ export interface PortAdmissionNeeds {
 }
 
 /**
- * Connections that are not admitted, and hear why or may yet turn out to be links: so many at most, and an eighth of the files
- * that are kept for links. Further ones are closed without a word, or the oldest are for those that may be links.
+ * The lobby holds over-limit connections while they are told why, or may still prove to be links. It is capped at this
+ * size, and at an eighth of the reserved descriptors. When it is full, a possible link evicts the oldest, and any other
+ * connection is closed silently.
  */
 const mostInLobby = 64
 
-/** They have to say something within this time, and to take our answer in, in milliseconds. */
+/** The time that a refused connection has to send its first bytes and read the refusal. */
 const turnAwayWithinMs = 1_000
 
 const busy = (info: string): Refusal => ({
@@ -41,10 +42,11 @@ export class PortAdmission {
   readonly #lobby = new Set<Socket>()
   readonly #lobbyPlaces: number
   /**
-   * Connections that were refused as clients, by `nameOf`, and why: links and health checks come through the lobby.
+   * Why each over-limit connection may not become a client, keyed by `nameOf`. Links and health checks are still
+   * allowed.
    */
   readonly #noClients = new Map<string, string>()
-  /** Links that have proved that they are ours, by `nameOf`. */
+  /** Authenticated links, by `nameOf`. */
   readonly #proved = new Set<string>()
   readonly #fullPools = new FullPools()
 
@@ -69,7 +71,7 @@ export class PortAdmission {
     const admission = this.#admission
     if (admission === undefined) return this.#needs.onAdmitted(socket)
     const host = hostOf(socket)
-    // A socket that is closed has no name any more.
+    // Take the name now, since a closed socket no longer has an address.
     const name = nameOf(socket)
     const verdict = admission.opened(host, performance.now())
     socket.on('close', () => {
@@ -91,7 +93,10 @@ export class PortAdmission {
     if (words !== undefined) this.#needs.onFull(words)
   }
 
-  /** A link is let in, and so is HTTP: how we are is asked most when we are full. Both speak at once, so the oldest goes if there are too many. */
+  /**
+   * Admits an over-limit connection in case it is a link or HTTP, since health checks matter most under overload. Both
+   * send data immediately, so the oldest is evicted if the lobby is full.
+   */
   #mayBeLink(socket: Socket, info: string): void {
     const [oldest] = this.#lobby
     if (this.#lobby.size >= this.#lobbyPlaces) this.#leaveLobby(oldest!).destroy()
@@ -112,7 +117,7 @@ export class PortAdmission {
     return socket
   }
 
-  /** A client that connects too fast is not read before its turn, and so slows down by itself. */
+  /** Delays reading from a client that connects too fast, which slows it down. */
   #beginLater(socket: Socket, waitMs: number): void {
     socket.on('error', ignoreError)
     const timer = setTimeout(() => {
@@ -124,8 +129,8 @@ export class PortAdmission {
   }
 
   /**
-   * With a reason, if the peer speaks at once, without TLS, and few others are being refused: answering must not cost
-   * what the limit saves.
+   * Refuses a connection. It gets a reason only on a plain port, if it sends data promptly and the lobby is not full,
+   * since answering must not cost more than the limit saves.
    */
   #turnAway(socket: Socket, info: string): void {
     if (this.#needs.hasTls || this.#lobby.size >= this.#lobbyPlaces) {
@@ -139,13 +144,13 @@ export class PortAdmission {
       clearTimeout(timer)
     })
     this.#needs.awaitDialect(socket, (dialect) => {
-      // A server would take words for a final no.
+      // A server would treat an explicit refusal as permanent.
       if (dialect === 'net-ipc') socket.destroy()
       else this.#needs.refuse(socket, dialect, busy(info))
     })
   }
 
-  /** A client has come. Unless it is refused, it counts until `clientLeft`. */
+  /** Checks the client limit. An admitted client counts until `clientLeft` is called. */
   whyNoClient(socket: Socket): Refusal | undefined {
     const noClients = this.#noClients.get(nameOf(socket))
     if (noClients !== undefined) return busy(noClients)

@@ -1,10 +1,10 @@
 /**
- * A path that one process at a time may use: two clocks on one file could serve one timestamp twice, two servers on one
- * data folder would spoil it.
+ * An exclusive lock on a path. Two clocks on one file could issue a timestamp twice, and two servers would corrupt one
+ * data folder.
  *
- * The lock is the kernel's, on an open file beside the path. It ends with the process, however that ends, and it holds
- * between containers that cannot see each other's processes. The file itself means nothing and stays: removing it would
- * let a second process lock a new one. Its content only names the holder (but see `pid-file.ts`).
+ * It is a kernel lock on an open file beside the path. It ends with the process, however that exits, and works between
+ * containers that cannot see each other's processes. The file is never removed, since a second process could then lock
+ * a new one. Its content only names the holder (but see `pid-file.ts`).
  */
 import {
   closeSync,
@@ -27,8 +27,8 @@ export class LockedByProcess extends Error {
   readonly pid: number
 
   /**
-   * @param holder in words (`process 17`), or its process id
-   * @param path the lock's own file
+   * @param holder a description such as `process 17`, or a process id
+   * @param path the lock file
    */
   constructor(
     holder: string | number,
@@ -66,7 +66,7 @@ export function lockForProcess(path: string): () => void {
   throw new Error(`another program keeps replacing ${lockPath}`)
 }
 
-/** Only when another program removes the file between two steps is a second one needed. */
+/** A retry is needed only if another program removes the lock file between opening and locking it. */
 const attempts = 3
 
 function hold(file: number): () => void {
@@ -74,7 +74,7 @@ function hold(file: number): () => void {
     ftruncateSync(file)
     writeSync(file, JSON.stringify({ pid: process.pid, ...whereabouts() }), 0)
   } catch {
-    // A full disk: the lock holds without words.
+    // The disk may be full. The lock works without the holder's description.
   }
   let isHeld = true
   return () => {
@@ -91,7 +91,9 @@ function isStillAt(path: string, file: number): boolean {
   return there?.ino === held.ino && there.dev === held.dev
 }
 
-/** The process that says that it holds the lock. On another machine its number means another process, or none. */
+/**
+ * Describes the holder named in the lock file, with its host or container if that differs, since process ids are local.
+ */
 function holderOf(lockPath: string): string {
   try {
     const { pid, host, space } = JSON.parse(readFileSync(lockPath, 'utf8')) as Record<string, unknown>
@@ -104,7 +106,7 @@ function holderOf(lockPath: string): string {
   }
 }
 
-/** Which machine, and which numbering of processes on it. */
+/** This process's host name and PID namespace. */
 function whereabouts(): { host: string; space: string } {
   try {
     return { host: hostname(), space: readlinkSync('/proc/self/ns/pid') }

@@ -1,13 +1,14 @@
-/** The library of /metrics. It is loaded when it is first needed: the start does without. */
+/** Loads the library behind /metrics on first use, to keep start-up fast. */
 import { createRequire } from 'node:module'
 import type * as PromClient from 'prom-client'
 
 export type { PromClient }
 
 /**
- * Not by `import()`: what fails there once, since no descriptor is free, fails for as long as the process lives.
+ * Uses `require`, because `import()` would cache a transient failure, such as a lack of descriptors, for the life of
+ * the process.
  *
- * @throws Error when it cannot be read
+ * @throws Error if the library cannot be read
  */
 export function loadPromClient(): typeof PromClient {
   return createRequire(import.meta.resolve('@jwp/transport'))('prom-client') as typeof PromClient

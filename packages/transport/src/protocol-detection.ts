@@ -1,4 +1,4 @@
-/** Finds out what a new connection speaks, through the PROXY protocol and TLS, and puts its first bytes back. */
+/** Detects a new connection's protocol, behind any PROXY protocol header and TLS, and puts its first bytes back. */
 import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { hostOf, type TlsIdentity } from '@jwp/lines'
@@ -30,7 +30,7 @@ export class ProtocolDetection {
   readonly #needs: ProtocolDetectionNeeds
   /** Connections whose protocol is not known yet. */
   readonly #undecided = new Set<Socket>()
-  /** Undefined: TLS is not spoken. */
+  /** Undefined on a port without TLS. */
   readonly tls: TlsHandshakes | undefined
 
   constructor(needs: ProtocolDetectionNeeds) {
@@ -54,7 +54,7 @@ export class ProtocolDetection {
     for (const socket of this.#undecided) socket.destroy()
   }
 
-  /** Whose connection it is shows only behind the header. */
+  /** Reads the PROXY protocol header before admission, which needs the client's real address. */
   readProxyHeader(socket: Socket): void {
     const proxy = hostOf(socket)
     this.#undecided.add(socket)
@@ -112,7 +112,7 @@ export class ProtocolDetection {
         if (isProxyHeader(first)) return 'proxied'
         const dialect = dialectOf(first)
         if (dialect !== 'write-utf' || isTls(first) === false) return dialect
-        // As a message it would be a long one, so more of it is on its way.
+        // A `writeUTF` message with this length prefix would be long, so it is safe to wait for a third byte.
         return isTlsForSure(first) ? 'tls' : first.length < 3 ? undefined : dialect
       },
       (told) => {
@@ -125,10 +125,11 @@ export class ProtocolDetection {
     )
   }
 
-  /** Who is not known as a proxy could claim any address. */
+  /** Refuses a PROXY protocol header from an unlisted address, which could claim to be any client. */
   #refuseProxy(socket: Socket): void {
     const from = hostOf(socket)
-    // It was reset before we saw its address, as health checks of proxies are: nothing says that it is a stranger.
+    // The connection was reset before its address was read, as proxies' health checks are. It may be from a listed
+    // proxy, so do not report it.
     if (from === '') return void socket.destroy()
     this.#needs.admission.report(
       `${from} has sent a PROXY protocol header, and is not in --proxy-protocol-from`,

@@ -1,38 +1,38 @@
 /**
- * What a proxy says before a connection that it passes on: PROXY protocol, version 1 (a line) or 2 (bytes). Pure.
+ * A pure parser for PROXY protocol headers, version 1 (text) and 2 (binary).
  * https://www.haproxy.org/download/2.9/doc/proxy-protocol.txt
  */
 import { isIPv4, isIPv6 } from 'node:net'
 import ipaddr from 'ipaddr.js'
 
 export type ProxyHeader =
-  /** More of it must come first. */
+  /** More bytes are needed. */
   | { readonly is: 'unfinished' }
-  /** The connection begins with something else. */
+  /** The connection does not start with a PROXY protocol header. */
   | { readonly is: 'absent' }
-  /** Nobody can tell where it ends, or whom it names. */
+  /** The header is malformed. */
   | { readonly is: 'broken'; readonly info: string }
   | {
       readonly is: 'whole'
-      /** What follows is the connection's own. */
+      /** The header's length. The client's own data follows. */
       readonly bytes: number
-      /** Who has connected to the proxy; undefined: it does not say, or has connected for itself. */
+      /** The client's address; undefined if the proxy does not give one, or connects on its own behalf. */
       readonly from: string | undefined
     }
 
 const lineStart = Buffer.from('PROXY ')
 const signature = Buffer.from('\r\n\r\n\0\r\nQUIT\n', 'latin1')
-/** With its end; the protocol allows no more. */
+/** The longest version 1 header, including its CRLF. */
 const longestLine = 107
-/** Before the addresses. */
+/** The size of a version 2 header before its addresses. */
 const fixedBytes = 16
-/** Behind the addresses a proxy may say more, such as what a certificate holds. Nobody needs more than this. */
+/** The limit for a version 2 header, which allows for extensions such as certificate details. */
 const mostBytes = 4_096
 
 const unfinished: ProxyHeader = { is: 'unfinished' }
 const broken = (info: string): ProxyHeader => ({ is: 'broken', info })
 
-/** Enough of one to tell: no client and no server begins like this. */
+/** Checks a prefix that no other supported protocol starts with. */
 export const isProxyHeader = (first: Uint8Array): boolean =>
   startsWith(first, lineStart) || startsWith(first, signature.subarray(0, 5))
 
@@ -47,7 +47,7 @@ function readLine(first: Buffer): ProxyHeader {
   if (end === -1) return first.length < longestLine ? unfinished : broken('its line is not terminated')
   const [, family, from = '', to = '', ...ports] = first.toString('latin1', 0, end).split(' ')
   const whole = { is: 'whole', bytes: end + 2 } as const
-  // What a proxy that cannot name the other end writes behind this word means nothing.
+  // The rest of the line after UNKNOWN is to be ignored.
   if (family === 'UNKNOWN') return { ...whole, from: undefined }
   const isOfFamily = family === 'TCP4' ? isIPv4 : family === 'TCP6' ? isIPv6 : undefined
   if (isOfFamily === undefined) return broken('it names neither TCP4 nor TCP6')
@@ -58,7 +58,7 @@ function readLine(first: Buffer): ProxyHeader {
 
 const isPort = (text: string): boolean => /^(?:0|[1-9]\d{0,4})$/.test(text) && Number(text) <= 65_535
 
-/** Of each family: how long an address is, and how long both are with their ports. */
+/** By address family: the length of one address, and of both addresses with their ports. */
 const families: Readonly<Record<number, readonly [address: number, all: number]>> = {
   0x11: [4, 12],
   0x21: [16, 36],
@@ -73,7 +73,7 @@ function readBytes(first: Buffer): ProxyHeader {
   const isNamed = command === 0x21 && family !== undefined
   if (isNamed && bytes < fixedBytes + family[1]) return broken('it is too short for its addresses')
   if (first.length < bytes) return unfinished
-  // LOCAL is the proxy itself. Of other families (a socket of the proxy's own machine) there is no address to know.
+  // LOCAL is the proxy's own connection. Other families, such as Unix sockets, have no client address.
   if (!isNamed) return { is: 'whole', bytes, from: undefined }
   const address = ipaddr.fromByteArray([...first.subarray(fixedBytes, fixedBytes + family[0])])
   return { is: 'whole', bytes, from: address.toString() }
@@ -82,6 +82,6 @@ function readBytes(first: Buffer): ProxyHeader {
 const startsWith = (bytes: Uint8Array, start: Uint8Array): boolean =>
   bytes.length >= start.length && startsAlike(bytes, start)
 
-/** As far as both go. */
+/** Compares the two over the length of the shorter. */
 const startsAlike = (bytes: Uint8Array, start: Uint8Array): boolean =>
   start.subarray(0, bytes.length).every((byte, at) => byte === bytes[at])

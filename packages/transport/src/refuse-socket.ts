@@ -4,16 +4,16 @@ import { endSoon } from '@jwp/lines'
 import { commandLine, type RefusalCode } from '@jwp/protocol'
 import type { Dialect } from './first-bytes.js'
 
-/** A peer that does not read the answer for so long is cut off, in milliseconds. */
+/** How long a peer may take to read the refusal before it is disconnected. */
 const lastWordsMs = 2_000
 
-/** TLS's own word for "I do not speak that": an alert record, fatal, `protocol_version`. */
+/** A fatal TLS alert record with the description `protocol_version`. */
 const tlsAlert = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])
 
 export interface Refusal {
-  /** For connections with lines. */
+  /** The command sent to JSON-lines clients. */
   readonly command: 'INVALID_MESSAGE' | 'LOGIN_FAILED'
-  /** For connections with HTTP. */
+  /** The status sent to HTTP clients. */
   readonly status:
     '400 Bad Request' | '403 Forbidden' | '404 Not Found' | '426 Upgrade Required' | '503 Service Unavailable'
   readonly info: string
@@ -42,9 +42,7 @@ export function refuseSocket(
   sayAndEnd(socket, `${head.join('\r\n')}\r\n\r\n${body}`)
 }
 
-/**
- * A plain port that gets TLS: the peer gets an error at once, instead of waiting for an answer that it cannot read.
- */
+/** Answers TLS on a plain port with an alert, so that the peer fails immediately instead of waiting. */
 export function noTlsHere(socket: Socket): void {
   sayAndEnd(socket, tlsAlert)
 }
@@ -60,9 +58,9 @@ function connack(socket: Socket, isTemporary: boolean): Buffer {
 function sayAndEnd(socket: Socket, words: string | Buffer): void {
   socket.write(words)
   endSoon(socket, lastWordsMs)
-  // What still comes in is thrown away: unread, it would make the system reset the connection, and our words with it.
+  // Discard further input. Left unread, it would make the kernel reset the connection and lose the refusal.
   socket.resume()
 }
 
-/** One for all: a function made where it is needed keeps all that was in reach there for as long as the socket lives. */
+/** A shared listener, because a closure would keep its whole scope alive for as long as the socket. */
 export const ignoreError = (): void => undefined

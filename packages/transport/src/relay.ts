@@ -1,10 +1,10 @@
 /**
- * A TCP relay that can fall silent: it stands between two processes where a cable would, so that a cut can be made
- * without privileges and without a sign to either side.
+ * A TCP relay that simulates a network partition between two processes, without privileges and without either side
+ * being notified.
  *
- * Silent, it keeps what it was given, the end of a connection included, and hands it on when the line is whole again:
- * what TCP makes of a cable that is put back. One thing differs from a cable: a connection that is begun in a cut is
- * accepted at once and then says nothing, as with a process that is stopped.
+ * During a partition it holds back all data, including the close, and forwards it afterwards, as TCP does when a cable
+ * is plugged back in. One difference: a connection opened during a partition is accepted and then stays silent, as with
+ * a stopped process.
  */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { RelayedConnection, type Flow } from './relayed-connection.js'
@@ -17,7 +17,7 @@ export interface RelayOptions {
   readonly target: { readonly host: string; readonly port: number }
 }
 
-/** Both ways, as nothing was cut. */
+/** The default flow: both directions pass. */
 const open: Flow = { toTarget: true, fromTarget: true }
 
 export class Relay {
@@ -36,7 +36,7 @@ export class Relay {
     server.on('connection', this.#accepted)
   }
 
-  /** @throws with the code EADDRINUSE or EADDRNOTAVAIL when the port cannot be had. */
+  /** @throws EADDRINUSE or EADDRNOTAVAIL if the port cannot be bound */
   static async listen(options: RelayOptions): Promise<Relay> {
     return new Relay(await listening(options.host ?? '127.0.0.1', options.port ?? 0), options)
   }
@@ -45,24 +45,21 @@ export class Relay {
     return this.#connections.size
   }
 
-  /**
-   * What passes from now on, on connections of now and later. `flowFor` is asked with the address that a connection
-   * comes from.
-   */
+  /** Sets the flow of current and future connections. `flowFor` is called with each connection's source address. */
   setFlow(flowFor: (from: string) => Flow): void {
     this.#flowFor = flowFor
     for (const connection of this.#connections) connection.setFlow(flowFor(connection.from))
   }
 
-  /** Dials are refused from now on, as where nothing listens. Connections live on. */
+  /** Stops listening, so that new connections are refused. Existing ones stay open. */
   refuse(): void {
     this.#server?.close()
     this.#server = undefined
   }
 
   /**
-   * Takes dials again.
-   * @throws when another process has taken the port meanwhile.
+   * Accepts connections again.
+   * @throws if another process has taken the port meanwhile
    */
   async accept(): Promise<void> {
     if (this.#server !== undefined) return
@@ -71,7 +68,7 @@ export class Relay {
     this.#server = server
   }
 
-  /** Cuts connections, loudly: both sides see it closed. All, or those from addresses that are chosen. */
+  /** Closes all connections, or those from the chosen addresses. Unlike in a partition, both sides see the close. */
   dropConnections(isChosen: (from: string) => boolean = () => true): void {
     for (const connection of this.#connections) if (isChosen(connection.from)) connection.destroy()
   }

@@ -1,4 +1,4 @@
-/** One connection through a relay: two sockets, and two directions that can be held up one by one, or be long. */
+/** One connection through a relay: two sockets, and two directions that can each be blocked or delayed. */
 import { connect, type Socket } from 'node:net'
 import { RelayedDirection } from './relayed-direction.js'
 
@@ -7,19 +7,19 @@ export interface Flow {
   /** From the dialling side to the dialled side. */
   readonly toTarget: boolean
   readonly fromTarget: boolean
-  /** How long everything is under way, each way, in milliseconds (default: 0). */
+  /** The one-way latency, in milliseconds (default: 0). */
   readonly oneWayMs?: number
 }
 
 export class RelayedConnection {
-  /** Address that it was dialled from. */
+  /** The connection's source address. */
   readonly from: string
   readonly #toTarget: RelayedDirection
   readonly #fromTarget: RelayedDirection
   readonly #dialler: Socket
   readonly #target: Socket
   #flow: Flow = { toTarget: true, fromTarget: true }
-  /** A side has broken off, and the other does not know yet; the news takes as long as everything else. */
+  /** Set when one side has failed. The other side is reset at `knownMs`, after the simulated latency. */
   #broken: { readonly side: 'dialler' | 'target'; readonly knownMs: number } | undefined
 
   /** `dialler` must be paused. `onGone` is called once, when both sockets are closed. */
@@ -32,7 +32,7 @@ export class RelayedConnection {
     this.#fromTarget = new RelayedDirection(far, dialler)
     let open = 2
     for (const socket of [dialler, far]) {
-      // What broke shows as 'close'.
+      // Errors are handled through the 'close' event.
       socket.on('error', () => undefined)
       socket.once('close', (hadError) => {
         open -= 1
@@ -62,7 +62,7 @@ export class RelayedConnection {
     else setTimeout(() => this.#passOnBreak(), Math.ceil(oneWayMs) + 1)
   }
 
-  /** That a process has died is news, too: it does not pass a cut. */
+  /** Forwards a reset to the other side, unless that direction is partitioned. */
   #passOnBreak(): void {
     if (this.#broken === undefined || performance.now() < this.#broken.knownMs) return
     const { toTarget, fromTarget } = this.#flow

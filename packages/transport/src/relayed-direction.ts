@@ -1,15 +1,15 @@
 /**
- * Bytes from one socket to the other, as fast as the other takes them. The way may be cut, and it may be long: then all
- * that leaves arrives so much later, in its order.
+ * Forwards bytes from one socket to another, in order and with backpressure. It can be blocked, or given a fixed
+ * latency.
  */
 import type { Socket } from 'node:net'
 
-/** What is under way on a long line. Beyond, the sender waits. */
+/** The most bytes in transit. Beyond this, the sender is no longer read. */
 const mostUnderWayBytes = 8_388_608
 
 interface UnderWay {
   readonly dueMs: number
-  /** Undefined: the end. */
+  /** Undefined marks the end of the stream. */
   readonly chunk: Buffer | undefined
 }
 

@@ -1,14 +1,14 @@
-/** An expensive answer is worked out once for all requests within a moment. */
+/** Caches an expensive response briefly, so that a burst of requests computes it once. */
 import { performance } from 'node:perf_hooks'
 
-/** How old an answer may be, in milliseconds. Raise: frequent requests cost less. Lower: the answer is newer. */
+/** How long a response is cached. A higher value makes frequent requests cheaper but staler. */
 const freshMs = 100
 
 export class SharedAnswer<Answer> {
   readonly #make: () => Answer
   #last: { readonly answer: Answer; readonly atMs: number } | undefined
 
-  /** @param make a promise is shared like anything else, one that fails as well */
+  /** @param make computes the response. A returned promise is cached too, even if it rejects */
   constructor(make: () => Answer) {
     this.#make = make
   }

@@ -1,4 +1,7 @@
-/** One TCP port for three protocols: looks at a connection's first bytes, puts them back, and hands it over. */
+/**
+ * One TCP port for all protocols: detects each connection's protocol from its first bytes, and passes it to that
+ * handler.
+ */
 import type { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import {
@@ -36,7 +39,7 @@ import { answerHandshake, asksForWebSocket, mqttSubprotocolOf } from './web-sock
 import { pingOften } from './web-socket-pings.js'
 
 export interface SharedPortHandlers {
-  /** A process of the network has connected. Set the link's handlers before returning. */
+  /** A server or tool has opened a link. Set the link's handlers before returning. */
   onLink(link: Link): void
   /**
    * A client has connected. Set the connection's handlers before returning.
@@ -46,27 +49,27 @@ export interface SharedPortHandlers {
   /** An MQTT client has connected: set `onBytes`. Absent: MQTT is not recognised. */
   onMqtt?(connection: LineConnection): void
   /**
-   * A process has connected that may not be one of ours: it shows no certificate of the network, or speaks no TLS. Tell it
-   * in words that it understands; the link is closed afterwards.
+   * A link was refused because it has no cluster certificate or does not use TLS. Send the reason in the link's
+   * protocol; it is closed afterwards.
    */
   onRefusedLink?(link: Link, info: string): void
-  /** A client was refused before it was handed over. `tls`: in its handshake. */
+  /** A client was refused before it reached a handler. The dialect `tls` means that its TLS handshake failed. */
   onRefusedClient?(refusal: {
     readonly address: string
     readonly dialect: Exclude<Dialect, 'net-ipc'> | 'tls'
     readonly code: RefusalCode
     readonly info: string
   }): void
-  /** A pool is full, and a connection was refused: words for the log, once a minute at most for each pool. */
+  /** A connection was refused at a limit. `info` is a log message, sent at most once a minute per limit. */
   onFull?(info: string): void
   /**
-   * A client asks for a WebSocket, over which it would speak lines. Returns why it gets none, for people; undefined: `onLines`
-   * follows. Absent: there are no WebSockets here.
+   * Checks a WebSocket upgrade request. Returns a reason to refuse it, or undefined to proceed to `onLines`. If absent,
+   * WebSockets are disabled.
    */
   whyNoWebSocket?(request: IncomingMessage): string | undefined
   /** Handling the input of one connection threw. That connection is closed; all others continue. */
   onError?(error: unknown): void
-  /** Given to Node's HTTP server. */
+  /** The request listener for Node's HTTP server. */
   onHttp: NonNullable<Parameters<typeof createHttpServer>[1]>
 }
 
@@ -75,29 +78,31 @@ export interface SharedPortOptions {
   readonly host?: string | undefined
   /** 0: any free port. */
   readonly port: number
-  /** A further port that serves the same. */
+  /** An additional port that serves the same protocols. */
   readonly secondPort?: number | undefined
-  /** With `tls`: on this one of the two, MQTT over TCP is also admitted in the clear. */
+  /** With `tls`: whichever of the two ports also accepts unencrypted MQTT over TCP. */
   readonly plainMqttPort?: number | undefined
   /** A forwarded port that leads here. Requests that name any other port than these two have passed a proxy. */
   readonly advertisedPort?: number | undefined
-  /** A connection that says nothing for so long is closed, in milliseconds. Raise: idle peers hold sockets longer. */
+  /**
+   * A new connection that sends nothing for this long is closed. A higher value lets idle peers hold sockets longer.
+   */
   readonly firstByteTimeoutMs?: number
   readonly maxLineBytes?: number
   /** How often a WebSocket is pinged, in milliseconds. Default: 25,000. */
   readonly pingEveryMs?: number
-  /** How long a request over HTTP may take to come in, in milliseconds, and how often that is looked at. */
+  /** The HTTP server's timeouts, and how often they are checked, in milliseconds. */
   readonly httpTimeouts?: typeof defaultHttpTimeouts
   readonly linkLimits?: LinkLimits
-  /** Undefined: no limit but the system's. */
+  /** The connection limits. If undefined, only the system's apply. */
   readonly admission?: AdmissionLimits | undefined
-  /** Proxies: from there, and from nowhere else, connections begin with a header of the PROXY protocol. Default: none. */
+  /** Addresses whose connections must start with a PROXY protocol header. No others may send one. Default: none. */
   readonly proxies?: Pick<AddressRanges, 'has'> | undefined
-  /** With it nothing but TLS is spoken, and links must show a certificate of its CA. Undefined: nothing but plain. */
+  /** Accept only TLS, and require links to present a certificate from this CA. Undefined for plain TCP only. */
   readonly tls?: TlsIdentity | undefined
   /** With `tls`: the CAs of client certificates, which name users and never admit a link. */
   readonly clientCa?: readonly X509Certificate[] | undefined
-  /** Of TLS handshakes; the usual ones by default. */
+  /** Limits on TLS handshakes (default: `defaultHandshakeLimits`). */
   readonly handshakes?: HandshakeLimits | undefined
 }
 
@@ -115,8 +120,8 @@ const defaultHttpTimeouts = {
 const socketOptions = {
   allowHalfOpen: true,
   noDelay: true,
-  // A peer that vanished without a word (a pulled cable) would hold its socket for ever: after a minute of silence
-  // the system asks.
+  // TCP keep-alive starts after a minute of silence, or a peer that vanished (a pulled cable) would hold its socket
+  // forever.
   keepAlive: true,
   keepAliveInitialDelay: 60_000,
 }
@@ -129,9 +134,9 @@ export class SharedPort {
   readonly #sockets = new Set<Socket>()
   readonly #admission: PortAdmission
   readonly #detection: ProtocolDetection
-  /** Clients and HTTP are read in these; links are not. */
+  /** The per-turn time budget for reading clients and HTTP. Links are exempt. */
   readonly #turns = new TurnShare()
-  /** For all clients with a WebSocket. */
+  /** Frame caches shared by all WebSocket clients. */
   readonly #textFrame = new SharedTextFrame()
   readonly #binaryFrame = new SharedTextFrame('binary')
 
@@ -176,13 +181,11 @@ export class SharedPort {
         }
       },
     )
-    // It never listens itself, and only this makes it enforce its timeouts.
+    // The HTTP server never listens itself, but only starts enforcing its timeouts on this event.
     this.#http.emit('listening')
   }
 
-  /**
-   * @throws with the code EADDRINUSE, EACCES or EADDRNOTAVAIL when the port cannot be had.
-   */
+  /** @throws EADDRINUSE, EACCES or EADDRNOTAVAIL if the port cannot be bound */
   static async listen(options: SharedPortOptions, handlers: SharedPortHandlers): Promise<SharedPort> {
     const shared = new SharedPort(options, handlers)
     try {
@@ -213,9 +216,9 @@ export class SharedPort {
   }
 
   /**
-   * A request over HTTP acts as a client until its answer has ended, and counts as one. Returns why it may not, for people;
-   * undefined: it may.
-   * @param isStream the answer goes on until the other end goes
+   * Counts an HTTP request as a client until its response ends. Returns the reason if it is refused, otherwise
+   * undefined.
+   * @param isStream the response continues until the peer disconnects
    */
   admitAsClient(request: IncomingMessage, response: ServerResponse, isStream: boolean): string | undefined {
     const refusal = this.#admission.whyNoClient(request.socket)
@@ -225,12 +228,12 @@ export class SharedPort {
     return undefined
   }
 
-  /** Shown from now on. Only where TLS is spoken already. */
+  /** Replaces the TLS identity for new connections. Has no effect on a port without TLS. */
   renewTls(identity: TlsIdentity, clientCa = this.#options.clientCa): void {
     this.#detection.tls?.renew(identity, clientCa)
   }
 
-  /** For connections that come from now on. */
+  /** Changes the admission limits for new connections. */
   limit(limits: Partial<AdmissionLimits>): void {
     this.#admission.limit(limits)
   }
@@ -247,7 +250,7 @@ export class SharedPort {
     for (const socket of this.#sockets) socket.destroy()
   }
 
-  /** Stops listening and gives the connections this long to say their last words, in milliseconds. */
+  /** Stops listening, gives open connections up to `limitMs` to finish, and then closes them. */
   async drain(limitMs: number): Promise<void> {
     this.stopListening()
     this.#http.closeIdleConnections()
@@ -267,7 +270,7 @@ export class SharedPort {
     this.close()
   }
 
-  /** Every connection begins here, which is the place to count them. */
+  /** The entry point for every accepted socket. */
   #meet(socket: Socket): void {
     this.#sockets.add(socket)
     // A socket closes once, and `once` would take 200 bytes more for each.
@@ -291,7 +294,7 @@ export class SharedPort {
     this.#handlers.onError?.(error)
   }
 
-  /** @param flaw why the peer may not be a process of the network; undefined: it may be */
+  /** @param flaw why the peer's certificate does not allow a link, if that is so */
   #handOver(socket: Socket, dialect: Dialect, flaw: string | undefined): void {
     if (flaw !== undefined) return this.#refuse(socket, dialect, flaw)
     const name = nameOf(socket)

@@ -1,23 +1,23 @@
-/** Takes what a proxy says off the beginning of a connection, so that the rest is as the proxy has got it. */
+/** Strips the PROXY protocol header from a connection, leaving the client's own bytes. */
 import type { Socket } from 'node:net'
 import { hasSeenEnd, hostOf, setOrigin } from '@jwp/lines'
 import { isLoopbackHost } from '@jwp/protocol'
 import { readProxyHeader } from './proxy-header.js'
 
-/** A proxy says it at once, in one piece. After so long it will not come any more, in milliseconds. */
+/** The timeout for the header, which a proxy normally sends immediately. */
 export const headerWithinMs = 5_000
 
 export interface ProxyHeaderHandlers {
-  /** From now on the connection is that of whom the proxy has named, and begins behind the header. */
+  /** The header was removed, and the socket now reports the original client's address. */
   onTaken(): void
-  /** There is none: the connection is as it was. */
+  /** The connection has no header, and is unchanged. */
   onAbsent(): void
-  /** It cannot be read, or does not end: the connection is closed. `info` says why. */
+  /** The header is invalid or incomplete, and the connection is closed. `info` says why. */
   onBroken(info: string): void
 }
 
 export function takeProxyHeader(socket: Socket, withinMs: number, handlers: ProxyHeaderHandlers): void {
-  // Kept here until it is whole: put back too early, it would only wake this listener again and again.
+  // Buffer the header here until it is complete. Unshifting it earlier would retrigger this listener endlessly.
   let first: Buffer = Buffer.alloc(0)
   const look = (): void => {
     const chunk = socket.read() as Buffer | null
@@ -25,7 +25,7 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
     const header = readProxyHeader(first)
     switch (header.is) {
       case 'unfinished':
-        // A connection that says nothing is mostly a proxy that looks whether we are here.
+        // A connection that ends without a header is usually a proxy's health check.
         if (hasSeenEnd(socket)) socket.destroy()
         return
       case 'absent':
@@ -42,7 +42,8 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
     socket.off('readable', look)
     if (rest.length > 0) socket.unshift(rest)
     else if (hasSeenEnd(socket)) return void socket.destroy()
-    // Node sees in the next tick that nobody listens any more. Whoever listens before that is not told what is here.
+    // Node processes the listener's removal on the next tick. A listener added before then would not be told of
+    // buffered data.
     process.nextTick(() => {
       if (!socket.destroyed) then()
     })
@@ -62,6 +63,6 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
   socket.on('readable', look)
 }
 
-/** A loopback address that a proxy names is one of the proxy's machine. */
+/** A loopback address in the header refers to the proxy's machine, so use the proxy's address instead. */
 const placeOf = (from: string | undefined, proxy: string): string =>
   from === undefined || isLoopbackHost(from) ? proxy : from

@@ -1,4 +1,6 @@
-/** The TLS side of the shared port: handshakes, so many at once, from one address and in all, and no longer than they may take. */
+/**
+ * Runs the shared port's TLS handshakes, with limits on their duration and their concurrency, in total and per address.
+ */
 import { constants, type X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { performance } from 'node:perf_hooks'
@@ -11,14 +13,14 @@ export interface HandshakeLimits {
   /** From our first answer to the end of the handshake, in milliseconds. */
   readonly limitMs: number
   /**
-   * Handshakes under way in all, and from one address. Each costs memory and, when it begins, the processor a
-   * millisecond or two; a connection that comes meanwhile waits, with its first bytes unread.
+   * The most concurrent handshakes, in total and per address. Each costs memory and a millisecond or two of CPU.
+   * Further connections wait, unread.
    */
   readonly most: number
   readonly mostPerAddress: number
-  /** Of those in all, so many are kept for addresses from which links have come that proved to be ours. */
+  /** How many of the total are reserved for addresses from which a link has authenticated before. */
   readonly keptForLinks: number
-  /** While others wait, a handshake that takes longer may be pushed out by them, in milliseconds. */
+  /** A handshake older than this may be evicted in favour of a waiting connection. */
   readonly stalledAfterMs: number
 }
 
@@ -30,11 +32,11 @@ export const defaultHandshakeLimits: HandshakeLimits = {
   stalledAfterMs: 1_000,
 }
 
-/** Addresses of ours that are remembered. */
+/** The most addresses of authenticated peers to remember. */
 const mostOurs = 1_024
-/** While connections wait, free room is looked for this often, in milliseconds. */
+/** How often waiting connections are rechecked for a free slot. */
 const lookEveryMs = 100
-/** Handshakes are begun for so long in one turn of the event loop, in milliseconds. Heartbeats come between two turns. */
+/** The time budget for starting handshakes in one event-loop turn, so that heartbeats are not delayed. */
 const beginForMs = 4
 
 interface Handshake {
@@ -44,11 +46,11 @@ interface Handshake {
 }
 
 export interface TlsHandshakeHandlers {
-  /** Every connection whose handshake is done. `flaw`: why it is not a server or tool of this cluster. */
+  /** Called after each completed handshake. `flaw` says why the peer is not a server or tool of this cluster. */
   onSecure(socket: TLSSocket, flaw: string | undefined): void
   /** A peer has broken the protocol, or has rejected our certificate. */
   onFailed?(address: string, info: string): void
-  /** A connection was refused because this pool is full. */
+  /** A connection was evicted because the limit that `pool` describes was reached. */
   onFull(pool: string): void
 }
 
@@ -56,11 +58,11 @@ export class TlsHandshakes {
   readonly #server: Server
   readonly #handlers: TlsHandshakeHandlers
   readonly #limits: HandshakeLimits
-  /** By `nameOf`; the oldest is first. */
+  /** Handshakes in progress, by `nameOf`, oldest first. */
   readonly #underWay = new Map<string, Handshake>()
-  /** Those under way, by address. */
+  /** The number of handshakes in progress, by address. */
   readonly #counts = new Map<string, number>()
-  /** By address. The one whose turn is next is first; no set is empty. */
+  /** Waiting sockets by address, in round-robin order. No set is empty. */
   readonly #waiting = new Map<string, Set<Socket>>()
   readonly #ours = new Set<string>()
   #trust: PeerTrust
@@ -80,7 +82,7 @@ export class TlsHandshakes {
     this.#server = createServer(
       {
         ...contextOptions(identity, this.#trust),
-        // Clients need no certificate, so it is judged when it is known whether the peer needs one.
+        // Request a certificate without requiring it: only links need one, and the protocol is not known yet.
         requestCert: true,
         rejectUnauthorized: false,
         handshakeTimeout: limits.limitMs,
@@ -88,7 +90,7 @@ export class TlsHandshakes {
       (socket) => {
         const name = nameOf(socket)
         const handshake = this.#underWay.get(name)
-        // It was pushed out in this very turn.
+        // The handshake was evicted earlier in this turn.
         if (handshake === undefined) return void socket.destroy()
         copyOrigin(handshake.socket, socket)
         this.#ended(name)
@@ -97,7 +99,7 @@ export class TlsHandshakes {
         handlers.onSecure(socket, flaw)
       },
     )
-    // What it was closes with it, and its place is free then.
+    // Destroying the TLS socket closes the underlying one, which frees its handshake slot.
     this.#server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
       const address = hostOf(this.#underWay.get(nameOf(socket))?.socket ?? socket)
       if (code.startsWith('ERR_SSL_')) handlers.onFailed?.(address, `the TLS handshake failed (${code})`)
@@ -105,7 +107,7 @@ export class TlsHandshakes {
     })
   }
 
-  /** From the next handshake on. Connections that are open stay as they are. */
+  /** Replaces the certificates for new handshakes. Open connections are not affected. */
   renew(identity: TlsIdentity, clientCa?: readonly X509Certificate[]): void {
     const trust = new PeerTrust(identity, clientCa)
     this.#server.setSecureContext(contextOptions(identity, trust))
@@ -113,9 +115,8 @@ export class TlsHandshakes {
   }
 
   /**
-   * A socket whose first bytes, put back, are those of a TLS handshake: a whole record, so a peer that sends less has
-   * no place.
-   * @param isTrusted its address may have many users, and is not limited: it counts as one of its own
+   * Queues a socket whose buffer holds a complete first TLS record, so a peer that sends less never gets a slot.
+   * @param isTrusted the address is exempt from the per-address limit, so the socket forms its own group
    */
   take(socket: Socket, isTrusted: boolean): void {
     if (socket.destroyed) return
@@ -128,7 +129,7 @@ export class TlsHandshakes {
     this.#lookSoon()
   }
 
-  /** A link from this address has proved to be of the network. */
+  /** Records that a link from this address has authenticated, which entitles it to the reserved slots. */
   proved(host: string): void {
     const group = addressGroup(host)
     this.#ours.delete(group)
@@ -149,7 +150,7 @@ export class TlsHandshakes {
     })
   }
 
-  /** Begins as many as there are places and time for; one address after the other has its turn. */
+  /** Starts as many handshakes as the slots and the time budget allow, round-robin by address. */
   #look(): void {
     const untilMs = performance.now() + beginForMs
     while (this.#beginOne()) if (performance.now() >= untilMs) return this.#lookSoon()
@@ -160,12 +161,11 @@ export class TlsHandshakes {
     }, lookEveryMs).unref()
   }
 
-  /** False: no connection waits that there is room for. */
+  /** Starts one handshake. Returns false if no waiting connection can get a slot. */
   #beginOne(): boolean {
     for (const [group, waiting] of this.#waiting) {
       if (!this.#hasPlace(group)) continue
-      // By turns the one that has waited longest and the one that came last: a crowd that stalls does not delay those
-      // that come after it.
+      // Alternate between the oldest and the newest socket, so that a flood of stalling peers cannot delay later ones.
       this.#newestIsNext = !this.#newestIsNext
       const socket = [...waiting].at(this.#newestIsNext ? -1 : 0)
       this.#waiting.delete(group)
@@ -177,7 +177,7 @@ export class TlsHandshakes {
     return false
   }
 
-  /** If need be, another connection is pushed out for it. */
+  /** Whether this address can get a handshake slot, evicting a stalled handshake if necessary. */
   #hasPlace(group: string): boolean {
     const { most, mostPerAddress, keptForLinks } = this.#limits
     if (this.#countOf(group) >= mostPerAddress)
@@ -198,7 +198,7 @@ export class TlsHandshakes {
     return false
   }
 
-  /** The oldest of this address goes, if it has had time enough. */
+  /** Evicts this address's oldest handshake, if it has stalled. */
   #pushOut(group: string, pool: string): boolean {
     const nowMs = performance.now()
     for (const [name, { socket, group: itsGroup, sinceMs }] of this.#underWay) {
@@ -226,7 +226,7 @@ export class TlsHandshakes {
     return this.#counts.get(group) ?? 0
   }
 
-  /** It is done, or has failed, or was pushed out. */
+  /** Frees the slot of a handshake that has completed, failed or been evicted. */
   #ended(name: string): void {
     const handshake = this.#underWay.get(name)
     if (handshake === undefined) return
@@ -241,6 +241,7 @@ export class TlsHandshakes {
 const contextOptions = (identity: TlsIdentity, { ca }: PeerTrust): SecureContextOptions => ({
   ...identity,
   ca,
-  // In TLS 1.3 Node takes a peer that resumes a session for authorized, even if no certificate was ever shown.
+  // Disable session tickets: in TLS 1.3, Node reports a resumed session as authorised even if it never had a
+  // certificate.
   secureOptions: constants.SSL_OP_NO_TICKET,
 })

@@ -1,6 +1,6 @@
 /**
- * Which pages may speak to this server from a browser, and under which names it may be asked. A browser inside a private
- * network would else carry the requests of any page that its user looks at.
+ * Checks the Origin and Host headers. Otherwise any page that a user visits could reach a server in a private network
+ * through the browser.
  */
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
@@ -9,15 +9,15 @@ import { hostWithoutPort } from './http-access.js'
 export interface WebAccessOptions {
   /** Names of this server, besides `localhost` and its addresses. */
   readonly ownHosts: () => readonly (string | undefined)[]
-  /** Other names under which it may be asked (`--allow-host`). */
+  /** Further accepted host names (`--allow-host`). */
   readonly allowedHosts: readonly string[]
-  /** Other pages that may speak to it, as `https://chat.example` (`--allow-origin`). */
+  /** Further accepted origins, such as `https://chat.example` (`--allow-origin`). */
   readonly allowedOrigins: readonly string[]
-  /** `host:port` of the other servers of its network that it knows: a page of theirs goes on here when they die. */
+  /** The `host:port` of the cluster's other known servers, whose pages may fail over to this one. */
   readonly otherServers: () => readonly string[]
 }
 
-/** Why this request is refused, for people; undefined: it may ask. */
+/** A human-readable reason to refuse the request, or undefined if it is allowed. */
 export function whyForeign({ headers }: IncomingMessage, options: WebAccessOptions): string | undefined {
   const { host, origin } = headers
   if (host !== undefined && !isAllowedHost(hostWithoutPort(host), options))
@@ -36,7 +36,7 @@ const isOrigin = (allowed: string, origin: string): boolean =>
   allowed === origin || (URL.canParse(allowed) && new URL(allowed).origin === origin)
 
 function isAllowedHost(host: string, { ownHosts, allowedHosts }: WebAccessOptions): boolean {
-  // An address is no name that somebody could let point here.
+  // An IP address cannot be used for DNS rebinding.
   if (host === 'localhost' || isIP(host) !== 0) return true
   return [...ownHosts(), ...allowedHosts].some((allowed) => allowed?.toLowerCase() === host)
 }
@@ -44,7 +44,10 @@ function isAllowedHost(host: string, { ownHosts, allowedHosts }: WebAccessOption
 const isSame = (server: string, origin: string, from: string): boolean =>
   hostAndPortOf(`http://${server}`, origin) === from
 
-/** Always with a port. `like`: an address whose scheme tells the port that need not be named. */
+/**
+ * The origin's `host:port`, with the default port made explicit. `like` is the URL whose scheme determines that
+ * default.
+ */
 function hostAndPortOf(address: string, like = address): string | undefined {
   const scheme = /^(https?):\/\/([^/?#@\\]+)$/i.exec(address)
   if (scheme === null) return undefined

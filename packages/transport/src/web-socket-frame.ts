@@ -1,6 +1,5 @@
 /** Frames of a WebSocket as a server sends them (RFC 6455): whole messages, without a mask. */
 
-/** What a frame holds. */
 export const opcodes = { text: 0x1, binary: 0x2, close: 0x8, ping: 0x9, pong: 0xa } as const
 
 /** The frame as one buffer, so that one write sends it. */
@@ -22,9 +21,7 @@ export function frameOf(what: keyof typeof opcodes, payload: Uint8Array): Buffer
   return frame
 }
 
-/**
- * Text frames for many readers: the same lines get the same frame within a turn of the event loop, and it is made once.
- */
+/** Caches the last WebSocket frame for one event-loop turn, so that lines sent to many clients are framed once. */
 export class SharedTextFrame {
   #lines: Uint8Array | undefined
   #frame: Buffer | undefined

@@ -1,4 +1,4 @@
-/** The frames of one WebSocket, around the lines of a client. What comes is taken apart by the library `ws`. */
+/** WebSocket framing for one client's connection. Incoming frames are parsed by the `ws` library. */
 import { isUtf8 } from 'node:buffer'
 import type { Socket } from 'node:net'
 import type { LineFraming } from '@jwp/lines'
@@ -6,10 +6,10 @@ import { jsonError, maxLineBytes } from '@jwp/protocol'
 import { frameOf, type SharedTextFrame } from './web-socket-frame.js'
 import { makeReceiver, type Receiver } from './web-socket-receiver.js'
 
-/** Answers to pings that a peer does not read, in bytes: beyond, it gets none. */
+/** Pings get no pong while this many bytes are unsent, so that a peer which does not read cannot fill memory. */
 const mostUnsentForPong = 65_536
 
-/** Why we close, as a WebSocket tells it: its number. */
+/** WebSocket close codes (RFC 6455, section 7.4.1). */
 const closeCodes = {
   inOrder: 1_000,
   badFrame: 1_002,
@@ -32,7 +32,7 @@ export class WebSocketFraming implements LineFraming {
 
   constructor(socket: Socket, frames: SharedTextFrame, longestLineBytes = maxLineBytes) {
     this.#frames = frames
-    // A line may have its end with it.
+    // Allow two more bytes for the line's CRLF.
     this.#receiver = makeReceiver(longestLineBytes + 2, {
       onMessage: (data, isBinary) => {
         if (this.#flaw !== undefined) return
@@ -91,7 +91,7 @@ export class WebSocketFraming implements LineFraming {
     return frameOf('close', code)
   }
 
-  /** The first flaw counts: what was whole before it is still read. */
+  /** Records the first error only. Messages completed before it are still delivered. */
   #give(closeCode: number, info: string): void {
     if (this.#flaw !== undefined) return
     this.#closeCode = closeCode

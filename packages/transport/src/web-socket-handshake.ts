@@ -3,11 +3,11 @@ import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Refusal } from './refuse-socket.js'
 
-/** What clients speak over a WebSocket: the lines of docs/reference/client-protocol.md. */
+/** The WebSocket subprotocol for JSON lines (docs/reference/client-protocol.md). */
 export const subprotocol = 'jwp.v1'
-/** Fixed by the standard. */
+/** The GUID that RFC 6455 defines for Sec-WebSocket-Accept. */
 const standardSuffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
-/** Besides `/`: the defaults of MQTT clients and of other brokers. */
+/** Paths accepted for MQTT besides `/`: the defaults of MQTT clients and of other brokers. */
 const mqttPaths = ['/mqtt', '/mqtt/', '/ws', '/ws/']
 
 type HttpRefusal = Pick<Refusal, 'status' | 'info'>
@@ -28,7 +28,7 @@ const offeredBy = ({ headers }: IncomingMessage): string[] | undefined =>
 export const mqttSubprotocolOf = (request: IncomingMessage): string | undefined =>
   offeredBy(request)?.find((name) => name === 'mqtt' || name === 'mqttv3.1')
 
-/** The answer's head, or why there is no WebSocket. */
+/** The 101 response's headers, or the reason to refuse the upgrade. */
 export function answerHandshake(request: IncomingMessage, chosen = subprotocol): string | HttpRefusal {
   const { headers, url = '/' } = request
   const path = url.split('?', 1)[0]
@@ -40,7 +40,7 @@ export function answerHandshake(request: IncomingMessage, chosen = subprotocol):
   if (!/^[+/\dA-Za-z]{22}==$/.test(key))
     return { status: '400 Bad Request', info: 'Sec-WebSocket-Key must be 16 bytes in base64' }
   const offered = offeredBy(request)
-  // Tools for people (websocat) offer none.
+  // Offering no subprotocol is allowed, for tools such as websocat.
   if (offered?.includes(chosen) === false)
     return { status: '400 Bad Request', info: `only the subprotocol ${subprotocol} is supported` }
   return [

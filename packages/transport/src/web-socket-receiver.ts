@@ -1,11 +1,11 @@
 /**
- * The part of the library `ws` that takes frames apart, without its sockets: what is read, and when, is decided by who owns the
- * socket. Its types do not know this class, which it exports.
+ * Wraps the frame parser of the `ws` library without its socket handling, so that the socket's owner controls reading.
+ * The library exports this class but has no types for it.
  */
 import type { Writable } from 'node:stream'
 import * as ws from 'ws'
 
-/** One byte at a time must not cost a buffer object per byte of a long message. */
+/** Limits buffered chunks, so that a message sent byte by byte cannot cost a buffer object per byte. */
 const mostChunks = 4_096
 /** Frames that one message may come in. */
 const mostFragments = 256
@@ -15,7 +15,7 @@ interface ReceiverOptions {
   readonly maxPayload: number
   readonly maxBufferedChunks: number
   readonly maxFragments: number
-  /** Whoever parses the lines looks at that. */
+  /** The caller validates UTF-8 itself. */
   readonly skipUTF8Validation: true
 }
 
@@ -26,14 +26,14 @@ interface Library {
 export interface ReceiverHandlers {
   onMessage(data: Buffer, isBinary: boolean): void
   onPing(data: Buffer): void
-  /** The other end has said farewell. */
+  /** The peer has sent a close frame. */
   onEnd(): void
-  /** Nothing more can be understood. `code`: the library's. */
+  /** A fatal protocol error. `code` is the `ws` library's error code. */
   onFlaw(code: string, info: string): void
 }
 
 export interface Receiver {
-  /** All handlers that these bytes concern are called before it returns. */
+  /** Parses the bytes, and calls the handlers synchronously. */
   take(bytes: Buffer): void
 }
 
@@ -58,7 +58,7 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
     if (error) handlers.onFlaw((error as NodeJS.ErrnoException).code ?? '', error.message)
   }
   return {
-    // As a stream it would tell of flaws later.
+    // Call `_write` directly, since the stream interface would report errors asynchronously.
     take: (bytes) => {
       receiver._write(bytes, 'binary', taken)
     },

@@ -1,7 +1,7 @@
 import { addressGroup } from '@jwp/transport'
 import test from 'ava'
 
-test('all IPv6 addresses of one network of 64 bits are one, however they are written', (t) => {
+test('all addresses of an IPv6 /64 form one group, however they are written', (t) => {
   const same = [
     '2001:db8::1',
     '2001:db8::2',
@@ -15,13 +15,13 @@ test('all IPv6 addresses of one network of 64 bits are one, however they are wri
     t.not(addressGroup(other), addressGroup('2001:db8::1'))
 })
 
-test('an IPv4 address is one, also as sockets for both families show it', (t) => {
+test('an IPv4 address and its IPv4-mapped form are the same group', (t) => {
   for (const text of ['192.0.2.1', '::ffff:192.0.2.1', '::FFFF:192.0.2.1', '::ffff:c000:201'])
     t.is(addressGroup(text), '192.0.2.1', text)
   t.not(addressGroup('192.0.2.2'), addressGroup('192.0.2.1'))
 })
 
-test('what is no address is one with what is written alike', (t) => {
+test('text that is not an IP address is grouped by its lower-case spelling', (t) => {
   for (const text of ['', 'a-name', '12345::', '1::2::3', '::ffff:999.0.0.1']) t.is(addressGroup(text), text)
   t.is(addressGroup('A-Name'), 'a-name')
 })

@@ -1,4 +1,4 @@
-/** Who may connect, by what the clock says. */
+/** Connection limits and rate limits, on simulated time. */
 import {
   Admission,
   defaultAdmissionLimits,
@@ -15,7 +15,7 @@ const admission = (limits: Partial<AdmissionLimits>) =>
   new Admission({ ...defaultAdmissionLimits, burstPerAddress: 1_000, ...limits })
 const atOnce = { ok: true, waitMs: 0 } as const
 
-test('one address has only so many connections, and gets a place when one is closed', (t) => {
+test('an address at its connection limit is refused until one of its connections closes', (t) => {
   const port = admission({ connectionsPerAddress: 2 })
   t.deepEqual([port.opened(home, 0), port.opened(home, 0)], [atOnce, atOnce])
   t.deepEqual(port.opened(home, 0), {
@@ -31,7 +31,7 @@ test('one address has only so many connections, and gets a place when one is clo
   t.true(port.opened(home, 0).ok)
 })
 
-test('after its burst an address waits its turn, and is refused when that is far off', (t) => {
+test("after its burst, an address's connections are delayed, and refused if the delay exceeds five seconds", (t) => {
   const port = admission({ burstPerAddress: 3, newPerSecondPerAddress: 10 })
   const waits = Array.from({ length: 6 }, () => port.opened(home, 1_000))
   t.deepEqual(
@@ -46,20 +46,20 @@ test('after its burst an address waits its turn, and is refused when that is far
     info: 'too many new connections from your address, try again in a few seconds',
     pool: 'new connections from 192.0.2.1 exceed 10 per second',
   })
-  // Refusals cost no turn: the address is no worse off for having tried.
+  // Refused connections consume no tokens.
   t.deepEqual(port.opened(home, 1_100), { ok: true, waitMs: 5_000 })
   t.deepEqual(port.opened(home, 60_000), atOnce)
 })
 
-test('a clock that goes back gives and takes nothing', (t) => {
+test('time going backwards neither adds nor removes tokens', (t) => {
   const port = admission({ burstPerAddress: 1, newPerSecondPerAddress: 10 })
   t.deepEqual(port.opened(home, 5_000), atOnce)
   t.deepEqual(port.opened(home, 4_000), { ok: true, waitMs: 100 })
 })
 
-test('addresses that have nothing open and are rested are forgotten', (t) => {
+test('an address without connections is forgotten once its token bucket is full', (t) => {
   const port = admission({ burstPerAddress: 10, newPerSecondPerAddress: 10 })
-  // Those who stay are no reason to remember those who go.
+  // Addresses with open connections must not block the eviction of others.
   for (let i = 0; i < 20; i++) port.opened(`10.1.0.${i}`, 0)
   for (let i = 0; i < 1_000; i++) {
     port.opened(`10.0.${i >> 8}.${i & 255}`, i)
@@ -77,7 +77,7 @@ test('addresses that have nothing open and are rested are forgotten', (t) => {
   t.true(port.size <= 20 + 50_001, `however many come at once: ${port.size}`)
 })
 
-test('clients in all', (t) => {
+test('the total number of clients is limited', (t) => {
   const port = admission({ clients: 2 })
   t.deepEqual([port.clientCame(), port.clientCame()], [atOnce, atOnce])
   t.deepEqual(port.clientCame(), {
@@ -90,7 +90,7 @@ test('clients in all', (t) => {
   t.is(port.clients, 2)
 })
 
-test('a pace: as many at once as a second allows, then one after the other', (t) => {
+test("Pace allows a burst of one second's messages, and then spaces them out", (t) => {
   const pace = new Pace(10, 0)
   const rests = Array.from({ length: 12 }, () => pace.took(0))
   t.deepEqual(rests, [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 100, 200])
@@ -99,7 +99,7 @@ test('a pace: as many at once as a second allows, then one after the other', (t)
   t.is(pace.took(10_000), 0)
 })
 
-test('clients have the places that are not kept; one address leaves some to others, and links need none', (t) => {
+test('one address cannot take all unauthenticated slots, and authenticated links need none', (t) => {
   const port = admission({ unauthenticated: { places: 50, reserve: 20, openFiles: 100 } })
   let mine = 0
   while (port.opened(home, 0).ok) mine++
@@ -114,20 +114,20 @@ test('clients have the places that are not kept; one address leaves some to othe
   for (let i = 0; port.opened(`10.0.0.${i}`, 0).ok; i++);
   const full = port.opened('10.1.0.1', 0)
   t.regex(full.ok ? '' : full.info, /no connection slots left \(50 at most\)/)
-  // Some of them turn out to be links of the network: those who come later have their places.
+  // Some connections authenticate as links, which frees their slots.
   for (let i = 0; i < 20; i++) port.proved()
   t.true(port.opened('10.1.0.2', 0).ok)
   port.closed(home, 0, true)
   t.true(port.opened('10.1.0.3', 0).ok)
 })
 
-test('of the files that may be open some are kept, whatever the limit is', (t) => {
+test('some file descriptors are reserved, whatever the open-file limit', (t) => {
   t.deepEqual(unauthenticatedShare(128, 28), { places: 75, reserve: 25, openFiles: 128 })
   t.deepEqual(unauthenticatedShare(1_048_576, 30), { places: 1_048_034, reserve: 512, openFiles: 1_048_576 })
   t.deepEqual(unauthenticatedShare(40, 30), { places: 1, reserve: 16, openFiles: 40 })
 })
 
-test('a full pool is said at once, and then once a minute with how many there were', (t) => {
+test('an exhausted limit is logged immediately, and then once a minute with a count', (t) => {
   const pools = new FullPools()
   t.is(pools.turnedAway('places', 0), 'places: a connection was refused')
   t.is(pools.turnedAway('handshakes', 10), 'handshakes: a connection was refused', 'each for itself')
@@ -138,7 +138,7 @@ test('a full pool is said at once, and then once a minute with how many there we
   )
 })
 
-test('full pools of very many addresses are not all remembered', (t) => {
+test('at most 1,024 exhausted limits are tracked for logging', (t) => {
   const pools = new FullPools()
   for (let i = 0; i < 5_000; i++) pools.turnedAway(`pool of address ${i}`, i)
   t.is(pools.size, 1_024)

@@ -1,4 +1,7 @@
-/** Connections that a proxy passes on belong to whom it names, in all protocols; nobody else may name anyone. */
+/**
+ * A proxied connection gets the client address from its PROXY protocol header, in all protocols. Only listed proxies
+ * may send one.
+ */
 import { execFileSync } from 'node:child_process'
 import { connect as connectPlain } from 'node:net'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
@@ -19,7 +22,7 @@ import { echoLines, localhost, testPort } from './support/test-port.js'
 
 const header = 'PROXY TCP4 203.0.113.7 192.0.2.1 4000 443\r\n'
 
-/** A port that knows this machine as a proxy. */
+/** A port that lists localhost as a proxy. */
 async function behind(t: ExecutionContext, options: Partial<SharedPortOptions> = {}) {
   const hosts: string[] = []
   const told: string[] = []
@@ -39,7 +42,7 @@ async function behind(t: ExecutionContext, options: Partial<SharedPortOptions> =
   return { port, hosts, told }
 }
 
-test('a client is who the proxy says, however its bytes are cut', async (t) => {
+test('a client gets the address in the PROXY header, however the bytes are chunked', async (t) => {
   const { port, hosts } = await behind(t)
   const all = Buffer.concat([proxyWords(), Buffer.from('"hello"\n')])
   const single = new RawClient(t, port)
@@ -58,7 +61,7 @@ test('a client is who the proxy says, however its bytes are cut', async (t) => {
   t.deepEqual([...new Set(hosts)], ['203.0.113.7'])
 })
 
-test('a proxy cannot lend its own place on this machine', async (t) => {
+test('a connection through a local proxy never counts as local', async (t) => {
   const { port, hosts } = await behind(t)
   const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
   const local = 'PROXY TCP4 127.0.0.1 127.0.0.1 4000 443\r\n'
@@ -73,7 +76,7 @@ test('a proxy cannot lend its own place on this machine', async (t) => {
   t.deepEqual(hosts, [localhost], 'for limits and logs it is where the proxy is')
 })
 
-test('the header comes before TLS', async (t) => {
+test('the PROXY header is read before the TLS handshake', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => {
     authority.end()
@@ -96,7 +99,7 @@ test('the header comes before TLS', async (t) => {
   t.deepEqual(hosts, ['203.0.113.7'])
 })
 
-test('limits by address count whom the proxy names', async (t) => {
+test('per-address limits use the address in the PROXY header', async (t) => {
   const admission = { ...defaultAdmissionLimits, connectionsPerAddress: 1 }
   const { port } = await behind(t, { admission })
   const first = new RawClient(t, port)
@@ -110,7 +113,7 @@ test('limits by address count whom the proxy names', async (t) => {
   t.deepEqual(await other.lineCount(1), [{ echo: 1 }])
 })
 
-test('a stranger with a header, and a proxy without one, are refused in words', async (t) => {
+test('a header from an unlisted address, and a proxy without a header, are refused with a reason', async (t) => {
   const { port, hosts, told } = await behind(t, { proxies: new AddressRanges(['192.0.2.1']) })
   const stranger = new RawClient(t, port)
   await stranger.write(`${header}1\n`)
@@ -132,7 +135,7 @@ test('a stranger with a header, and a proxy without one, are refused in words', 
   t.deepEqual(hosts, [])
 })
 
-test('a header that does not end holds its place for a while only', async (t) => {
+test('a connection with an incomplete PROXY header times out', async (t) => {
   const { port, told } = await behind(t, { firstByteTimeoutMs: 50 })
   for (const half of ['PROXY TCP4 203.0', proxyWords().subarray(0, 20), '']) {
     const client = new RawClient(t, port)
@@ -142,13 +145,16 @@ test('a header that does not end holds its place for a while only', async (t) =>
   t.regex(told.join(), /it is incomplete[^]*no data received/)
 })
 
-test.serial('a health check that is reset before it is accepted is not taken for a stranger', async (t) => {
-  const { port, told } = await behind(t)
-  // While this runs, the port accepts nothing.
-  const check = `const s = net.connect(${port}, '${localhost}', () => s.write(${JSON.stringify(header)}, () => s.resetAndDestroy()))`
-  execFileSync(process.execPath, ['-e', check])
-  const client = new RawClient(t, port)
-  await client.write(`${header}1\n`)
-  await client.lineCount(1)
-  t.deepEqual(told, [])
-})
+test.serial(
+  'a health check that is reset before it is accepted is not logged as an unlisted proxy',
+  async (t) => {
+    const { port, told } = await behind(t)
+    // The synchronous child process keeps this process from accepting the connection until it has been reset.
+    const check = `const s = net.connect(${port}, '${localhost}', () => s.write(${JSON.stringify(header)}, () => s.resetAndDestroy()))`
+    execFileSync(process.execPath, ['-e', check])
+    const client = new RawClient(t, port)
+    await client.write(`${header}1\n`)
+    await client.lineCount(1)
+    t.deepEqual(told, [])
+  },
+)

@@ -49,7 +49,7 @@ async function freePort(t: ExecutionContext): Promise<number> {
   return number
 }
 
-test('a link opens, carries messages, and says who the other end is', async (t) => {
+test('a dialled link opens, carries messages, and reports its remote address', async (t) => {
   const port = await testPort(t, { onLink: echoLink })
   const link = await dial(port.port)
   t.deepEqual(await ask(link, { hello: 1 }), { hello: 1 })
@@ -58,7 +58,7 @@ test('a link opens, carries messages, and says who the other end is', async (t) 
   link.close()
 })
 
-test('an accepted link sees a plain address also on a listener for both families', async (t) => {
+test('a link accepted on a dual-stack listener reports a plain IPv4 address', async (t) => {
   const hosts: string[] = []
   const port = await testPort(t, { onLink: (link) => hosts.push(link.remoteHost) }, { host: undefined })
   ;(await dial(port.port)).close()
@@ -67,7 +67,7 @@ test('an accepted link sees a plain address also on a listener for both families
 })
 
 for (const host of ['localhost', '127.0.0.1']) {
-  test(`nothing listens at ${host}: refused, the process is dead`, async (t) => {
+  test(`dialling a closed port at ${host} fails as refused`, async (t) => {
     const port = await freePort(t)
     const { why, info } = await outcomeOf({ host, port })
     t.deepEqual({ why, info }, { why: 'refused', info: `nothing is listening at ${host}:${port}` })
@@ -92,7 +92,7 @@ for (const [target, info] of [
   [{ host: localhost, port: 65_536 }, /65536 is not a port/],
   [{ host: localhost, port: NaN }, /NaN is not a port/],
 ] as const) {
-  test(`${JSON.stringify(target)} is unreachable, in words`, async (t) => {
+  test(`dialling ${JSON.stringify(target)} fails as unreachable, with a reason`, async (t) => {
     const { why, info: told } = await outcomeOf(target)
     t.is(why, 'unreachable')
     t.regex(told!, info)
@@ -135,7 +135,7 @@ for (const [what, meet, info] of [
   })
 }
 
-test('a listener that never says anything: the handshake has its time', async (t) => {
+test('the handshake with a silent listener times out', async (t) => {
   const port = await peer(t, () => undefined)
   const { why, info } = await outcomeOf(
     { host: localhost, port },
@@ -145,7 +145,7 @@ test('a listener that never says anything: the handshake has its time', async (t
   t.regex(info!, /does not answer/)
 })
 
-test('a cancelled attempt reports nothing and lets its socket go', async (t) => {
+test('a cancelled dial reports nothing and closes its socket', async (t) => {
   let met = 0
   let gone = 0
   const silent = await peer(t, (socket) => {
@@ -172,7 +172,7 @@ test('a cancelled attempt reports nothing and lets its socket go', async (t) => 
   t.deepEqual(reports, [])
 })
 
-test('lines are dialled the same way', async (t) => {
+test('dialLines opens a JSON-lines connection, and reports a closed port as refused', async (t) => {
   const port = await testPort(t, { onLines: echoLines })
   const values: unknown[] = []
   let closed = 0

@@ -1,4 +1,4 @@
-/** Frames: what goes in comes out, however the socket cuts it; what is no frame is refused, and never an accident. */
+/** Frames survive any chunking, and invalid input is rejected without an unexpected exception. */
 import {
   entriesIn,
   fromWire,
@@ -44,7 +44,7 @@ const asReceived = (all: readonly unknown[]): unknown[] =>
 const plain = (all: readonly unknown[] | undefined): unknown[] | undefined =>
   all?.map((message) => (message instanceof Uint8Array ? [...message] : message))
 
-test('any messages come out of a frame as they went in', (t) => {
+test('any messages survive packing and unpacking a frame', (t) => {
   fc.assert(
     fc.property(messages, (all) => {
       t.deepEqual(plain(unpackFrame(contentOf(packFrame(all)))), asReceived(all))
@@ -53,7 +53,7 @@ test('any messages come out of a frame as they went in', (t) => {
   )
 })
 
-test('however a socket cuts frames, each comes out once and in its order', (t) => {
+test('each frame is returned once and in order, however the input is chunked', (t) => {
   const cuts = fc.infiniteStream(fc.integer({ min: 1, max: 400 }))
   fc.assert(
     fc.property(fc.array(messages, { maxLength: 6 }), cuts, (frames, sizes) => {
@@ -75,13 +75,13 @@ test('however a socket cuts frames, each comes out once and in its order', (t) =
   )
 })
 
-test('what is bytes in a frame that came in one piece is a view into it', (t) => {
+test('a binary message in an unfragmented frame is returned as a view, without copying', (t) => {
   const frame = packFrame([new PackedMessage([Buffer.from('body')])])
   const [message] = unpackFrame(contentOf(frame))! as [Uint8Array]
   t.is(message.buffer, frame.buffer)
 })
 
-test('long parts of messages leave as they are, and all others in between', (t) => {
+test('long message parts are written as their own buffers, with the short ones copied in between', (t) => {
   const [long, longer] = [Buffer.alloc(20_000, 1), Buffer.alloc(30_000, 2)]
   const all = [
     new PackedMessage([Buffer.from('head'), long, Buffer.from('tail')]),
@@ -106,7 +106,7 @@ test('a frame that comes in many pieces is put together', (t) => {
   t.deepEqual(plain(unpackFrame(found[0]!)), [new Array(90_000).fill(7)])
 })
 
-test('a frame as net-ipc packs it is read as well, and its last word is no message', (t) => {
+test("frames from net-ipc's own packer are read, and its end packet yields no messages", (t) => {
   const all = [{ type: 'LOST' }, { type: 'SOME', members: [] }]
   t.deepEqual(unpackFrame(pack({ t: packets.message, d: all })), all)
   t.deepEqual(unpackFrame(pack({ d: all, t: packets.message })), all)
@@ -117,7 +117,7 @@ test('a frame as net-ipc packs it is read as well, and its last word is no messa
   t.is(unpackFrame(pack({ t: packets.end })), undefined)
 })
 
-test('a frame of the longest length is taken, a longer one never waited for', (t) => {
+test('a frame at the length limit is accepted, and a longer one is rejected by its prefix', (t) => {
   const longest = contentOf(packFrame([new PackedMessage([new Uint8Array(1_000)])])).length
   const frame = packFrame([new PackedMessage([new Uint8Array(1_000)])])
   t.is(new FrameSplitter(longest).push(frame).length, 1)
@@ -127,7 +127,7 @@ test('a frame of the longest length is taken, a longer one never waited for', (t
   t.deepEqual(splitter.push(frame.subarray(5)), [], 'nothing is read after that')
 })
 
-test('a good frame before a bad one comes out', (t) => {
+test('a valid frame before an invalid one is still returned', (t) => {
   const splitter = new FrameSplitter(limit)
   const good = packFrame([{ a: 1 }])
   t.is(splitter.push(Buffer.concat([good, Buffer.alloc(9, 1)])).length, 1)
@@ -149,11 +149,11 @@ for (const [what, content] of [
   ['a regular expression', [...opening, 0x91, 0xc7, 0x05, 0x78, 0x92, 0xa1, 0x61, 0xa0, 0x00]],
   ['another packet', [0x82, 0xa1, 0x74, 4, 0xa1, 0x64, 0x90]],
 ] as const)
-  test(`refused: ${what}`, (t) => {
+  test(`unpackFrame rejects ${what}`, (t) => {
     t.throws(() => unpackFrame(Uint8Array.from(content)), { instanceOf: MalformedFrame })
   })
 
-test('nesting of any depth is refused or read, and no accident', (t) => {
+test('extreme nesting throws MalformedFrame instead of overflowing the stack', (t) => {
   const content = Buffer.concat([
     Buffer.from([...opening, 0x91]),
     Buffer.alloc(2_000_000, 0x91),
@@ -172,7 +172,7 @@ const log: ServerMessage = {
   ),
 }
 
-/** Undefined: refused in one of the ways that a link knows. Anything else is the test's. */
+/** Returns undefined for the errors that a link handles. Any other error fails the test. */
 function readOrRefuse(content: Uint8Array): unknown {
   try {
     return unpackFrame(content)?.map((raw) => fromWire(raw))
@@ -182,7 +182,7 @@ function readOrRefuse(content: Uint8Array): unknown {
   }
 }
 
-test('a frame with some bytes changed is refused at some step, or still messages', (t) => {
+test('a corrupted frame is either rejected cleanly or still holds valid messages', (t) => {
   const content = contentOf(
     packFrame([toWire(log), toWire({ type: 'LOST' }), toWire({ type: 'ACK', index: 1 })]),
   )
@@ -201,7 +201,7 @@ test('a frame with some bytes changed is refused at some step, or still messages
   t.true(refused > 1_000)
 })
 
-test('any bytes at all, also in what begins well, are refused at some step, or messages', (t) => {
+test('arbitrary bytes, even after a valid frame prefix, are rejected cleanly or decoded', (t) => {
   fc.assert(
     fc.property(fc.boolean(), fc.uint8Array({ maxLength: 200 }), (isWellBegun, bytes) => {
       readOrRefuse(Uint8Array.from([...(isWellBegun ? [...opening, 0x91] : []), ...bytes]))

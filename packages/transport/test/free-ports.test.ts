@@ -4,7 +4,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { freePort, freePortRange, freePorts } from '@jwp/transport'
 import test from 'ava'
 
-test('ports that can be listened on, none twice, none of those that outgoing connections get', async (t) => {
+test('freePorts returns distinct, bindable ports outside the ephemeral range', async (t) => {
   const ports = await freePorts(20, '127.0.0.1')
   t.is(new Set(ports).size, 20)
   t.true(ports.every((port) => port > 1_023 && port < 32_768))
@@ -17,7 +17,7 @@ test('ports that can be listened on, none twice, none of those that outgoing con
   for (const server of listening) server.close()
 })
 
-test('ports in a row, all of them free', async (t) => {
+test('freePortRange returns consecutive free ports', async (t) => {
   const first = await freePortRange(10)
   const listening = Array.from({ length: 10 }, (_, at) => createServer().listen(first + at))
   await t.notThrowsAsync(Promise.all(listening.map((server) => once(server, 'listening'))))
@@ -26,7 +26,7 @@ test('ports in a row, all of them free', async (t) => {
 
 test('another process is not given a port that is reserved but not yet listened on', async (t) => {
   for (const port of [await freePort(), (await freePortRange(3)) + 2]) {
-    // Its first choice is that port.
+    // Rig Math.random, so that the child process tries the reserved port first.
     const program = `
       import { freePort } from '@jwp/transport'
       const { random } = Math
@@ -40,6 +40,6 @@ test('another process is not given a port that is reserved but not yet listened 
   }
 })
 
-test('a machine without such an address gets a clear error', async (t) => {
+test('freePorts fails with EADDRNOTAVAIL for an address that this machine lacks', async (t) => {
   await t.throwsAsync(freePorts(1, '192.0.2.1'), { code: 'EADDRNOTAVAIL' })
 })

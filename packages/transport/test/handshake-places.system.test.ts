@@ -1,6 +1,4 @@
-/**
- * Places for TLS handshakes: some are kept for addresses from which links with a certificate of the network have come.
- */
+/** Some TLS handshake slots are reserved for addresses from which a link has authenticated. */
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
@@ -17,7 +15,7 @@ test.after.always(() => {
   authority.end()
 })
 
-/** No handshake stalls for long enough to be pushed out: each place that is found was free. */
+/** The timeouts are so long that no handshake is evicted, so any slot obtained was really free. */
 const limits = {
   limitMs: 3_600_000,
   most: 24,
@@ -26,12 +24,12 @@ const limits = {
   stalledAfterMs: 3_600_000,
 }
 const places = limits.most - limits.keptForLinks
-/** More than find a place, by far, and from more addresses than would fill all of them. */
+/** Far more connections than there are slots, from enough addresses to fill them all. */
 const addresses = ['127.0.0.2', '127.0.0.3', '127.0.0.4'].flatMap((address) =>
   Array<string>(20).fill(address),
 )
 
-/** What a TLS client says first, recorded from one that got no answer. */
+/** Records a real TLS ClientHello. */
 async function clientHello(): Promise<Buffer> {
   const listener = createServer().listen(0, localhost)
   await once(listener, 'listening')
@@ -50,7 +48,7 @@ interface Stalled {
   isClosed: boolean
 }
 
-/** From that address, with a whole first flight and nothing more. */
+/** Opens a connection from `localAddress` that sends a ClientHello and then stalls. */
 function stall(t: ExecutionContext, port: number, localAddress: string, hello: Buffer): Stalled {
   const stalled: Stalled = { isAnswered: false, isClosed: false }
   const socket = connect({ port, host: localhost, localAddress })
@@ -62,7 +60,7 @@ function stall(t: ExecutionContext, port: number, localAddress: string, hello: B
   return stalled
 }
 
-test('unknown peers that fill all places open to them do not keep a neighbour out', async (t) => {
+test('unknown peers that fill all unreserved handshake slots cannot lock out a known server', async (t) => {
   const onLink = (link: Link): void => {
     link.onMessages = () => {
       // As a server does when the secret was right.
@@ -79,10 +77,10 @@ test('unknown peers that fill all places open to them do not keep a neighbour ou
 
   const hello = await clientHello()
   const stalled = addresses.map((address) => stall(t, port, address, hello))
-  // Who has a place is answered; the others wait.
+  // Connections with a slot get an answer, and the others wait.
   await until(() => stalled.filter(({ isAnswered }) => isAnswered).length === places)
 
-  // As many as are kept, at once and one after the other.
+  // Use all reserved slots at once, three times in a row.
   for (let round = 0; round < 3; round++) {
     const links = await Promise.all(
       Array.from({ length: limits.keptForLinks }, () => dial(port, undefined, ours)),

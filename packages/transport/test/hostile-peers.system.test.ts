@@ -1,4 +1,4 @@
-/** What unauthenticated peers can do to a link's port: nothing that lasts, and nothing to other peers. */
+/** Unauthenticated peers can do no lasting harm to a port, and none to its other links. */
 import { defaultLinkLimits, type Link, until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
@@ -13,7 +13,7 @@ const limits = {
   lingerMs: 20,
 }
 
-/** Port, its links, why they closed, and an honest link that must not notice anything. */
+/** A port with its links and their close reasons, plus one well-behaved link that must stay unaffected. */
 async function victim(t: ExecutionContext, own: Partial<typeof limits> = {}) {
   const closed: string[] = []
   const links: Link[] = []
@@ -41,7 +41,7 @@ const nested = (depth: number): Buffer => {
   ])
 }
 
-/** After `IPC`, before any agreement. */
+/** Invalid input after the `IPC` prefix, in place of a handshake. */
 const badHandshakes: readonly (readonly [string, Buffer])[] = [
   ['a message before the handshake', json({ t: 1, d: ['hello'] })],
   ['a handshake that is no JSON', frame(Buffer.from('{{{{'))],
@@ -67,7 +67,7 @@ for (const [what, bytes] of badHandshakes) {
   })
 }
 
-/** After a proper handshake. */
+/** Invalid frames after a valid handshake. */
 const badFrames: readonly (readonly [string, Buffer, RegExp])[] = [
   [
     'a frame that announces more than an unauthenticated peer may send',
@@ -120,7 +120,7 @@ test('a frame in single bytes arrives whole; a good frame before a bad one is ha
   t.pass()
 })
 
-test('after trust, frames may be longer', async (t) => {
+test('an authenticated link may send longer frames', async (t) => {
   const { port, closed, links } = await victim(t)
   const peer = new RawClient(t, port.port)
   await peer.write(handshake)
@@ -178,7 +178,7 @@ test('a peer that reads nothing cannot hold a link that we close', async (t) => 
   t.pass()
 })
 
-test('whatever bytes come after whatever beginning, the others do not notice', async (t) => {
+test('arbitrary bytes after any protocol prefix do not affect other links', async (t) => {
   const { port, honest } = await victim(t, { handshakeTimeoutMs: 50 })
   const beginning = fc.constantFrom(
     ...['', 'IPC', 'GET / HTTP/1.1\r\n', '{"command":', '\x00\x09'].map((text) =>

@@ -1,4 +1,4 @@
-/** What a process answers over HTTP, to any client and after any failure. */
+/** The HTTP router's responses, access checks and error handling. */
 import { createServer, request as httpRequest } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { once } from 'node:events'
@@ -33,7 +33,7 @@ async function asking(t: ExecutionContext, routes: readonly HttpRoute[]) {
     })
 }
 
-test('paths, methods and types', async (t) => {
+test('the router matches exact paths, allows only GET and HEAD, and sets the content type', async (t) => {
   const ask = await asking(t, [
     { path: '/a', answer: () => ({ text: 'yes\n' }) },
     { path: '/b', answer: () => Promise.resolve(jsonAnswer({ b: 1 })) },
@@ -57,7 +57,7 @@ test('paths, methods and types', async (t) => {
     t.like(await ask('/a', method), { code: 405, text: 'only GET is allowed\n' }, method)
 })
 
-test('who may not ask is told why, and costs no answer', async (t) => {
+test("a denied request gets 403 with the reason, and the route's handler is not called", async (t) => {
   let answers = 0
   const ask = await asking(t, [
     {
@@ -71,7 +71,7 @@ test('who may not ask is told why, and costs no answer', async (t) => {
   t.like(await ask('/a?please'), { code: 200, text: '1' })
 })
 
-test('all who ask within a moment get one answer', async (t) => {
+test('concurrent requests share one computed response', async (t) => {
   let answers = 0
   let answer!: () => void
   const awaited = new Promise<void>((resolve) => (answer = resolve))
@@ -95,7 +95,7 @@ test('all who ask within a moment get one answer', async (t) => {
   t.true(answers - before < 50, 'they share answers')
 })
 
-test('what fails is answered 503, in its own words, and is tried again', async (t) => {
+test('a failing route answers 503 with its own message, and is retried later', async (t) => {
   for (const fail of [
     () => {
       throw new Error('at once')
@@ -113,7 +113,7 @@ test('what fails is answered 503, in its own words, and is tried again', async (
     ])
     t.like(await ask('/a'), { code: 503, text: 'the library cannot be loaded now\n' })
     t.like(await ask('/b'), { code: 503, text: 'temporarily unavailable\n' })
-    // The same answer serves for a moment.
+    // The failure is cached briefly, so repeat until the route succeeds.
     while ((await ask('/a')).code === 503);
     t.is(tries, 3)
   }

@@ -1,4 +1,4 @@
-/** Lines in order through every trouble: holding, blocking, half-closed ends, last words. With TLS as without. */
+/** LineConnection keeps lines in order through pauses, backpressure, half-closes and closes, with and without TLS. */
 import { asClient, dialLines, LineConnection, type LineConnectionOptions } from '@jwp/lines'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -29,14 +29,14 @@ const serverOf = (kind: Kind, onSocket: (socket: Socket) => void): Server =>
     : createTlsServer({ ...identity, allowHalfOpen: true }, onSocket)
 
 interface Served {
-  /** The connection's own. */
+  /** The server-side socket under `connection`. */
   readonly socket: Socket
   readonly connection: LineConnection
   readonly client: RawClient
   readonly values: unknown[]
   readonly garbled: string[]
   readonly told: string[]
-  /** The connection's own socket is closed for good. */
+  /** Whether the server-side socket has fully closed. */
   readonly isGone: () => boolean
 }
 
@@ -85,7 +85,7 @@ for (const kind of ['plain', 'tls'] as const) {
   const serve = (t: ExecutionContext, options: Partial<LineConnectionOptions> = {}) =>
     serveOver(kind, t, options)
 
-  test(`${kind}: lines while on hold wait, in order, for release`, async (t) => {
+  test(`${kind}: lines received while paused are delivered in order after resume`, async (t) => {
     const { connection, client, values } = await serve(t)
     connection.onValue = (value) => {
       values.push(value)
@@ -99,7 +99,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.deepEqual(values, [1, 2, 3, 4, 5])
   })
 
-  test(`${kind}: a handler that holds and releases at once gets every line once`, async (t) => {
+  test(`${kind}: a handler that pauses and immediately resumes gets every line once`, async (t) => {
     const { connection, client, values } = await serve(t)
     connection.onValue = (value) => {
       values.push(value)
@@ -123,7 +123,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.is(client.socket.writableLength, 0)
   })
 
-  test(`${kind}: a bad line is told in its place, and the next one is read`, async (t) => {
+  test(`${kind}: an invalid line is reported, and the next one is still read`, async (t) => {
     const { client, values, garbled } = await serve(t)
     await client.write('1\n{bad\n \t \n2\n', Buffer.from([0x22, 0xff, 0x22, 0x0a]), '3\n')
     await until(() => values.length === 3)
@@ -134,7 +134,7 @@ for (const kind of ['plain', 'tls'] as const) {
     ])
   })
 
-  test(`${kind}: a line over the limit: those before it are handled, it is told once, the rest is thrown away`, async (t) => {
+  test(`${kind}: an over-long line is reported once, after the earlier lines, and the rest is discarded`, async (t) => {
     const { connection, client, values, garbled } = await serve(t, { maxLineBytes: 1_000 })
     await client.write(`1\n2\n${'x'.repeat(1_001)}`, 'more\n3\n', 'x'.repeat(5_000))
     await until(() => garbled.length > 0)
@@ -160,7 +160,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.pass()
   })
 
-  test(`${kind}: close: the last words arrive although the client still writes`, async (t) => {
+  test(`${kind}: the final output arrives after close, even if the client keeps writing`, async (t) => {
     const { connection, client, told } = await serve(t)
     await client.write('1\n')
     connection.writeCommand({ command: 'LOGIN_FAILED' })
@@ -212,7 +212,7 @@ for (const kind of ['plain', 'tls'] as const) {
     await until(isGone)
   })
 
-  test(`${kind}: a client that takes nothing in for longer than the patience, and then reads, gets all of it`, async (t) => {
+  test(`${kind}: a client that stalls for longer than lingerMs and then reads still gets all output`, async (t) => {
     const { connection, socket, client, isGone } = await serve(t, { lingerMs: 2_000 })
     client.socket.pause()
     const line = Buffer.from(`${JSON.stringify('z'.repeat(65_533))}\n`)
@@ -221,7 +221,7 @@ for (const kind of ['plain', 'tls'] as const) {
       connection.write(line)
       sent += line.length
     }
-    // Until the system takes no more: what it has would arrive in any case.
+    // Write until the kernel accepts no more, since what it has accepted would arrive anyway.
     for (let unsent = -1; unsent !== connection.unsentBytes || unsent === 0;) {
       while (connection.unsentBytes < 1_000_000) more()
       unsent = connection.unsentBytes
@@ -237,7 +237,7 @@ for (const kind of ['plain', 'tls'] as const) {
     await until(isGone)
   })
 
-  test(`${kind}: a client that ends is reported once, after its answers`, async (t) => {
+  test(`${kind}: a client that half-closes gets its answers, and is then reported as closed once`, async (t) => {
     const { connection, client, told } = await serve(t, { halfOpenMs: 20 })
     connection.onValue = (value) => {
       // Answered later, as a login is.
@@ -252,7 +252,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.deepEqual(told, ['closed'])
   })
 
-  test(`${kind}: a client that ends while on hold is reported after its lines`, async (t) => {
+  test(`${kind}: a client that half-closes while paused is reported after its lines`, async (t) => {
     const { connection, client, values, told } = await serve(t, { halfOpenMs: 1 })
     connection.onValue = (value) => {
       values.push(value)
@@ -302,7 +302,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.is(client.text, line.toString().repeat(sent / line.length))
   })
 
-  test(`${kind}: writeUTF: framed by length in both directions of trouble`, async (t) => {
+  test(`${kind}: writeUTF messages are framed by length, and invalid ones are reported`, async (t) => {
     const { client, values, garbled } = await serve(t, { dialect: 'write-utf' })
     const frame = (bytes: Buffer) =>
       Buffer.concat([Buffer.from([bytes.length >> 8, bytes.length & 0xff]), bytes])
@@ -326,7 +326,7 @@ for (const kind of ['plain', 'tls'] as const) {
     ])
   })
 
-  test(`${kind}: after we have closed it we are told when the other end has read it all, once`, async (t) => {
+  test(`${kind}: after a local close, onOver reports once that the peer has closed gracefully`, async (t) => {
     const { connection, client, told, isGone } = await serve(t, { lingerMs: 60_000 })
     connection.onOver = (isReset) => told.push(isReset ? 'over by a reset' : 'over in order')
     connection.write(Buffer.from('"last words"\n'))
@@ -369,7 +369,7 @@ for (const kind of ['plain', 'tls'] as const) {
   })
 }
 
-test('after we have closed it we are told if the other end has not read all', async (t) => {
+test('after a local close, onOver reports a reset by the peer', async (t) => {
   const { connection, client, told, isGone } = await serveOver('plain', t, { lingerMs: 60_000 })
   connection.onOver = (isReset) => told.push(isReset ? 'over by a reset' : 'over in order')
   client.socket.pause()
@@ -380,7 +380,7 @@ test('after we have closed it we are told if the other end has not read all', as
   t.deepEqual(told, ['over by a reset'])
 })
 
-test('lines that are taken together are those that came, in order, wherever the reads were cut', async (t) => {
+test('batched lines are complete and in order, however the input is chunked', async (t) => {
   const { connection, socket, garbled } = await serveOver('plain', t, {})
   let got: string[] = []
   const read = (bytes: Uint8Array): string => Buffer.from(bytes).toString()

@@ -1,6 +1,4 @@
-/**
- * What users of a link may rely on. The real link, with and without TLS, and its twin in memory pass the same tests.
- */
+/** The `Link` contract. The real link, with and without TLS, and the in-memory one pass the same tests. */
 import test, { type ExecutionContext } from 'ava'
 import type { Link } from '@jwp/transport'
 import { until } from '@jwp/transport'
@@ -79,7 +77,7 @@ for (const [kind, pair] of [
     t.deepEqual(rest, expected)
   })
 
-  test(`${kind}: progress grows with what comes, and with nothing else`, async (t) => {
+  test(`${kind}: progress grows only with received data`, async (t) => {
     const { near, far } = await pair(t)
     const atFar = recorder(far)
     const before = far.progress
@@ -114,7 +112,7 @@ for (const [kind, pair] of [
     t.deepEqual([atNear.frames, atNear.closed], [[], []])
   })
 
-  test(`${kind}: an end that closes while it is handed messages gets no more`, async (t) => {
+  test(`${kind}: a link that is closed inside onMessages gets no further messages`, async (t) => {
     const { near, far } = await pair(t)
     const atNear = recorder(near)
     const got: unknown[] = []
@@ -137,7 +135,7 @@ for (const [kind, pair] of [
     const [atNear, atFar] = [recorder(near), recorder(far)]
     near.close()
     far.close()
-    // Another pair's whole life passes meanwhile.
+    // Open and close another pair, to allow time for any close event to arrive.
     const other = await pair(t)
     const atOther = recorder(other.far)
     other.near.close()

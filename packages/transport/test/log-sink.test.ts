@@ -3,14 +3,14 @@ import { LogSink } from '@jwp/transport'
 import test from 'ava'
 import { Writable } from 'node:stream'
 
-/** Takes in what it is told to: nothing, everything, or errors. */
+/** A stream that accepts writes, stalls or fails, as the test chooses. */
 class Target extends Writable {
   readonly taken: string[] = []
   behaviour: 'take' | 'stall' | 'fail' = 'take'
   #stalled: (() => void) | undefined
 
   constructor() {
-    // As those of a process: an error does not end them.
+    // Like stdout and stderr, it is not destroyed by an error.
     super({ decodeStrings: false, autoDestroy: false, emitClose: false })
   }
 
@@ -32,7 +32,7 @@ class Target extends Writable {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve))
 
-test('lines come through as they are', async (t) => {
+test('log lines reach the target unchanged', async (t) => {
   const target = new Target()
   const sink = new LogSink(target)
   sink.write('one\n')
@@ -41,7 +41,7 @@ test('lines come through as they are', async (t) => {
   t.deepEqual(target.taken, ['one\n', 'two\n'])
 })
 
-test('a reader that has stopped costs a bounded number of lines, and is told how many it missed', async (t) => {
+test('a stalled log target buffers a bounded amount, and later gets the number of dropped lines', async (t) => {
   const target = new Target()
   const sink = new LogSink(target)
   target.behaviour = 'stall'
@@ -60,7 +60,7 @@ test('a reader that has stopped costs a bounded number of lines, and is told how
   ])
 })
 
-test('a full disk throws nothing, and the loss is told once there is room', async (t) => {
+test('a full disk causes no error in the sinks, which share one error listener', async (t) => {
   const target = new Target()
   const sinks = [new LogSink(target), new LogSink(target)]
   target.behaviour = 'fail'

@@ -1,4 +1,4 @@
-/** Folders that are made, and those that cannot be: which is said, and takes no time. */
+/** `makeFolder` creates folders, and fails promptly where it cannot. */
 import { mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -12,7 +12,7 @@ function codeOf(t: ExecutionContext, path: string): string | undefined {
   return error.code
 }
 
-test('folders are made as deep as need be, with their mode, and nothing happens to those that are there', (t) => {
+test('missing parent folders are created with the given mode, and existing ones are left alone', (t) => {
   const base = mkdtempSync(join(tmpdir(), 'jwp-folder-test-'))
   t.teardown(() => {
     rmSync(base, { recursive: true, force: true })

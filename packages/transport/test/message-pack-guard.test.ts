@@ -1,4 +1,4 @@
-/** Exactly what our own packer writes gets past the guard, and nothing that makes the unpacker take memory. */
+/** The guard accepts everything that JWP's packer writes, and nothing that makes the unpacker allocate excessively. */
 import test from 'ava'
 import fc from 'fast-check'
 import { pack, unpack } from 'msgpackr'
@@ -19,7 +19,7 @@ const value = fc.letrec((tie) => ({
   ),
 })).value
 
-test('whatever we pack gets past', (t) => {
+test('the guard accepts any value that the packer produces', (t) => {
   fc.assert(
     fc.property(value, (any) => {
       t.notThrows(() => {
@@ -30,7 +30,7 @@ test('whatever we pack gets past', (t) => {
   )
 })
 
-test('announced items need bytes to be in, all levels together', (t) => {
+test('declared items must fit into the remaining bytes, counted across all nesting levels', (t) => {
   const refused = (...bytes: number[]) =>
     t.throws(
       () => {
@@ -50,7 +50,7 @@ test('announced items need bytes to be in, all levels together', (t) => {
   refused(0x01, 0x01)
 })
 
-test('any bytes at all are refused by the guard, or one value to the unpacker or none, and no harm', (t) => {
+test('arbitrary bytes that pass the guard never cause a RangeError in the unpacker', (t) => {
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
@@ -62,7 +62,7 @@ test('any bytes at all are refused by the guard, or one value to the unpacker or
       try {
         unpack(bytes)
       } catch (error) {
-        // A map with a list for a key, say.
+        // Other errors are expected, for example for a map with an array as a key.
         t.false(error instanceof RangeError)
       }
     }),
@@ -71,7 +71,7 @@ test('any bytes at all are refused by the guard, or one value to the unpacker or
   t.pass()
 })
 
-test('where a value ends is found among others', (t) => {
+test('valueEnd finds the end of a value inside a larger buffer', (t) => {
   fc.assert(
     fc.property(value, value, fc.nat(9), (first, second, from) => {
       const [one, two] = [pack(first), pack(second)]

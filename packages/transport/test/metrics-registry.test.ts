@@ -1,14 +1,14 @@
-/** Figures for Prometheus: those of JWP, and those of the process. */
+/** Prometheus metrics for JWP and for the process. */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { MetricsRegistry } from '@jwp/transport'
 
-/** Names and types, as `# TYPE` lines tell them. */
+/** Each metric's name and type, from the `# TYPE` lines. */
 const typesIn = (text: string): Map<string, string> =>
   new Map([...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)].map(([, name, type]) => [name!, type!]))
 
-test('the process is told of under the names that dashboards know, and sockets are not listed', async (t) => {
+test('process metrics have their standard names, and the expensive ones are omitted', async (t) => {
   const { text, contentType } = await new MetricsRegistry().answer()
   t.regex(contentType!, /^text\/plain/)
   const types = typesIn(text)
@@ -31,7 +31,7 @@ test('the process is told of under the names that dashboards know, and sockets a
   t.regex(text, /^process_resident_memory_bytes [1-9]\d*$/m)
 })
 
-test('figures are read when they are asked for, all at one moment, and never added up', async (t) => {
+test('metrics are read at scrape time from one snapshot, and do not accumulate across scrapes', async (t) => {
   let source = 0
   let now = 0
   const metrics = new MetricsRegistry(() => {
@@ -48,7 +48,7 @@ test('figures are read when they are asked for, all at one moment, and never add
   }
 })
 
-test('the time for which the event loop was busy is told', async (t) => {
+test("the event loop's busy time is reported", async (t) => {
   const metrics = new MetricsRegistry()
   const activeMs = async (): Promise<number> => {
     const { text } = await metrics.answer()
@@ -61,7 +61,7 @@ test('the time for which the event loop was busy is told', async (t) => {
   t.true(after - before >= 50, `${after - before} ms`)
 })
 
-/** Prints what loading answers while no descriptor is free, and then with some. */
+/** Prints the result of loading the library, first with no free descriptor and then with some. */
 const program = `
 import { closeSync, openSync } from 'node:fs'
 const { loadPromClient } = await import(process.argv[1])

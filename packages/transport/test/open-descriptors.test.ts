@@ -1,8 +1,11 @@
-/** How many descriptors are open: by the size that new systems tell, else by a listing that is kept for a minute. */
+/**
+ * Open descriptors are counted by the size of /proc/self/fd on newer kernels, and otherwise by a listing cached for a
+ * minute.
+ */
 import test from 'ava'
 import { OpenDescriptors } from '#dist/open-descriptors.js'
 
-test('where the size is not told they are listed, at most once a minute', (t) => {
+test('if the folder reports no size, descriptors are listed at most once a minute', (t) => {
   let nowMs = 0
   const files = ['0', '1', '2', 'the listing']
   const descriptors = new OpenDescriptors({ size: () => 0, list: () => files }, () => nowMs)
@@ -14,7 +17,7 @@ test('where the size is not told they are listed, at most once a minute', (t) =>
   t.is(descriptors.count(), 4)
 })
 
-test('where nothing is told the count is not a number, and no error', (t) => {
+test('without /proc, the descriptor count is NaN and nothing is thrown', (t) => {
   const refuse = (): never => {
     throw new Error('no such directory')
   }

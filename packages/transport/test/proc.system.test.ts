@@ -5,7 +5,7 @@ import test from 'ava'
 import { OpenDescriptors } from '#dist/open-descriptors.js'
 
 test('descriptors that are opened and closed are counted', (t) => {
-  // A listing may be up to a minute old: here each count is asked of another one.
+  // Use a new instance for each count, since one may cache its listing for a minute.
   const count = (): number => new OpenDescriptors().count()
   const before = count()
   const opened = Array.from({ length: 50 }, () => openSync('/dev/null', 'r'))
@@ -14,7 +14,7 @@ test('descriptors that are opened and closed are counted', (t) => {
   t.is(count(), before)
 })
 
-// Node's mkdirSync with `recursive` never returns from this one.
-test('where no folder can be made, the system says so once', (t) => {
+// Node's recursive mkdirSync never returns for this path.
+test('makeFolder fails with ENOENT under /proc instead of looping', (t) => {
   t.throws(() => makeFolder('/proc/jwp/x', 0o700), { code: 'ENOENT' })
 })

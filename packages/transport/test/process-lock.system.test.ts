@@ -1,4 +1,4 @@
-/** Locks by process: one living holder at a time, whichever process had it before. */
+/** A process lock has at most one live holder, whichever process held it before. */
 import { spawn, type ChildProcess } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
@@ -49,7 +49,7 @@ async function contenders(t: ExecutionContext, path: string, count: number): Pro
   return all
 }
 
-test('a lock is given once, and again when it was given back', (t) => {
+test('a lock is exclusive, and can be taken again after its release', (t) => {
   const path = newPath(t)
   const unlock = lockForProcess(path)
   const error = t.throws(() => lockForProcess(path), { instanceOf: LockedByProcess })
@@ -63,7 +63,7 @@ test('a lock is given once, and again when it was given back', (t) => {
   )
 })
 
-test('of several that find the holder dead, exactly one gets the lock', async (t) => {
+test('after the holder dies, exactly one of several competing processes gets the lock', async (t) => {
   const path = newPath(t)
   const [holder] = await contenders(t, path, 1)
   holder!.go()
@@ -79,7 +79,7 @@ test('of several that find the holder dead, exactly one gets the lock', async (t
   }
 })
 
-test('what is written in the file, and what was left beside it, blocks no process', (t) => {
+test('stale content in the lock file, and leftover files beside it, do not block a process', (t) => {
   const path = newPath(t)
   writeFileSync(`${path}.lock`, `${process.pid} 1@another-run-of-the-system`)
   writeFileSync(`${path}.lock.takeover`, `${process.pid}`)
@@ -92,7 +92,7 @@ test('a lock also holds against processes that cannot see its holder', async (t)
   const [holder] = await contenders(t, path, 1)
   holder!.go()
   t.is(await holder!.says(), 'got')
-  // What the file says in another container: a number that no process has here.
+  // Imitate a holder in another container, whose process id does not exist here.
   writeFileSync(`${path}.lock`, JSON.stringify({ pid: 4_194_305, host: hostname(), space: 'pid:[1]' }))
   const error = t.throws(() => lockForProcess(path), { instanceOf: LockedByProcess })
   t.is(error.holder, 'process 4194305 of another container')
@@ -102,7 +102,7 @@ test('a lock also holds against processes that cannot see its holder', async (t)
   lockForProcess(path)()
 })
 
-test('a file that is removed and made anew is locked, not the one that is gone', (t) => {
+test('after the lock file is removed, a new lock applies to the recreated file', (t) => {
   const path = newPath(t)
   const unlock = lockForProcess(path)
   rmSync(`${path}.lock`)

@@ -1,4 +1,4 @@
-/** What proxies say, whole, in pieces, and wrong. */
+/** Parsing complete, partial and invalid PROXY protocol headers. */
 import { readProxyHeader } from '@jwp/transport'
 import test from 'ava'
 import fc from 'fast-check'
@@ -20,7 +20,7 @@ const whole: readonly (readonly [what: string, header: Buffer, from: string | un
 ]
 
 for (const [what, header, from] of whole)
-  test(`${what}: it ends where it ends, and not before`, (t) => {
+  test(`${what}: the header is complete exactly at its last byte`, (t) => {
     for (let length = 0; length < header.length; length++)
       t.deepEqual(readProxyHeader(header.subarray(0, length)), { is: 'unfinished' })
     for (const rest of ['', '\r\n', '{"command":"LOGIN"}\n', 'PROXY TCP4 1.1.1.1 1.1.1.1 1 1\r\n'])
@@ -49,12 +49,12 @@ const broken: readonly (readonly [what: string, header: Buffer, info: RegExp])[]
 ]
 
 for (const [what, header, info] of broken)
-  test(`${what} is told`, (t) => {
+  test(`a PROXY header with ${what} is reported as broken`, (t) => {
     const read = readProxyHeader(header)
     t.regex(read.is === 'broken' ? read.info : read.is, info)
   })
 
-test('whatever comes, it is decided within 4096 bytes', (t) => {
+test('any input is classified within 4096 bytes', (t) => {
   const starts = [line('PROXY '), line('PROXY TCP4 '), proxyWords().subarray(0, 12), proxyWords(), line('')]
   fc.assert(
     fc.property(fc.constantFrom(...starts), fc.uint8Array({ maxLength: 40 }), (start, bytes) => {
@@ -66,7 +66,7 @@ test('whatever comes, it is decided within 4096 bytes', (t) => {
   t.pass()
 })
 
-test('clients, servers, browsers and TLS begin otherwise', (t) => {
+test('the first bytes of other protocols are not mistaken for a PROXY header', (t) => {
   for (const first of ['{', 'IPC', 'GET / HTTP/1.1', 'POST', '\r\n{', '\x16\x03\x01', '\0\x05'])
     t.deepEqual(readProxyHeader(line(first)), { is: 'absent' }, first)
 })

@@ -1,10 +1,10 @@
-/** A relay that falls silent holds everything back, the end of a connection included, and loses nothing. */
+/** A partitioned relay holds back all data, including the close, and loses nothing. */
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
 import { eventually, Relay } from '@jwp/transport'
 
-/** What a relay leads to: keeps what it hears. */
+/** The server behind the relay, which records what it receives. */
 class Target {
   readonly sockets: Socket[] = []
   heard = ''
@@ -46,7 +46,7 @@ async function dial(t: ExecutionContext, relay: Relay): Promise<{ socket: Socket
   return { socket, heard: () => heard }
 }
 
-test('what is said goes through, both ways, and so does the end', async (t) => {
+test('the relay forwards data and the close in both directions', async (t) => {
   const { target, relay } = await relayed(t)
   const { socket, heard } = await dial(t, relay)
   socket.write('ping')
@@ -61,7 +61,7 @@ test('what is said goes through, both ways, and so does the end', async (t) => {
   t.is(target.heard, 'ping')
 })
 
-test('a silent way holds everything back, the other way and other diallers speak on', async (t) => {
+test('a blocked direction holds everything back, while the other direction still passes', async (t) => {
   const { target, relay } = await relayed(t)
   const cut = await dial(t, relay)
   cut.socket.write('a')
@@ -77,7 +77,7 @@ test('a silent way holds everything back, the other way and other diallers speak
   await eventually('what was held back arrives', () => target.heard === 'ab' && target.endsSeen === 1)
 })
 
-test('a dial in a cut is taken and hears nothing until the cut is over', async (t) => {
+test('a connection opened during a partition is accepted, and gets no data until it heals', async (t) => {
   const { target, relay } = await relayed(t)
   relay.setFlow(() => ({ toTarget: false, fromTarget: false }))
   const { socket, heard } = await dial(t, relay)
@@ -89,7 +89,7 @@ test('a dial in a cut is taken and hears nothing until the cut is over', async (
   await eventually('both hear', () => target.heard === 'hello' && heard() === 'welcome')
 })
 
-test('a death in a cut is told after it', async (t) => {
+test('a reset during a partition is delivered after it heals', async (t) => {
   const { target, relay } = await relayed(t)
   const { socket } = await dial(t, relay)
   let isClosed = false
@@ -98,7 +98,7 @@ test('a death in a cut is told after it', async (t) => {
   relay.setFlow(() => ({ toTarget: false, fromTarget: false }))
   target.sockets[0]!.resetAndDestroy()
   await eventually('the relay has seen it', () => target.sockets[0]!.destroyed)
-  // Back to the dialler nothing passes; what another one says now reaches the target after the death has reached the relay.
+  // Keep the return direction blocked. Once a second connection's data arrives, the relay has seen the reset.
   relay.setFlow(() => ({ toTarget: true, fromTarget: false }))
   const later = await dial(t, relay)
   later.socket.write('later')
@@ -108,7 +108,7 @@ test('a death in a cut is told after it', async (t) => {
   await eventually('the dialler is told', () => isClosed)
 })
 
-test('whom a cut concerns is decided by the address that a connection comes from', async (t) => {
+test('the flow of a connection is chosen by its source address', async (t) => {
   const { target, relay } = await relayed(t)
   const asked: string[] = []
   relay.setFlow((from) => {
@@ -133,7 +133,7 @@ test('a relay that refuses looks like a port without a listener, and accepts aga
   await eventually('it is back', () => target.heard === 'back')
 })
 
-test('more than a reader takes is neither lost nor kept in memory', async (t) => {
+test('the relay loses no data when the target reads slowly', async (t) => {
   const { target, relay } = await relayed(t)
   const { socket } = await dial(t, relay)
   await eventually('the target is reached', () => target.sockets.length === 1)
@@ -150,7 +150,7 @@ test('more than a reader takes is neither lost nor kept in memory', async (t) =>
   t.pass()
 })
 
-test('no process behind the relay: the connection is closed', async (t) => {
+test('the relay closes a connection if its target is not listening', async (t) => {
   const probe = createServer().listen(0, '127.0.0.1')
   await once(probe, 'listening')
   const { port } = probe.address() as AddressInfo
@@ -164,7 +164,7 @@ test('no process behind the relay: the connection is closed', async (t) => {
   t.pass()
 })
 
-test('on a long line all arrives in its order, the end as well, and not sooner', async (t) => {
+test('with latency, data and the close arrive in order and no earlier than the delay', async (t) => {
   const { target, relay } = await relayed(t)
   relay.setFlow(() => ({ toTarget: true, fromTarget: true, oneWayMs: 60 }))
   const { socket, heard } = await dial(t, relay)
@@ -179,7 +179,7 @@ test('on a long line all arrives in its order, the end as well, and not sooner',
   t.true(performance.now() - leftMs >= 120)
 })
 
-test('what is under way on a long line when it is cut arrives after the cut', async (t) => {
+test('data in transit when a partition starts arrives after it heals', async (t) => {
   const { target, relay } = await relayed(t)
   const far = { toTarget: true, fromTarget: true, oneWayMs: 50 }
   relay.setFlow(() => far)
@@ -188,7 +188,7 @@ test('what is under way on a long line when it is cut arrives after the cut', as
   await eventually('the line is whole', () => target.heard === 'a')
   socket.write('b')
   relay.setFlow(() => ({ ...far, toTarget: false }))
-  // What comes back takes as long as b would have.
+  // The reply has the same latency, so `b` would have arrived by then if it were not blocked.
   target.sockets[0]!.write('back')
   await eventually('the other way passes', () => heard() === 'back')
   t.is(target.heard, 'a')

@@ -1,4 +1,4 @@
-/** One port, three protocols, told by the first bytes however they come. */
+/** The shared port detects each protocol from the first bytes, however they are chunked. */
 import { request } from 'node:http'
 import type { LineConnection } from '@jwp/lines'
 import { SharedPort, until } from '@jwp/transport'
@@ -7,7 +7,7 @@ import { handshake, message } from './support/net-ipc-words.js'
 import { RawClient } from './support/raw-client.js'
 import { ask, dial, echoLines, echoLink, localhost, testPort } from './support/test-port.js'
 
-/** A port where everything is answered in its own way. */
+/** A port that echoes on links, JSON lines and HTTP. */
 const talkative = (t: ExecutionContext) =>
   testPort(t, {
     onLink: echoLink,
@@ -33,7 +33,7 @@ function http(port: number, method: string, path: string, body = ''): Promise<st
   })
 }
 
-test('links, lines and HTTP side by side', async (t) => {
+test('one port serves links, JSON lines and HTTP together', async (t) => {
   const { port } = await talkative(t)
   const link = await dial(port)
   t.deepEqual(await ask(link, 'hello'), 'hello')
@@ -46,7 +46,7 @@ test('links, lines and HTTP side by side', async (t) => {
   link.close()
 })
 
-test('first bytes that come one by one', async (t) => {
+test('the protocol is detected when the first bytes arrive one at a time', async (t) => {
   const { port } = await talkative(t)
   const [link, web, lines, utf] = [1, 2, 3, 4].map(() => new RawClient(t, port)) as [
     RawClient,
@@ -67,7 +67,7 @@ test('first bytes that come one by one', async (t) => {
   t.deepEqual(await utf.lineCount(1), [{ echo: [1] }])
 })
 
-test('Hello is a bad line, not HTTP', async (t) => {
+test('the text Hello is treated as an invalid JSON line, not as HTTP', async (t) => {
   const { port } = await talkative(t)
   const client = new RawClient(t, port)
   await client.write('Hello\n')
@@ -81,7 +81,7 @@ for (const [what, text, answer] of [
   ['nothing', '', ''],
   ['a blank line', '\n', ''],
 ] as const) {
-  test(`a pipe that sends ${what} and its end is answered, then closed`, async (t) => {
+  test(`a client that sends ${what} and half-closes is answered, then closed`, async (t) => {
     const { port } = await talkative(t)
     const pipe = new RawClient(t, port)
     pipe.socket.end(text)
@@ -91,14 +91,14 @@ for (const [what, text, answer] of [
   })
 }
 
-test('HTTP that is none is answered with 400, and keeps the port free for others', async (t) => {
+test('a malformed HTTP request is answered with 400', async (t) => {
   const { port } = await talkative(t)
   const client = new RawClient(t, port)
   await client.write('GET \x01\r\n\r\n')
   t.regex(await client.ended(), /^HTTP\/1\.1 400/)
 })
 
-test('two requests over one connection', async (t) => {
+test('two HTTP requests on one connection are both answered', async (t) => {
   const { port } = await talkative(t)
   const client = new RawClient(t, port)
   await client.write(
@@ -108,7 +108,7 @@ test('two requests over one connection', async (t) => {
   t.true(text.includes('GET /1 ') && text.includes('GET /2 '))
 })
 
-test('a connection that says nothing, or not enough to tell, is closed', async (t) => {
+test('a connection that sends too little to detect its protocol times out', async (t) => {
   const port = await testPort(t, {}, { firstByteTimeoutMs: 20 })
   const silent = new RawClient(t, port.port)
   const unclear = new RawClient(t, port.port)
@@ -137,14 +137,14 @@ test('connections that are reset at any moment disturb no other connection', asy
   t.is(await ask(link, 'still here'), 'still here')
 })
 
-test('a port in use is told by its code', async (t) => {
+test("a failure to listen has the system's error code", async (t) => {
   const { port } = await testPort(t)
   const handlers = { onLink: () => undefined, onLines: () => undefined, onHttp: () => undefined }
   await t.throwsAsync(SharedPort.listen({ host: localhost, port }, handlers), { code: 'EADDRINUSE' })
   await t.throwsAsync(SharedPort.listen({ host: '192.0.2.1', port: 0 }, handlers), { code: 'EADDRNOTAVAIL' })
 })
 
-test('drain: no new connection, last words are sent, the silent and the idle do not hold it up', async (t) => {
+test('drain sends pending output, and does not wait for silent connections', async (t) => {
   const met: LineConnection[] = []
   const port = await testPort(t, { onLines: (connection) => met.push(connection) })
   const silent = new RawClient(t, port.port)
@@ -160,7 +160,7 @@ test('drain: no new connection, last words are sent, the silent and the idle do 
   t.is(port.connectionCount, 0)
 })
 
-test('drain gives up on those who do not go', async (t) => {
+test('drain closes the connections that are still open at its timeout', async (t) => {
   const met: LineConnection[] = []
   const port = await testPort(t, { onLines: (connection) => met.push(connection) })
   const client = new RawClient(t, port.port)
@@ -171,7 +171,7 @@ test('drain gives up on those who do not go', async (t) => {
   t.pass()
 })
 
-test('pipelined requests are answered one after the other, in order, each after the answer before was taken', async (t) => {
+test('pipelined requests are handled one at a time, in order', async (t) => {
   let atOnce = 0
   let most = 0
   const { port } = await testPort(t, {
@@ -194,7 +194,7 @@ test('pipelined requests are answered one after the other, in order, each after 
   t.is(most, 1)
 })
 
-test('requests with bodies among pipelined ones, cut at any place', async (t) => {
+test('pipelined requests with bodies are parsed however the input is chunked', async (t) => {
   const { port } = await talkative(t)
   const body = 'one\r\n\r\ntwo\n\nthree'
   const asked = `POST /p HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n${body}GET /g HTTP/1.1\r\nHost: a\r\n\r\n`
@@ -206,7 +206,7 @@ test('requests with bodies among pipelined ones, cut at any place', async (t) =>
   }
 })
 
-test('a client that asks on and on without reading the answers is not read any further', async (t) => {
+test('an HTTP client that keeps sending requests without reading the responses is no longer read', async (t) => {
   let answered = 0
   const { port } = await testPort(t, {
     onLink: echoLink,
@@ -221,7 +221,7 @@ test('a client that asks on and on without reading the answers is not read any f
   client.socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(2_000))
   await until(() => answered > 0)
   let before = -1
-  // What the system takes in on both sides is some megabytes at most.
+  // Wait until the kernel's buffers, a few megabytes at most, are full.
   while (before !== answered) {
     before = answered
     await new Promise((resolve) => setTimeout(resolve, 300))

@@ -1,4 +1,4 @@
-/** The shared port with TLS: the same three protocols inside, and clear words for all other peers. */
+/** The shared port with TLS serves the same protocols, and refuses other peers with a clear reason. */
 import { connect, createServer } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import { asClient, asServer, type LineConnection } from '@jwp/lines'
@@ -19,7 +19,7 @@ test.after.always(() => {
 const secure = (t: ExecutionContext, handlers: Partial<SharedPortHandlers> = {}) =>
   testPort(t, { onLink: echoLink, onLines: echoLines, ...handlers }, { tls: identity })
 
-test('links, lines of both dialects and HTTP side by side', async (t) => {
+test('one TLS port serves links, both line dialects and HTTP together', async (t) => {
   const { port } = await secure(t)
   const link = await dial(port, undefined, asServer(identity))
   t.is(await ask(link, 'hello'), 'hello')
@@ -38,7 +38,7 @@ test('links, lines of both dialects and HTTP side by side', async (t) => {
   link.close()
 })
 
-test('a handshake that comes byte by byte, as some networks deliver it', async (t) => {
+test('a TLS handshake that arrives byte by byte succeeds', async (t) => {
   const { port } = await secure(t)
   // Everything that the client sends goes through here in pieces of one byte.
   const slow = createServer((near) => {
@@ -57,7 +57,7 @@ test('a handshake that comes byte by byte, as some networks deliver it', async (
   t.deepEqual(await client.lineCount(1), [{ echo: 'slowly' }])
 })
 
-test('plain lines, plain HTTP and plain links are refused in their own words', async (t) => {
+test('a TLS port refuses plain lines, HTTP and links, each in its own protocol', async (t) => {
   const refused: string[] = []
   const { port } = await secure(t, { onRefusedLink: (_link, info) => refused.push(info) })
   const info = 'this server speaks TLS only: connect with TLS'
@@ -74,7 +74,7 @@ test('plain lines, plain HTTP and plain links are refused in their own words', a
   t.deepEqual(refused, [info])
 })
 
-test('a link without a certificate of the CA is refused, and nothing that it says is handed on', async (t) => {
+test('a link without a valid certificate from the CA is refused, and never reaches onLink', async (t) => {
   const other = new TestAuthority()
   t.teardown(() => other.end())
   const refused: string[] = []
@@ -101,7 +101,7 @@ test('a link without a certificate of the CA is refused, and nothing that it say
   ])
 })
 
-test('a session that is resumed proves nothing: Node takes its ticket for a certificate', async (t) => {
+test('resuming a TLS session does not count as presenting a certificate', async (t) => {
   const refused: string[] = []
   const { port } = await secure(t, {
     onLink: () => t.fail('it was let in'),
@@ -124,19 +124,19 @@ test('a session that is resumed proves nothing: Node takes its ticket for a cert
   )
 })
 
-test('a plain port that is spoken to in TLS says so at once', async (t) => {
+test('a TLS handshake with a plain port fails immediately', async (t) => {
   const { port } = await testPort(t, { onLink: echoLink, onLines: echoLines })
   await t.throwsAsync(dial(port, undefined, asServer(identity)), {
     message: /unreachable: the TLS handshake failed \(.*\) with /,
   })
-  // The same beginning as a writeUTF message of 5,635 bytes is no TLS.
+  // A writeUTF message of 5,635 bytes starts like TLS, but must not be mistaken for it.
   const long = Buffer.concat([Buffer.from([0x16, 0x03]), Buffer.from(`"${'x'.repeat(5_632)}"\n`)])
   const utf = new RawClient(t, port)
   await utf.write(long)
   t.is((await utf.lineCount(1)).length, 1)
 })
 
-test('a dialler trusts the CA and, as a client, the name', async (t) => {
+test('every dialler verifies the CA, and only a client also verifies the host name', async (t) => {
   const wrongName = identityFrom(authority.issue({ names: 'DNS:elsewhere.lan' }))
   const { port } = await testPort(t, { onLink: echoLink }, { tls: wrongName })
   await t.throwsAsync(dial(port, undefined, asClient(identity)), {
@@ -151,7 +151,7 @@ test('a dialler trusts the CA and, as a client, the name', async (t) => {
   })
 })
 
-test('a peer that begins a handshake and goes on with nothing, or with nonsense, disturbs no other peer', async (t) => {
+test('peers that stall or send garbage during the TLS handshake do not affect other peers', async (t) => {
   const met: LineConnection[] = []
   const shared = await secure(t, {
     onLines: (connection) => {
@@ -164,7 +164,7 @@ test('a peer that begins a handshake and goes on with nothing, or with nonsense,
   await Promise.all(mute.map((each) => each.write(hello)))
   const nonsense = new RawClient(t, shared.port)
   await nonsense.write('\x16\x03\x03\x00\x04nope')
-  // Peers that go on with nothing take all places. When some of them are gone, the others have their turn.
+  // A real client must get through while most of the stalled peers are still connected.
   const client = new RawClient(t, shared.port, { tls: true })
   for (const each of mute.slice(0, 100)) each.reset()
   await client.write('"hello"\n')

@@ -1,4 +1,4 @@
-/** Clients with a WebSocket on the shared port: good ones, and whatever else is sent there. */
+/** WebSocket clients on the shared port, with valid and invalid input. */
 import { request } from 'node:http'
 import type { LineConnection } from '@jwp/lines'
 import { until, type SharedPortHandlers, type SharedPortOptions } from '@jwp/transport'
@@ -29,7 +29,7 @@ async function open(t: ExecutionContext, url: string, options = {}): Promise<[We
   return [socket, messages]
 }
 
-test('one frame carries one line or many, with or without its end', async (t) => {
+test('a frame may carry one line or several, with or without a final newline', async (t) => {
   const { port } = await webPort(t)
   const [socket, messages] = await open(t, `ws://${localhost}:${port}/`)
   t.is(socket.protocol, 'jwp.v1')
@@ -47,7 +47,7 @@ test('one frame carries one line or many, with or without its end', async (t) =>
   )
 })
 
-test('it comes byte by byte, handshake and all, and lines may follow the handshake at once', async (t) => {
+test('the handshake and first frame may arrive byte by byte, or together in one packet', async (t) => {
   const { port } = await webPort(t)
   const slow = new RawClient(t, port)
   const bytes = Buffer.concat([Buffer.from(handshakeOf()), clientFrame('[1]')])
@@ -61,7 +61,7 @@ test('it comes byte by byte, handshake and all, and lines may follow the handsha
   }
 })
 
-test('a farewell is answered, and what was said before it as well', async (t) => {
+test('a close frame is answered, after the replies to earlier messages', async (t) => {
   const { port } = await webPort(t)
   const client = new RawClient(t, port)
   await client.write(handshakeOf(), Buffer.concat([clientFrame('7'), clientFrame('', { opcode: 8 })]))
@@ -72,7 +72,7 @@ test('a farewell is answered, and what was said before it as well', async (t) =>
   ])
 })
 
-test('pings go both ways; a flood of them that reads no answers costs no memory', async (t) => {
+test('pings work in both directions, and a ping flood from a client that does not read uses bounded memory', async (t) => {
   const { port } = await webPort(t, { pingEveryMs: 20 })
   const client = new RawClient(t, port)
   await client.write(handshakeOf(), clientFrame('are you there', { opcode: 9 }))
@@ -122,7 +122,7 @@ const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, co
 ]
 
 for (const [story, frames, info, code] of bad) {
-  test(`a client sends ${story}: it is told, and nobody else notices`, async (t) => {
+  test(`a client that sends ${story} gets an error, and other clients are unaffected`, async (t) => {
     const { port } = await webPort(t, { maxLineBytes: tooLong })
     const [witness, heard] = await open(t, `ws://${localhost}:${port}`)
     const client = new RawClient(t, port)
@@ -138,7 +138,7 @@ for (const [story, frames, info, code] of bad) {
   })
 }
 
-test('a long message in pieces of one byte is not kept in as many buffers', async (t) => {
+test('a long message sent byte by byte is either echoed or rejected as too fragmented', async (t) => {
   const { port } = await webPort(t)
   const client = new RawClient(t, port)
   const frame = clientFrame(`"${'x'.repeat(20_000)}"`)
@@ -159,7 +159,7 @@ const refused: readonly (readonly [string, Record<string, string>, string, RegEx
   ['what the server does not like', { Origin: 'null' }, '/', /^HTTP\/1\.1 403 .*not from there/s],
 ]
 for (const [story, headers, path, answer] of refused) {
-  test(`a handshake with ${story} is refused in words`, async (t) => {
+  test(`a WebSocket handshake with ${story} is refused with a reason`, async (t) => {
     const whyNoWebSocket: SharedPortHandlers['whyNoWebSocket'] = ({ headers: { origin } }) =>
       origin === undefined ? undefined : 'not from there'
     const { port } = await webPort(t, {}, { whyNoWebSocket })
@@ -169,7 +169,7 @@ for (const [story, headers, path, answer] of refused) {
   })
 }
 
-test('whoever asks for another protocol, and does not need it, gets HTTP', async (t) => {
+test('a request that offers an h2c upgrade is answered over HTTP/1.1', async (t) => {
   const onHttp: SharedPortHandlers['onHttp'] = (incoming, response) => {
     let body = ''
     incoming.on('data', (chunk: Buffer) => (body += chunk.toString()))
@@ -194,7 +194,7 @@ test('whoever asks for another protocol, and does not need it, gets HTTP', async
   t.is(text, 'POST /x a body')
 })
 
-test('requests that stall, in their head or in their body, are ended and cost nobody anything', async (t) => {
+test('requests that stall in their headers or body get 408, and other clients are unaffected', async (t) => {
   const httpTimeouts = {
     keepAliveTimeout: 1_000,
     headersTimeout: 100,
@@ -232,7 +232,7 @@ test('a WebSocket counts as a client', async (t) => {
   await t.notThrowsAsync(open(t, `ws://${localhost}:${port}`))
 })
 
-test('over TLS', async (t) => {
+test('WebSockets work over TLS', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => {
     authority.end()
@@ -244,7 +244,7 @@ test('over TLS', async (t) => {
   t.deepEqual(messages, ['{"echo":"secretly"}\n'])
 })
 
-test('many readers get the same buffer', async (t) => {
+test('one buffer of lines can be written to several WebSocket clients', async (t) => {
   const connections: LineConnection[] = []
   const { port } = await webPort(t, {}, { onLines: (connection) => connections.push(connection) })
   const readers = await Promise.all([1, 2, 3].map(() => open(t, `ws://${localhost}:${port}`)))

@@ -1,4 +1,4 @@
-/** What the client uses of Node's class of this name, and programs with it. */
+/** The subset of Node's `EventEmitter` that the client and its users need, for browsers. */
 type Listener = (...args: unknown[]) => void
 
 interface Listening {
@@ -51,7 +51,7 @@ export class EventEmitter {
     return listeners.length > 0
   }
 
-  /** The lists are never changed, only replaced: one that is being walked stays as it is. */
+  /** Listener lists are replaced rather than mutated, so an `emit` in progress is not affected. */
   #add(event: string, call: Listener, once: boolean): this {
     this.emit('newListener', event, call)
     this.#listeners.set(event, [...this.#of(event), { call, once }])

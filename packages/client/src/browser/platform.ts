@@ -1,11 +1,11 @@
-/** What `../shell/platform.ts` is in Node: all that the client needs of a browser. */
+/** The browser implementation of the client's platform functions. `../shell/platform.ts` is the one for Node. */
 import type { AlarmClock } from '@jwp/protocol'
 import type { DialOutcome, DialPlan } from '../shell/server-line.js'
 import { WebSocketLine } from './web-socket-line.js'
 
 export { EventEmitter } from './event-emitter.js'
 
-/** Longest time that timers take. */
+/** The longest delay that `setTimeout` accepts. */
 const longestTimerMs = 2_147_483_647
 
 export const alarmClock = (): AlarmClock => {
@@ -29,7 +29,7 @@ export const randomText = (): string =>
 
 export const randomSeed = (): number => crypto.getRandomValues(new Uint32Array(1))[0]!
 
-/** A timer would be late by a second in a hidden tab. */
+/** Uses a MessageChannel, because a hidden tab delays timers by up to a second. */
 export const afterThisTurn = (call: () => void): void => {
   const { port1, port2 } = new MessageChannel()
   port1.onmessage = () => {
@@ -50,7 +50,10 @@ export function laterIfStillThere(waitMs: number, call: () => void): () => void 
   }
 }
 
-/** The device is online again, or the page is seen again: its timers may have slept. Returns what ends the listening. */
+/**
+ * Calls back when the device comes online or the page becomes visible, since its timers may have been suspended.
+ * Returns a function that removes the listeners.
+ */
 export function onWayBack(call: () => void): () => void {
   if (typeof addEventListener === 'undefined') return () => undefined
   const ended = new AbortController()
@@ -69,8 +72,8 @@ export function onWayBack(call: () => void): () => void {
 }
 
 /**
- * The folder that `client.js` was loaded from, which a proxy may have mapped to the servers, then the page's origin, for a
- * copy of the library or a bundle. None for a page that was opened as a file.
+ * The default server URLs. The first is the folder that `client.js` was loaded from, which a proxy may map to the
+ * servers. The second is the page's origin, for a copied or bundled library. Empty for a `file:` page.
  */
 export function homeServers(needsTls: boolean): readonly string[] {
   const folder = /^(https?:[^?#]*\/)client\.js(?:[?#]|$)/.exec(import.meta.url)?.[1]
@@ -79,13 +82,13 @@ export function homeServers(needsTls: boolean): readonly string[] {
   return [...homes].map((url) => (needsTls ? url.replace(/^https?/, 'wss') : url.replace(/^http/, 'ws')))
 }
 
-/** @throws Error for a CA: a page cannot choose whom its browser trusts. */
+/** @throws Error if a CA or client certificate is given: a page cannot configure its browser's TLS. */
 export function dialTlsOf(
   tls: { readonly ca?: unknown; readonly cert?: unknown } | undefined,
 ): true | undefined {
   if (tls?.cert !== undefined) throw new Error('browsers choose the client certificate themselves')
   if (tls?.ca !== undefined) throw new Error('browsers trust only the system CAs')
-  // From a page that came over TLS nothing else is allowed.
+  // Browsers forbid plain WebSockets on an HTTPS page.
   return tls !== undefined || (typeof location !== 'undefined' && location.protocol === 'https:')
     ? true
     : undefined
@@ -101,7 +104,7 @@ export function dialServer(
     socket.onclose = null
     outcome.onOpen(new WebSocketLine(socket))
   }
-  // Browsers do not tell pages why.
+  // Browsers do not reveal why a connection failed.
   socket.onclose = () => {
     outcome.onFailure(`${hostname}:${port} is unreachable, or does not allow this page's origin`)
   }

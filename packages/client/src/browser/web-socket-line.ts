@@ -1,12 +1,12 @@
 /**
- * The lines of a server over a WebSocket. A browser reads on, whether the page is ready or not. So what comes while nothing
- * may be handed over is kept here; when that becomes too much, the connection ends, and the client fetches the rest from a
- * server's log when it is ready again.
+ * A JSON-lines connection to a server over a browser's WebSocket. Browsers have no read backpressure, so lines that
+ * arrive while paused are buffered here. If the buffer overflows, the connection closes, and the client fetches the
+ * rest from a server's log once it is ready.
  */
 import { maxPlaceBytes } from '@jwp/protocol'
 import type { ServerLine } from '../shell/server-line.js'
 
-/** Characters. Raise: fewer connections of a slow page end. Lower: less memory for one. */
+/** The buffer limit, in characters. A higher value disconnects slow pages less often but uses more memory. */
 const mostKept = 4_194_304
 
 export class WebSocketLine implements ServerLine {
@@ -14,13 +14,13 @@ export class WebSocketLine implements ServerLine {
   onUnreadable: ServerLine['onUnreadable']
   onClosed: ServerLine['onClosed']
   readonly #socket: WebSocket
-  /** Lines that were not handed over, from `#next` on. */
+  /** Received lines. Those from index `#next` on have not been dispatched yet. */
   #lines: string[] = []
   #next = 0
   #keptLength = 0
   #isPaused = false
   #isHanding = false
-  /** Nothing more will come. */
+  /** No more data is accepted from the socket. */
   #isOver = false
   #isClosed = false
 
@@ -64,7 +64,7 @@ export class WebSocketLine implements ServerLine {
   }
 
   #hand(): void {
-    // A handler that pauses and resumes gets here again.
+    // Guards against re-entry from a handler that pauses and resumes.
     if (this.#isHanding) return
     this.#isHanding = true
     try {

@@ -1,6 +1,6 @@
 /**
- * An activity as it was when it was published, whatever the caller does to its object afterwards. What no server would
- * take is refused here: a line that gets us thrown out of one server would get us thrown out of the next.
+ * Copies an activity when it is published, so that later changes to the caller's object have no effect. Invalid
+ * activities are rejected here: otherwise each server in turn would disconnect the client when it resends them.
  */
 import {
   maxJsonDepth,
@@ -16,9 +16,9 @@ export type ActivityCopy =
   | { readonly ok: true; readonly activity: Activity; readonly bytes: number }
   | { readonly ok: false; readonly info: string }
 
-/** Room for what is around an activity in our line. */
+/** Space reserved for the command's fields around the activity. */
 const envelopeBytes = 1_024
-/** And for a topic, each of whose bytes may be escaped. */
+/** Space reserved for a topic, each of whose bytes may be escaped. */
 const topicBytes = 2 * maxTopicBytes
 
 /** JSON writes these as `{}`, whatever they contain. */
@@ -48,7 +48,7 @@ export function copyActivity(original: unknown, hasTopic: boolean, propertyBytes
   const whyNot = whyTooLong(finishedBytes(text), envelopeBytes + 6 * maxUsernameBytes)
   if (whyNot !== undefined) return refused(whyNot)
   const activity = JSON.parse(text) as Activity
-  // The line around it is one level more.
+  // The enclosing command adds one level of nesting.
   if (text.length > 2 * maxJsonDepth && depthOf(activity) >= maxJsonDepth)
     return refused(`the activity is nested deeper than ${maxJsonDepth - 1} levels`)
   return { ok: true, activity, bytes: text.length + propertyBytes }
@@ -57,7 +57,7 @@ export function copyActivity(original: unknown, hasTopic: boolean, propertyBytes
 const refused = (info: string): ActivityCopy => ({ ok: false, info })
 
 function isLongerThan(text: string, bytesOfUtf8: number): boolean {
-  // At most three bytes per UTF-16 unit: only what could be too long is measured.
+  // A UTF-16 unit takes at most three bytes, so short text need not be measured.
   if (text.length * 3 <= bytesOfUtf8) return false
   let bytes = 0
   for (let i = 0; i < text.length; i++) {
@@ -69,7 +69,7 @@ function isLongerThan(text: string, bytesOfUtf8: number): boolean {
   return bytes > bytesOfUtf8
 }
 
-/** At most, in its readers' lines: some characters are escaped there. */
+/** An upper bound on the activity's size as delivered to subscribers, where Unicode line separators are escaped. */
 function finishedBytes(text: string): number {
   const separators = text.match(/[\u0085\u2028\u2029]/g)?.length ?? 0
   return Math.min(3 * text.length, maxLineBytes - envelopeBytes) + 4 * separators

@@ -1,7 +1,7 @@
 /**
- * Subscriptions that have begun at a server whose log did not reach as far yet as what this client had seen of it
- * elsewhere. What comes of that again has been handed out to those that were there before, and is missing in these.
- * The same holds for subscriptions that begin during a merge, before it has appended the truncated messages again.
+ * Tracks subscriptions that started on a server whose log was behind what this client had already read elsewhere. When
+ * those messages arrive again, the client discards them as duplicates, but the new subscriptions still need them. The
+ * same holds for subscriptions that start during a merge, before the truncated messages are appended again.
  */
 import { filterMatches, type LogIndex } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
@@ -11,7 +11,7 @@ import type { PastActivities } from './past-activities.js'
 export interface BegunSubscription {
   readonly subscription: number
   readonly filters: readonly string[]
-  /** What it has got. */
+  /** The messages that the subscription has already received. */
   readonly had: PastActivities
 }
 
@@ -22,7 +22,7 @@ interface Late extends BegunSubscription {
   readonly until: LogIndex
 }
 
-/** Truncated messages are logged again behind whatever the servers have queued, which may be many more. */
+/** A margin in log entries: truncated messages are appended again after everything that the servers have queued. */
 const queuedEntries = 65_536
 
 export class CatchingUp {
@@ -37,7 +37,10 @@ export class CatchingUp {
     this.#all = this.#all.filter((late) => late.subscription !== subscription)
   }
 
-  /** @param isNew all that match get it anyway. @returns those that alone have to get it */
+  /**
+   * @param isNew the message is no duplicate, so every matching subscription gets it anyway
+   * @returns the late subscriptions that need this duplicate
+   */
   takersOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
     const { topic, index } = broadcast
     if (this.#all.length === 0 || topic === undefined) return []

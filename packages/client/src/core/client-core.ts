@@ -1,9 +1,8 @@
 /**
- * A client that survives its servers. It publishes under its own numbers, remembers what it has seen of the log, and
- * continues at another server where it stopped: nothing is published twice, nothing is handed out twice, nothing is
- * missed.
+ * The client's state machine. It numbers its messages, tracks its position in the log, and resumes on another server
+ * after a failure, so that no message is published twice, delivered twice or missed.
  *
- * This file hands each input to the piece that it concerns, and each line of a server.
+ * This file dispatches inputs and server commands to the components that handle them.
  */
 import type { Machine, RefusalCode } from '@jwp/protocol'
 import { Closing } from './closing.js'
@@ -137,7 +136,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     return this.#search.isOnline
   }
 
-  /** What another program needs to go on here; undefined: no server has let us in yet. */
+  /** The state that another process needs to resume this session; undefined before the first login. */
   get session(): Omit<SavedSession, 'filters'> | undefined {
     const { session } = this.#login
     return session && { ...session, lineage: this.#progress.handledLineage }
@@ -148,17 +147,17 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     return this.#progress.cursors.unopened
   }
 
-  /** Of our message with this number; undefined: we keep none. */
+  /** The ticket of the outgoing message with this id, or undefined if the message is no longer stored. */
   ticketOf(id: number): Ticket | undefined {
     return this.#own.ticketOf(id)
   }
 
-  /** Users that are connected, as far as the servers have said. */
+  /** The users that the servers have reported as online. */
   get online(): ReadonlySet<string> {
     return this.#presence.names
   }
 
-  /** There are more than that. */
+  /** Whether the `online` list is truncated. */
   get onlineMore(): boolean {
     return this.#presence.isCut
   }
@@ -375,18 +374,21 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     else if (verdict?.is === 'leave') this.#search.leave(verdict.why)
   }
 
-  /** Does at once what would be done later: tries the next server, or asks this one whether it is still there. */
+  /** Skips the current wait: tries the next server if offline, or pings the current one if online. */
   #wayBack(): void {
     if (!this.#search.isOnline) this.#search.hurry()
     else if (this.#liveness.asksNow(this.#time.nowMs)) this.#outbox.send({ command: 'PING' })
   }
 
-  /** It wants to know whether we are still there. */
+  /** Answers the server's PING. */
   #pong({ nonce }: Fields): void {
     this.#outbox.send({ command: 'PONG', ...(typeof nonce === 'number' ? { nonce } : {}) })
   }
 
-  /** Once may be an accident of healing; again and again, with nothing logged between, it is about us. */
+  /**
+   * A single refusal may be caused by a failover, so the client retries. It stops after repeated refusals with no
+   * message committed in between.
+   */
   #refused(name: string, info: string, code: RefusalCode | undefined): void {
     if (code === 'unknown-command') this.#ownSecret.unsupported(info)
     if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
@@ -397,7 +399,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     else this.#search.leave(`${name}: ${info}`)
   }
 
-  /** The next connection is read, and its silence counts from its own beginning. */
+  /** Resets per-connection state. The next connection starts unpaused, with a fresh heartbeat timeout. */
   #lineIsOver(): void {
     this.#closing.hasLoggedOut = false
     this.#history.disconnected()

@@ -37,7 +37,7 @@ export class Closing {
     return Math.min(this.#untilMs, this.#loggedOutMs + answerWithinMs)
   }
 
-  /** Call whenever its own messages may be settled, after a login, and at the deadline. */
+  /** Call whenever the client's outgoing messages may have settled, after a login, and at the deadline. */
   advance(): void {
     const { time, outbox, search, own, progress, stop } = this.needs
     if (!this.isOn || !own.isSettled) return
@@ -51,7 +51,10 @@ export class Closing {
     else if (search.isOnline) this.logOut()
   }
 
-  /** A command after LOGOUT. After a final refusal, no other server would take the confirmation. */
+  /**
+   * Handles a command received after LOGOUT. A permanent refusal also stops the client, as no other server would accept
+   * the confirmation.
+   */
   answered(name: string, code: RefusalCode | undefined): void {
     if (name === 'LOGOUT_SUCCESS' || (refusals.includes(name) && !isTemporary(code))) this.needs.stop()
   }

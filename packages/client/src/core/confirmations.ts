@@ -1,7 +1,7 @@
 /**
- * When to confirm to the server how far this client is: often enough that little comes twice after it was killed, and
- * never for each message. For anonymous users nothing is kept, so their confirmations can wait: they only help
- * clients that lose what they knew of the log.
+ * Decides when to confirm the client's position to the server: often enough that few messages are redelivered after a
+ * crash, but not once per message. Anonymous users have no backlog, so their confirmations have no deadline: they only
+ * help a client that loses its log position.
  */
 import type { LogIndex } from '@jwp/protocol'
 import type { ClientLimits } from './options.js'
@@ -19,14 +19,14 @@ export class Confirmations {
     this.#isNamed = isNamed
   }
 
-  /** A connection begins: this is what its server knows. */
+  /** Starts a connection whose server knows the position `confirmed`. */
   begin(confirmed: LogIndex): void {
     this.#confirmed = confirmed
     this.#advance = 0
     this.#dueMs = undefined
   }
 
-  /** What was confirmed may have been cut. */
+  /** Moves the confirmed position back after a log truncation. */
   cutTo(end: LogIndex): void {
     this.#confirmed = Math.min(this.#confirmed, end)
   }
@@ -35,10 +35,10 @@ export class Confirmations {
     this.#advance += entries
   }
 
-  /** True: tell the server now that we have handled everything up to `end`. */
+  /** Whether it is time to confirm that everything up to `end` has been handled. */
   isDue(end: LogIndex, nowMs: number): boolean {
     if (end <= this.#confirmed && this.#advance === 0) {
-      // What was to be confirmed was truncated: its deadline must not stay, or it would be asked for without end.
+      // The unconfirmed entries may have been truncated. Clear the deadline, or the timer would fire endlessly.
       this.#dueMs = undefined
       return false
     }
@@ -49,7 +49,7 @@ export class Confirmations {
     )
   }
 
-  /** There is something that the server does not know. */
+  /** Whether `end` is beyond the last confirmed position. */
   isBehind(end: LogIndex): boolean {
     return end > this.#confirmed
   }

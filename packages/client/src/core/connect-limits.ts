@@ -1,12 +1,12 @@
 /**
- * How long one connection may take to open. The distance of a server is unknown before it has answered: an attempt
- * that ran out makes the next one to that server twice as long, and an answer shows how much it needs.
+ * Adaptive connect timeouts, per server. A server's latency is unknown until it answers, so each timeout doubles the
+ * limit for the next attempt, and an answer sets it from the measured time.
  */
 import type { Endpoint } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
 import type { ClientLimits } from './options.js'
 
-/** Servers of which something is remembered. Beyond it all are forgotten: each costs an attempt or two that run out. */
+/** The most servers to track. Beyond this the table is cleared, which costs a timeout or two per distant server. */
 const maxKnown = 256
 
 export class ConnectLimits {
@@ -17,17 +17,17 @@ export class ConnectLimits {
     this.#limits = limits
   }
 
-  /** In milliseconds. */
+  /** The connect timeout for this server, in milliseconds. */
   of(endpoint: Endpoint): number {
     return this.#byEndpoint.get(endpointKey(endpoint)) ?? this.#limits.connectWithinMs
   }
 
-  /** No answer of any kind came within the limit. */
+  /** Records that a connection attempt timed out. */
   ranOut(endpoint: Endpoint): void {
     this.#set(endpoint, 2 * this.of(endpoint))
   }
 
-  /** It took so long until the connection was open, or refused. */
+  /** Records how long the server took to accept or refuse the connection. */
   answered(endpoint: Endpoint, tookMs: number): void {
     this.#set(endpoint, 2 * tookMs)
   }

@@ -11,7 +11,7 @@ export interface ConsumingNeeds extends GroupMemberNeeds {
 
 /** The job lines that a JOBS has announced. */
 interface Announced {
-  /** Undefined: its membership has ended. */
+  /** The receiving consumer, or undefined if its membership has ended. */
   readonly member: GroupMember | undefined
   readonly attempt: number
   readonly lease: string | undefined
@@ -21,7 +21,7 @@ interface Announced {
 
 export class Consuming {
   readonly #needs: ConsumingNeeds
-  /** By the program's numbers. */
+  /** Keyed by consumer number. */
   readonly #members = new Map<number, GroupMember>()
   #server: 'none' | 'without-groups' | 'with-groups' = 'none'
   #lastId = 0
@@ -81,7 +81,7 @@ export class Consuming {
     this.#removeEnded()
   }
 
-  /** @param fields undefined: the line cannot be read */
+  /** @param fields the job message, or undefined if its line could not be parsed */
   job(fields: Fields | undefined): void {
     if (!this.expectsJob) return
     const announced = this.#announced!

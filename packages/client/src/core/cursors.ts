@@ -19,11 +19,13 @@ interface Reader {
   readonly filters: readonly string[]
   readonly handled: Handled
   readonly delivered: SeenNumbers
-  /** Messages have passed it by. Its replay lacks those that were truncated, until a merge appends them again. */
+  /**
+   * The subscription has had to catch up by a replay, which omits truncated messages until a merge appends them again.
+   */
   wasBehind: boolean
   /** The index of the last message that the program has handled. */
   lastHandled: LogIndex
-  /** It gets no live messages, and has been handed everything up to here; undefined: it is live. */
+  /** While suspended or replaying, the log index up to which messages have been delivered. Undefined while live. */
   handedUpTo: LogIndex | undefined
   /** For each filter, how far earlier runs have handled it. */
   readonly floors: Map<string, LogIndex>
@@ -31,21 +33,21 @@ interface Reader {
   starts: Map<string, LogIndex> | undefined
 }
 
-/** Topics whose readers are cached. */
+/** The maximum number of topics whose matching readers are cached. */
 const maxCached = 10_000
 const none: readonly number[] = []
 
 export class Cursors {
   readonly #seen: SeenLog
   readonly #maxPublishers: number
-  /** Each with its position; undefined: nothing has come for it. */
+  /** The position of each filter that the program has not opened; undefined until a message matches it. */
   readonly #unopened = new Map<string, LogIndex | undefined>()
-  /** By subscription. */
+  /** Keyed by subscription number. */
   readonly #readers = new Map<number, Reader>()
-  /** Filters that a server may hold: they are reported until this program ends. */
+  /** Filters for which a server may store a separate position. Confirmations include them until this program ends. */
   readonly #reported = new Set<string>()
   readonly #cache = new Map<string, readonly Reader[]>()
-  /** As the last login told them. */
+  /** Filter positions as reported by the server at the last login. */
   #told = new Map<string, LogIndex>()
   /** The last gap that this program was told of. */
   #gap = { from: 0, to: 0 }
@@ -59,7 +61,7 @@ export class Cursors {
     return [...this.#unopened.keys()]
   }
 
-  /** The position of the slowest; Infinity: there is none. */
+  /** The position of the slowest filter, or Infinity if there are no filters. */
   get lowest(): LogIndex {
     if (this.#unopened.size + this.#readers.size === 0) return Infinity
     return Math.min(...this.#positions().values())
@@ -72,7 +74,10 @@ export class Cursors {
     )
   }
 
-  /** The program may open these. @param held positions that differ from the start of delivery */
+  /**
+   * Registers filters that the program may open later.
+   * @param held positions that differ from the start of delivery
+   */
   offer(filters: readonly string[], held: ReadonlyMap<string, LogIndex> = new Map()): void {
     this.#told = new Map(held)
     for (const filter of held.keys()) this.#reported.add(filter)
@@ -92,7 +97,7 @@ export class Cursors {
     }
   }
 
-  /** These filters have ended. */
+  /** Stops tracking filters that have been unsubscribed. */
   forget(filters: readonly string[]): void {
     for (const filter of filters) {
       this.#unopened.delete(filter)
@@ -108,9 +113,9 @@ export class Cursors {
     return this.#unopened.has(filter)
   }
 
-  /** @returns after which position it has to catch up; undefined: it has missed nothing */
+  /** @returns the position after which the subscription must replay, or undefined if it has missed nothing */
   open(subscription: number, filters: readonly string[]): Position | undefined {
-    // A gap, or a message for another filter, may have come from before this one's own position.
+    // A gap, or a message for another filter, may precede this filter's own position.
     const starts = filters.map(
       (filter) =>
         [
@@ -139,13 +144,13 @@ export class Cursors {
     return isBehind ? this.#catchUp(reader, new Map(starts)) : undefined
   }
 
-  /** It gets nothing until `resume`. */
+  /** Stops delivery to the subscription until `resume`. */
   suspend(subscription: number): void {
     const reader = this.#readers.get(subscription)
     if (reader !== undefined) reader.handedUpTo ??= this.#seen.end
   }
 
-  /** @returns after which position it has to catch up */
+  /** @returns the position after which the subscription must replay */
   resume(subscription: number): Position | undefined {
     const reader = this.#readers.get(subscription)
     if (reader?.handedUpTo === undefined) return undefined
@@ -154,7 +159,10 @@ export class Cursors {
     return this.#catchUp(reader, new Map(filters.map((filter) => [filter, startOf(filter)])))
   }
 
-  /** It gets live messages from here on. @param had its replay and retained messages */
+  /**
+   * Switches the subscription to live delivery.
+   * @param had the replayed and retained messages that it has received
+   */
   began(subscription: number, had: PastActivities): void {
     const reader = this.#readers.get(subscription)
     if (reader === undefined) return
@@ -204,15 +212,16 @@ export class Cursors {
     return lacking
   }
 
-  /** Records a message for one live subscription. @returns false if it is known to have had it */
+  /** Records a message for one live subscription. @returns false if the message is a known duplicate */
   record(subscription: number, broadcast: Broadcast): boolean {
     const reader = this.#readers.get(subscription)
     return reader === undefined || reader.handedUpTo !== undefined || reader.delivered.isNew(broadcast)
   }
 
   /**
-   * A replayed message has come for this subscription.
-   * @returns `backlog`: it is handed out like a live one; `handled`: this or an earlier run had it; `history`: the program asked for it
+   * Classifies a replayed message for this subscription.
+   * @returns `backlog` to deliver it like a live message, `handled` if this or an earlier run received it, or `history`
+   * if the program requested the replay
    */
   replayed(subscription: number, broadcast: Broadcast): 'backlog' | 'handled' | 'history' {
     const reader = this.#readers.get(subscription)
@@ -222,7 +231,7 @@ export class Cursors {
       return 'handled'
     if (!reader.delivered.isNew(broadcast)) return 'handled'
     reader.handled.handedOut(broadcast)
-    // A replay goes on through entries that were truncated meanwhile. They tell no position in the new log.
+    // A running replay may include entries that have since been truncated. Their indexes mean nothing in the new log.
     if (this.#seen.has(epoch, index)) reader.handedUpTo = index
     else reader.handled.cutTo(reader.handedUpTo)
     return 'backlog'
@@ -238,15 +247,15 @@ export class Cursors {
     return Math.max(1, position.index - before)
   }
 
-  /** The program is told of this gap. A later run that opens a filter must be told too. */
+  /** Records a gap that is reported to the program. A later run that opens a filter must learn of it too. */
   missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
     this.#gap = { from, to }
-    // At a login the server says where each filter stood.
+    // At login, the server itself reports each filter's position.
     if (isOfLogin) return
     for (const [filter, position] of this.#unopened) this.#unopened.set(filter, position ?? from - 1)
   }
 
-  /** What was seen after `end` is not in the log. */
+  /** Moves all positions back to `end` after a log truncation. */
   cutTo(end: LogIndex): void {
     this.#gap.to = Math.min(this.#gap.to, end)
     const cut = (positions: Map<string, LogIndex | undefined> | undefined): void => {

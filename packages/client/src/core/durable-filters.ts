@@ -1,15 +1,15 @@
 /**
- * Which filters the log keeps for this device, as far as servers have said, and which the program wants it to keep. What
- * differs is said again at each login, until the log has it.
+ * Tracks the durable filters that the servers store for this device, and those that the program wants. The difference
+ * is sent again at each login until the log has it.
  */
 export class DurableFilters {
   readonly #wanted = new Set<string>()
-  /** The program is done with them for ever. */
+  /** Filters that the program has unsubscribed permanently. */
   readonly #ended = new Set<string>()
   readonly #kept = new Set<string>()
-  /** Of these the server has been told on this connection. */
+  /** Filters sent to the server on this connection. */
   readonly #said = new Set<string>()
-  /** Wanted since the first login, and no server has been told. */
+  /** Filters added after the first login that have not been sent to any server. */
   readonly #unsaid = new Set<string>()
   #hasLoggedIn = false
 
@@ -22,7 +22,7 @@ export class DurableFilters {
     }
   }
 
-  /** No subscription has them any more. */
+  /** Marks filters that no subscription uses any more for removal. */
   end(filters: readonly string[]): void {
     for (const filter of filters) {
       const isUnsaid = this.#unsaid.delete(filter)
@@ -30,7 +30,7 @@ export class DurableFilters {
     }
   }
 
-  /** The program may not have them now. The device keeps them, for when it may. */
+  /** Stops requesting filters that were denied. The device keeps them in case permission returns. */
   giveUp(filters: readonly string[]): void {
     for (const filter of filters) this.#wanted.delete(filter)
   }
@@ -39,7 +39,11 @@ export class DurableFilters {
     return this.#wanted.has(filter)
   }
 
-  /** A login has succeeded. @param kept all that the device has; @returns those of which the program has said nothing */
+  /**
+   * Call after a successful login.
+   * @param kept all of the device's durable filters
+   * @returns those that the program has neither subscribed nor unsubscribed
+   */
   loggedIn(kept: readonly string[]): readonly string[] {
     this.#hasLoggedIn = true
     this.#kept.clear()
@@ -52,7 +56,7 @@ export class DurableFilters {
     for (const filter of filters) this.#kept.add(filter)
   }
 
-  /** They are kept no longer. */
+  /** Records that the servers no longer store these filters. */
   forget(filters: readonly string[]): void {
     for (const filter of filters) {
       this.#kept.delete(filter)
@@ -64,12 +68,12 @@ export class DurableFilters {
     return this.#kept.has(filter)
   }
 
-  /** It is kept, and the program has not ended it. */
+  /** Whether the servers store the filter and the program has not unsubscribed it. */
   staysKept(filter: string): boolean {
     return this.#kept.has(filter) && !this.#ended.has(filter)
   }
 
-  /** What the log must be told now: it counts as said. */
+  /** Returns the new durable filters to send to the server, and marks them as sent. */
   takeBegun(): readonly string[] {
     const begun = [...this.#wanted].filter((filter) => !this.#kept.has(filter) && !this.#said.has(filter))
     for (const filter of begun) this.#said.add(filter)
@@ -77,7 +81,7 @@ export class DurableFilters {
     return begun
   }
 
-  /** Those that have ended while the log could not be told. */
+  /** Returns the stored filters that were unsubscribed while offline. */
   takeEnded(): readonly string[] {
     return [...this.#ended].filter((filter) => this.#kept.delete(filter))
   }

@@ -18,10 +18,10 @@ import type {
 } from '@jwp/protocol'
 import type { Ticket } from './inputs.js'
 
-/** One activity, as every client of the network sees it, in the order in which every client sees it. */
+/** A delivered activity. All clients of the cluster see the same activities in the same order. */
 export interface Broadcast {
   readonly activity: Activity
-  /** Undefined: it is for everybody. */
+  /** The topic, or undefined for a broadcast to all clients. */
   readonly topic: string | undefined
   /** `authenticated_user`, set by the publisher's server. */
   readonly user: string
@@ -33,21 +33,21 @@ export interface Broadcast {
   /** Position in the log. */
   readonly epoch: Epoch
   readonly index: LogIndex
-  /** We published it ourselves, in this session: this program, or the one that it goes on for. */
+  /** Whether this session published the message, in this process or in one whose session it resumed. */
   readonly own: boolean
-  /** Why it comes although it was said before the subscription began; undefined: it is new. */
+  /** Why a message that predates the subscription is delivered. Undefined for a live message. */
   readonly past: PastMark | undefined
-  /** It was published to become its topic's retained message, or to clear it. */
+  /** Set if the message was published to replace or clear its topic's retained message. */
   readonly retain?: RetainMark
-  /** It is no message, but reports that the retained message with this position is gone. */
+  /** Set if this is not a message but a notice that the retained message at this position was removed. */
   readonly removed?: 'cleared' | 'expired' | 'purged' | 'unknown'
   readonly deadLetter?: DeadLetter
-  /** Its encoded properties, and the verdict on their response topic, as in `MessageMeta`. */
+  /** The encoded message properties, and whether replying to their response topic is allowed. See `MessageMeta`. */
   readonly props?: string
   readonly mayReply?: boolean
 }
 
-/** Where a message stands in the log. */
+/** A message's position in the log. */
 export interface LogPlace {
   readonly epoch: Epoch
   readonly index: LogIndex
@@ -64,7 +64,7 @@ export type HistoryOutcome =
       /** For a request for retained messages: the topics that have none. */
       readonly absent?: readonly string[]
     }
-  /** `code` undefined: the connection has ended. */
+  /** A failure. `code` is undefined if the connection has ended. */
   | { readonly info: string; readonly code: RefusalCode | undefined }
 
 /** Run the consumer's handler, and report its result with `finish`. */
@@ -78,7 +78,7 @@ export interface JobEffect {
 }
 
 export interface ConsumerEnd {
-  /** Undefined: the program has stopped it. */
+  /** Why the consumer ended, or undefined if the program stopped it. */
   readonly failure: { readonly info: string; readonly code: RefusalCode } | undefined
 }
 
@@ -89,7 +89,7 @@ export interface RoomMember<State = unknown> {
 }
 
 export type RoomEffect =
-  /** The first one has all members. An undefined member has left. */
+  /** A watch's first `room-changed` lists all members. An undefined member has left. */
   | {
       readonly type: 'room-changed'
       readonly watch: number
@@ -107,27 +107,30 @@ export type ClientEffect =
   | RoomEffect
   /** The consumer has joined its group for the first time. */
   | { readonly type: 'consuming'; readonly consumer: number }
-  /** It has left for good, and none of its handlers runs. */
+  /** The consumer has left its group permanently, and none of its handlers is running. */
   | ({ readonly type: 'consumed'; readonly consumer: number } & ConsumerEnd)
   /** Open a connection. Answered by `connected` or `connect-failed`, unless `disconnect` comes first. */
   | { readonly type: 'dial'; readonly endpoint: Endpoint }
   | { readonly type: 'send'; readonly command: ClientCommand }
-  /** Nothing more comes for these filters: we may not read what they match. They count as unsubscribed. */
+  /** The server has denied these filters. They count as unsubscribed and get no more messages. */
   | {
       readonly type: 'denied'
       readonly filters: readonly string[]
       readonly info: string
       readonly code?: 'no-room'
     }
-  /** Close the connection, or give up dialling, after what was sent has left. */
+  /** Close the connection after flushing its output, or cancel the dial. */
   | { readonly type: 'disconnect' }
-  /** Do not read the connection for now; its successor is read again. */
+  /** Stop reading from the current connection. The next connection starts unpaused. */
   | { readonly type: 'pause' }
   | { readonly type: 'resume' }
   /** Deprecated names of `pause` and `resume`, for drivers written against release fe26327. */
   | { readonly type: 'hold' }
   | { readonly type: 'release' }
-  /** `bytes`: length of the line that it came in, in bytes. `subscription`: who gets what is past. */
+  /**
+   * `bytes` is the length of the message's line. `subscription` is set if only that subscription gets the message, as
+   * in a replay.
+   */
   | {
       readonly type: 'deliver'
       readonly broadcast: Broadcast
@@ -135,48 +138,57 @@ export type ClientEffect =
       readonly subscription?: number
     }
   /**
-   * It came while there was no room, and is thrown away like all that comes then: it will be delivered later. But the
-   * program may wait for an answer, and this may be it.
+   * A message that arrived while the receive queue was full. It is dropped and redelivered later, but is passed on here
+   * in case it is the reply to a pending request.
    */
   | { readonly type: 'answer'; readonly broadcast: Broadcast }
-  /** A server has confirmed these filters: whoever publishes now reaches us. */
+  /** A server has confirmed these filters, so messages published from now on reach this client. */
   | { readonly type: 'subscribed'; readonly filters: readonly string[] }
-  /** A server serves this subscription: whatever is published from now on comes to it. */
+  /** The subscription is active on a server and receives everything published from now on. */
   | { readonly type: 'ready'; readonly subscription: number }
-  /** It has had what was said before, and gets from now on what its filters match. */
+  /** The subscription has received its retained and replayed messages, and switches to live delivery. */
   | { readonly type: 'began'; readonly subscription: number }
-  /** The device has these filters for good, and this program has not said what it wants of them. What they match comes. */
+  /**
+   * Durable filters of the device that this program has neither subscribed nor unsubscribed. The server sends their
+   * messages.
+   */
   | { readonly type: 'durable'; readonly filters: readonly string[] }
-  /** The message is as safe as was asked for. */
+  /** The message has reached the requested ack level. */
   | {
       readonly type: 'settled'
       readonly ticket: Ticket
       readonly id: number
       readonly level: AckLevel
-      /** Undefined: it has none yet, or was logged too long ago for the server to look. */
+      /**
+       * The log position. Undefined if the message is not logged yet, or was logged too long ago for the server to look
+       * up.
+       */
       readonly place: LogPlace | undefined
     }
   /**
-   * `mayHaveHappened`: it was sent, and its fate is unknown; else it surely was not published. `reason`: a server has
-   * refused it.
+   * A publish has failed. With `mayHaveHappened`, it was sent and its outcome is unknown; otherwise it was certainly
+   * not published. `reason` is set if a server refused it.
    */
   | {
       readonly type: 'failed'
       readonly ticket: Ticket
       readonly mayHaveHappened: boolean
       readonly info: string
-      /** Of the refusal that stopped the client. */
+      /** The code of the refusal that stopped the client. */
       readonly code?: RefusalCode
       readonly reason?: NotPublishedReason | 'conflict'
-      /** With a conflict: as in `MessagePlace`. */
+      /** On a conflict, the cursor of the current retained message. See `MessagePlace`. */
       readonly current?: string | null
     }
-  /** To `change-secret`. `failure` undefined: the new one counts. `mayHaveHappened`: or it may count later. */
+  /**
+   * The result of `change-secret`. Without `failure`, the new password is in effect. With `mayHaveHappened`, it may
+   * still take effect.
+   */
   | {
       readonly type: 'secret-answered'
       readonly failure: { readonly info: string; readonly mayHaveHappened: boolean } | undefined
     }
-  /** To `renew`. `failure` undefined: the new permissions apply. */
+  /** The result of `renew`. Without `failure`, the new permissions apply. */
   | {
       readonly type: 'renewed'
       readonly call: number
@@ -184,7 +196,7 @@ export type ClientEffect =
     }
   | { readonly type: 'history'; readonly id: number; readonly outcome: HistoryOutcome }
   | { readonly type: 'report'; readonly event: ClientEvent }
-  /** The client is done. `error`: why it had to give up. */
+  /** The client has stopped. `error` is set if a failure forced it to. */
   | { readonly type: 'stop'; readonly error: ClientStopError | undefined }
 
 export type ClientEvent =
@@ -192,16 +204,18 @@ export type ClientEvent =
       readonly event: 'online'
       readonly server: Endpoint
       readonly resumed: boolean
-      /** Whose token it was; absent: we have said our name ourselves. */
+      /** The user that the token identifies. Absent if the client supplied the username. */
       readonly username?: string
     }
   | { readonly event: 'offline'; readonly server: Endpoint | undefined; readonly info: string }
   | { readonly event: 'redirected'; readonly to: Endpoint }
   /** The server's log lacks what this client has read beyond `index`. */
   | { readonly event: 'rewound'; readonly index: LogIndex }
-  /** Activities that are no longer kept anywhere: we missed these. */
+  /** The client has missed activities that no server stores any more. */
   | { readonly event: 'gap'; readonly from: LogIndex; readonly to: LogIndex; readonly missed: number }
-  /** A user has come or gone; `timestamp` undefined: we learned it from a list, and cannot tell when that was. */
+  /**
+   * A user has gone online or offline. `timestamp` is undefined if the change was inferred from a list of online users.
+   */
   | {
       readonly event: 'presence'
       readonly username: string

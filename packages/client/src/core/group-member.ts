@@ -11,17 +11,17 @@ export interface GroupMemberNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
 }
 
-/** Job numbers are valid only within one of these. */
+/** One period of membership in a group. Job numbers are valid only within it. */
 interface Membership {
   readonly id: number
-  /** `resuming`: the jobs that it still holds come before the confirmation. */
+  /** While `resuming`, the server redelivers the jobs that the member still holds, and then confirms the join. */
   state: 'joining' | 'resuming' | 'joined' | 'leaving'
-  /** What the server was last told. */
+  /** The concurrency last sent to the server. */
   capacity: number
   wasResized: boolean
-  /** The handlers that run its jobs. */
+  /** The number of handlers running this membership's jobs. */
   running: number
-  /** The server may exceed the capacity after a merge. */
+  /** Jobs waiting for a free handler. The server may exceed the capacity after a merge. */
   readonly waiting: Delivery[]
 }
 
@@ -38,9 +38,12 @@ export class GroupMember {
   readonly #runs: JobRuns
   #hasJoined = false
   #isStopping = false
-  /** Set while a lost connection may have left jobs unsettled: until when that delays its end. */
+  /**
+   * Set while a lost connection may have left jobs unsettled: the time until which a stopping consumer waits to settle
+   * them.
+   */
   #settlesUntilMs: number | undefined
-  /** The group's count of missed jobs, as far as it was reported. Undefined in the first membership, until it is. */
+  /** The group's last reported total of missed jobs. Undefined during the first membership until a report arrives. */
   #missed: number | undefined
   #failure: ConsumerEnd['failure']
   /** When to renew the lease, or without a membership, to join again or to end. */
@@ -66,7 +69,7 @@ export class GroupMember {
     return this.#membership === undefined && (!this.#isStopping || this.#settlesUntilMs !== undefined)
   }
 
-  /** Undefined: it goes on, or still has something to finish. */
+  /** The consumer's final outcome, or undefined while it is running or has work to finish. */
   get end(): ConsumerEnd | undefined {
     const isOver = this.#isStopping && this.#membership === undefined && this.#runs.count === 0
     return isOver && this.needs.time.nowMs >= (this.#settlesUntilMs ?? -Infinity)
@@ -106,7 +109,7 @@ export class GroupMember {
     this.dueMs = Infinity
   }
 
-  /** The cluster keeps its jobs for a while. */
+  /** Ends the membership. The cluster reserves the member's jobs for a while, so that it can resume. */
   disconnected(): void {
     const mayHoldJobs = this.#membership !== undefined && this.#runs.isUsed
     this.#membership = undefined
@@ -129,7 +132,7 @@ export class GroupMember {
     }
   }
 
-  /** @param known how many of the total an earlier member was told of */
+  /** @param known how many of the missed jobs were already reported to an earlier member */
   missed(total: number, known: number): void {
     const count = total - (this.#missed ?? known)
     this.#missed = total
@@ -137,7 +140,7 @@ export class GroupMember {
     if (count > 0) this.needs.outbox.report({ event: 'warning', info })
   }
 
-  /** @param broadcast undefined: its line cannot be read */
+  /** @param broadcast the job's message, or undefined if its line could not be parsed */
   take(
     job: number,
     { attempt, lease }: Pick<Delivery, 'attempt' | 'lease'>,
@@ -216,7 +219,7 @@ export class GroupMember {
   #start(membership: Membership): void {
     while (this.#runs.count < this.request.concurrency && membership.waiting.length > 0) {
       const delivery = membership.waiting.shift()!
-      // After a merge, a job can wait twice.
+      // After a merge, the same job can be queued twice.
       if (this.#runs.attach(delivery) > 0) continue
       this.#runs.start(delivery)
       membership.running++
@@ -237,7 +240,10 @@ export class GroupMember {
     this.dueMs = running + waiting.length > 0 ? this.#renewalMs : Infinity
   }
 
-  /** Leaves if it has stopped and is idle. Otherwise handlers that have lost their jobs reduce its capacity. */
+  /**
+   * Leaves the group if the consumer is stopping and idle. Otherwise updates its capacity, less the handlers that still
+   * run jobs of an earlier membership.
+   */
   #adjust(membership: Membership): void {
     const { id, state, running } = membership
     if (state === 'resuming' || state === 'leaving') return

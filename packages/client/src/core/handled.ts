@@ -1,6 +1,6 @@
 /**
- * How far the program has handled what it got: only that is confirmed, so that the next login under this name gets
- * the rest if the program is killed. The queue of this library dies with the program, and must not count.
+ * Tracks how far the program has handled its messages. Only that position is confirmed, so the next login gets the rest
+ * if the program is killed. Messages still in the library's queue would die with the process, and do not count.
  */
 import type { Epoch, LogIndex } from '@jwp/protocol'
 import type { SeenLog } from './seen-log.js'
@@ -12,35 +12,35 @@ interface LogPosition {
 
 export class Handled {
   readonly #seen: SeenLog
-  /** The last broadcast that was handed out and, as far as we know, is not handled. */
+  /** The last delivered message, while it is not known to be handled. */
   #open: LogPosition | undefined
-  /** While something is open: everything up to here is handled. */
+  /** While `#open` is set, the log index up to which everything is handled. */
   #upTo: LogIndex = 0
 
   constructor(seen: SeenLog) {
     this.#seen = seen
   }
 
-  /** Everything up to here need not be delivered to us again. */
+  /** The log index up to which nothing needs to be redelivered. */
   get end(): LogIndex {
-    // What was seen and not handed out (logins, repetitions) needs no handling.
+    // Entries that were not delivered to the program, such as logins and duplicates, need no handling.
     return this.#open === undefined ? this.#seen.end : Math.min(this.#upTo, this.#seen.end)
   }
 
-  /** The broadcast at this place is about to be handed out. */
+  /** Call before delivering the message at this position. */
   handedOut(position: LogPosition): void {
     if (this.#open === undefined) this.#upTo = position.index - 1
     this.#open = position
   }
 
-  /** The program is done with this one, and all before it. */
+  /** Records that the program has handled this message and all earlier ones. */
   done({ epoch, index }: LogPosition): void {
     if (this.#open?.epoch === epoch && this.#open.index === index) this.#open = undefined
-    // A place that was cut meanwhile says nothing of the log that came instead.
+    // Ignore a position that has since been truncated: it means nothing in the new log.
     else if (this.#seen.has(epoch, index)) this.#upTo = Math.max(this.#upTo, index)
   }
 
-  /** What we had seen after this place is no longer in the log. */
+  /** Moves the handled position back to `end` after a log truncation. */
   cutTo(end: LogIndex): void {
     this.#upTo = Math.min(this.#upTo, end)
   }

@@ -22,13 +22,13 @@ const maxInFlight = 16
 export class HistoryPages {
   readonly #needs: HistoryPagesNeeds
   readonly #open = new Map<number, Request>()
-  /** For the core's own requests, whose outcome is no effect. */
+  /** Callbacks for the core's internal requests, whose outcomes are not emitted as effects. */
   readonly #callbacks = new Map<number, (outcome: HistoryOutcome) => void>()
-  /** Sent on this connection and unanswered, including cancelled ones. */
+  /** The ids of unanswered requests on this connection, including cancelled ones. */
   readonly #inFlight = new Set<number>()
-  /** Undefined while offline. */
+  /** The current server's capabilities, or undefined while offline. */
   #server: { readonly hasHistory: boolean; readonly hasRetained: boolean } | undefined
-  /** Of the page that the next HISTORY_END ends. */
+  /** The messages of the page being received, which the next HISTORY_END completes. */
   #messages: Broadcast[] = []
   #hasUnreadable = false
 

@@ -1,8 +1,8 @@
-/** Every fact that can change a client's core. */
+/** All inputs to the client's state machine. */
 import type { Activity, ClientCommand, Epoch, LinePosition, LogIndex, ReplayStart } from '@jwp/protocol'
 import type { MessageProperties } from '@jwp/protocol/internal'
 
-/** The caller's own number for one message, which later effects name. Later ones are higher. */
+/** A caller-assigned, increasing number that identifies a published message in later effects. */
 export type Ticket = number
 
 export type HistoryRequest = Omit<Extract<ClientCommand, { command: 'HISTORY' }>, 'command'>
@@ -26,18 +26,18 @@ export interface JobResult {
   readonly error?: string | undefined
 }
 
-/** `consumer` is the program's own number. Each `start` is answered by `consumed`, unless the client stops first. */
+/** `consumer` is a caller-assigned id. Each `start` is answered by `consumed`, unless the client stops first. */
 export type ConsumerInput = { readonly type: 'consumer'; readonly consumer: number } & (
   | { readonly does: 'start'; readonly request: ConsumeRequest }
   | { readonly does: 'finish'; readonly results: readonly JobResult[] }
   | { readonly does: 'stop' }
 )
 
-/** Room presence. `watch` and `call` are the program's own numbers. */
+/** Room presence. `watch` and `call` are caller-assigned ids. */
 export type RoomInput = { readonly type: 'room'; readonly topic: string } & (
   | { readonly does: 'watch'; readonly watch: number }
   | { readonly does: 'unwatch' }
-  /** These two are answered by `room-answered`, unless the client stops first. `state` is JSON. */
+  /** `set` and `leave` are answered by `room-answered`, unless the client stops first. `state` is JSON. */
   | {
       readonly does: 'set'
       readonly call: number
@@ -56,13 +56,19 @@ export type ClientInput =
   /** The last `dial` has opened. */
   | { readonly type: 'connected' }
   | { readonly type: 'connect-failed'; readonly info: string }
-  /** The connection is gone. Not sent after a `disconnect` of ours. */
+  /** The connection was lost. Not sent after the core's own `disconnect` effect. */
   | { readonly type: 'disconnected'; readonly info?: string | undefined }
-  /** Something tells that servers may be reachable again, or that time has passed unnoticed: a pause is over. */
+  /** A hint that servers may be reachable again, or that the process was suspended. It ends any reconnect backoff. */
   | { readonly type: 'way-back' }
-  /** One line of the server, parsed: any JSON value. `bytes`: its length, to bound what waits. */
+  /**
+   * One parsed line from the server, which may be any JSON value. `bytes` is its length, used to bound the receive
+   * queue.
+   */
   | { readonly type: 'command'; readonly value: unknown; readonly bytes?: number }
-  /** A line that cannot be taken: too long, or no JSON. `place`: of the activity in it, as its end tells. */
+  /**
+   * A line that is too long or is invalid JSON. `place` is its activity's log position, recovered from the end of the
+   * line.
+   */
   | {
       readonly type: 'unreadable'
       readonly place: LinePosition | undefined
@@ -74,67 +80,73 @@ export type ClientInput =
   /** Reads a retained message. It is answered and cancelled like `history`, and shares its ids. */
   | { readonly type: 'retained'; readonly id: number; readonly topic: string }
   | { readonly type: 'cancel-history'; readonly id: number }
-  /** `topic` undefined: it is for everybody. */
+  /** Without a `topic`, the message is broadcast to all clients. */
   | {
       readonly type: 'publish'
       readonly ticket: Ticket
       readonly activity: Activity
       readonly topic?: string | undefined
-      /** With a topic: keep it as the last one, for who subscribes later (default: false). */
+      /** Store the message as its topic's retained message (default: false). */
       readonly retain?: boolean
-      /** With a topic: the activity is `{ base64 }`, and stands for those bytes. */
+      /** The activity is `{ base64 }` and represents a binary payload. Requires a topic. */
       readonly isRaw?: boolean
-      /** With `retain`: only if this is the cursor of the retained message; null: if there is none. */
+      /** With `retain`, publish only if the current retained message has this cursor, or for null, if there is none. */
       readonly ifLast?: string | null | undefined
-      /** With a topic: MQTT's Message Expiry Interval. */
+      /** MQTT's Message Expiry Interval. Requires a topic. */
       readonly expirySeconds?: number | undefined
-      /** With a topic: it is a request, whose caller waits for this long. */
+      /** Marks the message as a request whose caller waits this long for a reply. Requires a topic. */
       readonly timeoutMs?: number | undefined
-      /** With a topic. The caller must not change them afterwards. */
+      /** Message properties, which the caller must not mutate afterwards. Requires a topic. */
       readonly properties?: MessageProperties | undefined
     }
-  /** The program takes topics that match. Each `subscribe` is undone by one `unsubscribe` of the same filters. */
+  /** Filters are reference-counted: each `subscribe` is undone by one `unsubscribe` of the same filters. */
   | {
       readonly type: 'subscribe' | 'unsubscribe'
       readonly filters: readonly string[]
-      /** Of `subscribe`: they are to outlive this program, until the last `unsubscribe` (default: false). */
+      /** For `subscribe`: the filters outlive this program, until the last `unsubscribe` (default: false). */
       readonly durable?: boolean
       /**
-       * The program's number for this subscription. With it, the subscription gets what was said before, and then what
-       * is new: `began` says from when on. Without it, what was said before is thrown away.
+       * A caller-assigned subscription id. With an id, the subscription gets retained or replayed messages, then
+       * `began`, then live messages. Without one, past messages are discarded.
        */
       readonly subscription?: number
-      /** Of `subscribe`, with a number: what was said before (default: only what is retained). */
+      /** For `subscribe` with an id: where the replay starts (default: retained messages only). */
       readonly from?: ReplayStart | undefined
-      /** Of `subscribe`: these go on where an earlier program was, so what they match comes by itself. */
+      /** For `subscribe`: the filters that continue from an earlier run, whose messages the server sends unasked. */
       readonly ongoing?: readonly string[]
     }
   /** Precedes `subscribe`: that subscription is also told when a retained message that it has received is removed. */
   | { readonly type: 'watch-removals'; readonly subscription: number; readonly filters: readonly string[] }
-  /** Its user wants another secret. Answered by `secret-answered`. */
+  /** Changes the user's password. Answered by `secret-answered`. */
   | { readonly type: 'change-secret'; readonly secret: string; readonly newSecret: string }
   /** Renews the login with fresh credentials. Answered by `renewed`. */
   | { readonly type: 'renew'; readonly call: number }
   /** The caller no longer waits for this message. Answered by `failed`, unless it has settled. */
   | { readonly type: 'give-up'; readonly ticket: Ticket; readonly info: string }
-  /** The program is done with the broadcast at this place, and with all before it. Need not be said of each. */
+  /**
+   * The program has handled the message at this position and all earlier ones. Cumulative, so it need not be sent per
+   * message.
+   */
   | {
       readonly type: 'handled'
       readonly epoch: Epoch
       readonly index: LogIndex
-      /** With the option `cursors`: this is said of one subscription only. */
+      /** With the `cursors` option, the one subscription that has handled the message. */
       readonly subscription?: number
     }
   /** With `cursors`: a durable subscription that is not being read gets nothing, until it catches up at `resume`. */
   | { readonly type: 'suspend' | 'resume'; readonly subscription: number }
-  /** `paused`: there is no room for more broadcasts. Answered by `hold` and `release`, as acknowledgements allow. */
+  /**
+   * `paused` means that the receive queue is full. The core answers with `pause` and `resume`, as pending
+   * acknowledgements allow.
+   */
   | {
       readonly type: 'reading'
       readonly paused: boolean
       /** Messages that must be read to reach a reply or an acknowledgement can still be buffered (default: false). */
       readonly hasReserve?: boolean
     }
-  /** The program waits for an answer to what it has published, and may not read before it has that. */
+  /** Whether the program awaits replies to requests, in which case it might not consume messages until they arrive. */
   | { readonly type: 'answers'; readonly areAwaited: boolean }
   /** `gracefully`: first wait until every message has settled. */
   | { readonly type: 'close'; readonly gracefully: boolean }

@@ -10,14 +10,14 @@ export interface Delivery {
   readonly membership: number
   readonly job: number
   readonly attempt: number
-  /** Undefined: the server is of an earlier release. */
+  /** The lease id, or undefined if the server is too old to send one. */
   readonly lease: string | undefined
   readonly broadcast: Broadcast
 }
 
 interface Run {
   readonly key: string
-  /** The deliveries that its result settles. They belong to the latest membership that has had the job. */
+  /** The deliveries that this run's result settles. They belong to the latest membership that received the job. */
   deliveries: readonly Delivery[]
 }
 
@@ -28,7 +28,7 @@ const idOf = ({ membership, job }: Delivery | JobResult): string => `${membershi
 
 export class JobRuns {
   readonly #byMessage = new Map<string, Run>()
-  /** By the delivery that started them. */
+  /** Running handlers, keyed by the delivery that started them. */
   readonly #byStart = new Map<string, Run>()
   /**
    * The latest results, in two generations. Settlements are committed in order, and a member holds at most its
@@ -53,7 +53,10 @@ export class JobRuns {
     this.#byStart.set(idOf(delivery), run)
   }
 
-  /** Lets a running handler stand for this delivery. @returns how many it stands for; 0: none runs */
+  /**
+   * Attaches a redelivery to the handler that is already running its job.
+   * @returns the number of deliveries attached to that handler, or 0 if none is running
+   */
   attach(delivery: Delivery): number {
     const run = this.#byMessage.get(keyOf(delivery))
     if (run === undefined) return 0
@@ -61,7 +64,7 @@ export class JobRuns {
     return run.deliveries.length
   }
 
-  /** The result that stands for this delivery. A retried dead letter has another index, and runs again. */
+  /** An earlier result that also settles this delivery. A retried dead letter has another index, and runs again. */
   resultFor(delivery: Delivery): Result | undefined {
     const key = keyOf(delivery)
     const result = this.#results.get(key) ?? this.#olderResults.get(key)

@@ -1,12 +1,12 @@
 /**
- * Whether the server of this client still serves it: it must say something now and then, and what the client sends must
- * be logged. After a pause of this process, or while the socket is not read, silence proves nothing.
+ * Detects an unresponsive server: it must send something regularly, and must commit what the client publishes. Silence
+ * does not count while this process is suspended or the socket is paused.
  */
 import type { ClientLimits } from './options.js'
 
-/** The own timers are that late only if this process was paused. */
+/** A timer that fires this late means that the process was suspended. */
 const lateMs = 500
-/** A client that does not read cannot answer a question: it sends a PING by itself, this often, in milliseconds. */
+/** A paused client cannot see the server's PINGs, so it sends its own at this interval. */
 const sayEveryMs = 5_000
 /** A PING is given this many round trips, as on server links: each TCP retransmission costs at least one. */
 const roundTripsPerPing = 4
@@ -17,7 +17,7 @@ export class Liveness {
   readonly #limits: ClientLimits
   #heardMs = 0
   #pingedMs: number | undefined
-  /** Since when nothing of what is in flight has arrived. */
+  /** Since when messages have been in flight without any being acknowledged. */
   #waitingMs: number | undefined
   #isPaused = false
   /** While paused: when the last PING was sent. */
@@ -33,7 +33,7 @@ export class Liveness {
     this.#roundTripMs = tookMs
   }
 
-  /** A connection begins. */
+  /** Resets the timeouts for a new connection. */
   begin(nowMs: number): void {
     this.heard(nowMs)
     this.#waitingMs = undefined
@@ -48,12 +48,12 @@ export class Liveness {
     this.#waitingMs ??= nowMs
   }
 
-  /** Some of what was in flight has arrived. `isInFlight`: there is more. */
+  /** Records an acknowledgement. `isInFlight` tells whether other messages are still unacknowledged. */
   progressed(isInFlight: boolean, nowMs: number): void {
     this.#waitingMs = isInFlight ? nowMs : undefined
   }
 
-  /** The socket is not read: what the server says does not arrive. */
+  /** Suspends the timeouts while the socket is not being read. */
   pause(nowMs: number): void {
     this.#isPaused = true
     this.#saidMs = nowMs
@@ -64,7 +64,10 @@ export class Liveness {
     this.#forgive(nowMs)
   }
 
-  /** Before each input. `promisedMs`: the deadline that was asked for. If it passed long ago, the process was paused. */
+  /**
+   * Call before each input, with the last requested deadline as `promisedMs`. If that is long past, the process was
+   * suspended, and the timeouts restart.
+   */
   wake(promisedMs: number | undefined, nowMs: number): void {
     if (promisedMs !== undefined && nowMs - promisedMs > lateMs) this.#forgive(nowMs)
   }
@@ -74,7 +77,7 @@ export class Liveness {
     return Math.min(this.#silenceDeadlineMs(), this.#ackDeadlineMs(), sayDueMs)
   }
 
-  /** What is due now. */
+  /** The action that is due now, if any: ping the server or leave it. */
   verdict(nowMs: number): Verdict | undefined {
     const { ackWaitMs, pingEveryMs } = this.#limits
     if (nowMs >= this.#ackDeadlineMs())
@@ -90,7 +93,10 @@ export class Liveness {
     return { is: 'ping' }
   }
 
-  /** The line may be dead. Returns whether to ask: not if that was done, or the answer would not be read. */
+  /**
+   * Call when the connection may be dead. Returns whether to send a PING: not if one is outstanding or reading is
+   * paused.
+   */
   asksNow(nowMs: number): boolean {
     if (this.#isPaused || this.#pingedMs !== undefined) return false
     this.#pingedMs = nowMs
@@ -100,7 +106,7 @@ export class Liveness {
   #silenceDeadlineMs(): number {
     if (this.#isPaused) return Infinity
     if (this.#pingedMs === undefined) return this.#heardMs + this.#limits.pingEveryMs
-    // Silence counts from the question on: no server has to speak unasked.
+    // The timeout runs from the PING, since an idle server need not send anything.
     return this.#pingedMs + this.#pongWaitMs()
   }
 

@@ -1,4 +1,4 @@
-/** How far this client is in the log: what it has seen, what the program has handled, and what the server knows of that. */
+/** The client's positions in the log: received, handled by the program, and confirmed to the server. */
 import { anonymous, cutLineage, lineageEnd, type Lineage, type LogIndex } from '@jwp/protocol'
 import { Confirmations } from './confirmations.js'
 import { Cursors } from './cursors.js'
@@ -33,7 +33,7 @@ export class LogProgress {
   readonly #handled: Handled
   readonly #confirmations: Confirmations
   readonly cursors: Cursors
-  /** A named user's program has handled a message. */
+  /** Whether the program has handled any message. Always false for anonymous users. */
   hasHandled = false
   #serverHasCursors = false
   #furthest: LogIndex = 0
@@ -54,17 +54,17 @@ export class LogProgress {
     return this.#seen.lineage
   }
 
-  /** Of what we have seen, what the program is done with. */
+  /** The received lineage, truncated to what the program has handled. */
   get handledLineage(): Lineage {
     return cutLineage(this.#seen.lineage, Math.min(this.#handled.end, this.cursors.lowest))
   }
 
-  /** How far we are. */
+  /** The last log index received. */
   get end(): LogIndex {
     return this.#seen.end
   }
 
-  /** How far we ever were, in a log that may have been cut since, or of which this server has less. */
+  /** The highest log index ever received. It exceeds `end` after a truncation or a move to a lagging server. */
   get furthest(): LogIndex {
     return Math.max(this.#furthest, this.#seen.end)
   }
@@ -79,7 +79,10 @@ export class LogProgress {
     return this.#seen.hasBegun
   }
 
-  /** A connection begins. @param isUnconfirmed its server does not know yet that we have come to the end of this */
+  /**
+   * Starts a connection at the end of `lineage`.
+   * @param isUnconfirmed that position has yet to be confirmed to the server
+   */
   begin(lineage: Lineage, isUnconfirmed: boolean, serverHasCursors = false): void {
     this.#serverHasCursors = serverHasCursors
     this.#furthest = this.furthest
@@ -87,33 +90,37 @@ export class LogProgress {
     this.#seen.startAt(lineage)
     this.#handled.cutTo(this.#seen.end)
     this.cursors.cutTo(this.#seen.end)
-    // A client that resumes has shown what it has seen. Only the client knows what it has handled of that.
+    // A resuming login gives the received position. The server still has to be told the handled one.
     this.#confirmations.begin(isUnconfirmed ? 0 : this.#confirmable)
   }
 
   /**
-   * The server goes on from there: what was between is kept no longer.
-   * @param from where the gap begins: it may be the only word of a cut, since a log that is cut to nothing has no epoch
+   * Skips a gap of entries that the server no longer stores.
+   * @param from the start of the gap. It may be the only sign of a truncation, since a log truncated to nothing has no
+   * epoch
    */
   jumpTo(lineage: Lineage, from: LogIndex): void {
     this.#cutFrom(from)
     this.#seen.startAt(lineage)
   }
 
-  /** The cluster's log is another one: the next login names no position. The publishers' numbers stay. */
+  /**
+   * Drops the position when the cluster's log has been replaced, so the next login sends none. Deduplication state is
+   * kept.
+   */
   forget(): void {
     this.#furthest = 0
     this.#seen.forget()
   }
 
-  /** The entry at this place has come, and so all before it. */
+  /** Records that this entry, and therefore all earlier ones, have been received. */
   arrivedAt({ epoch, index }: LogPosition): void {
     if (this.#needs.readFlow.hasSkipped) return
     this.#cutFrom(index)
     this.#seen.reached(epoch, index)
   }
 
-  /** All up to there that is for us has come, if there was anything. */
+  /** Advances to a position up to which the server says it has sent all matching messages. */
   toldPlace(place: LogPosition | undefined): void {
     if (place === undefined || place.index <= this.#seen.end) return
     this.arrivedAt(place)
@@ -125,12 +132,12 @@ export class LogProgress {
     return this.#numbers.isNew(message)
   }
 
-  /** The broadcast at this place is about to be handed out. */
+  /** Call before delivering the message at this position. */
   handedOut(place: LogPosition): void {
     this.#handled.handedOut(place)
   }
 
-  /** The program is done with what is at this place, and with all before it. */
+  /** Records that the program has handled the message at this position and all earlier ones. */
   handled({ subscription, ...place }: LogPosition & { readonly subscription?: number }): void {
     this.hasHandled = this.#needs.options.username !== anonymous
     if (subscription === undefined) this.#handled.done(place)
@@ -176,7 +183,7 @@ export class LogProgress {
     this.#needs.outbox.report({ event: 'rewound', index })
   }
 
-  /** What we had seen from this place on, if anything, is in the log no longer. */
+  /** Handles a truncation: any entries received from `index` on are no longer in the log. */
   #cutFrom(index: LogIndex): void {
     if (index > this.#seen.end) return
     this.#furthest = this.furthest

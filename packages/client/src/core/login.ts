@@ -1,4 +1,4 @@
-/** Logging in: the session is begun or gone on with, and everything is brought to where the server is. */
+/** Logs in: starts or resumes the session, and synchronises the client's components with the server. */
 import {
   anonymous,
   clientProtocolVersions,
@@ -85,12 +85,12 @@ export class Login {
     this.#session = needs.options.resumes
   }
 
-  /** Undefined: it has not begun. */
+  /** The current session, or undefined before it starts. */
   get session(): Session | undefined {
     return this.#session
   }
 
-  /** The server that we are at, or were at last, knows topics. */
+  /** Whether the current or most recent server supports topics. */
   get serverHasTopics(): boolean {
     return this.#serverHasTopics
   }
@@ -99,7 +99,7 @@ export class Login {
     return this.#serverHasRaw
   }
 
-  /** The connection is open. */
+  /** Sends LOGIN. Call when the connection has opened. */
   begin(): void {
     const { outbox, progress, own, subscribing, ownSecret, renewal } = this.#needs
     const options = { ...this.#needs.options, secret: ownSecret.now }
@@ -156,16 +156,17 @@ export class Login {
     const lacking = this.#lacking(welcome)
     if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
-    // What we publish has a name of its own, also in a session that another program has begun.
+    // This process gets its own publisher id, even in a session that another process started.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
-    // A new session in the middle of it all: only a login that resumes makes the server go on where we were.
+    // The session was replaced mid-stream. Only a resuming login makes the server continue from the client's log
+    // position.
     if (!resumed && progress.hasBegun) return search.comeBack('reconnecting to resume the new session')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
     this.#goOn(phase, welcome, resumed)
     this.#needs.renewal.loggedIn(fields)
   }
 
-  /** What we cannot do without, and this server does not know. */
+  /** A feature that the client needs and this server lacks, if any. */
   #lacking({
     hasTopics,
     hasRefusals,
@@ -180,13 +181,13 @@ export class Login {
     if (!hasProperties && own.hasPropertiesFrom(expect)) return 'message properties'
     if (!hasRetained && own.needsRetainedFrom(expect)) return 'expirySeconds, or ifLast with a raw payload'
     if (hasTopics) return undefined
-    // There, a message for a few would go to everybody.
+    // A server without topics would broadcast a topic's messages to all clients.
     if (own.hasTopics || !subscribing.isEmpty) return 'topics'
-    // And one device would be owed what all of them are.
+    // Such a server also lacks devices, and would give this device the backlog of the whole user.
     return options.device === undefined ? undefined : 'devices'
   }
 
-  /** From here on the server serves us. */
+  /** Completes the login and goes online. */
   #goOn(phase: LoggingIn, welcome: Welcome, resumed: boolean): void {
     const { options, outbox, search, progress, own, publishing, subscribing, presence } = this.#needs
     this.#needs.retryBudget.serverIsUpToDate()
@@ -197,7 +198,7 @@ export class Login {
     this.#needs.liveness.begin(this.#needs.time.nowMs)
     this.#needs.returnedLines.begin()
     if (welcome.hasTopics && options.window !== undefined) this.#needs.readFlow.openWindow()
-    // What was kept for us while we were away was not kept long enough.
+    // Part of the backlog expired while the client was offline.
     if (hasLost) outbox.report({ event: 'gap', from: 1, to: welcome.at, missed: welcome.missed })
     const { username } = welcome
     const who = username === undefined ? {} : { username }
@@ -206,7 +207,7 @@ export class Login {
     subscribing.loggedIn(welcome.durable, welcome.cursors)
     if (hasLost) subscribing.missed(welcome.missedAfter + 1, welcome.at, true)
     if (this.#beforeRestore !== undefined) {
-      // At most the entries since the restore; the server has reported what had expired before it.
+      // The gap covers at most the entries since the restore. The server has already reported earlier expiries.
       const common = Math.min(commonPrefix(this.#beforeRestore, welcome.lineage), welcome.at - 1)
       outbox.report({ event: 'gap', from: common + 1, to: welcome.at, missed: welcome.at - common })
       if (!hasLost) subscribing.missed(welcome.at, welcome.at, true)
@@ -217,13 +218,15 @@ export class Login {
     this.#needs.history.loggedIn(welcome.hasHistory, this.serverHasRetained)
     this.#needs.consuming.loggedIn(welcome.hasGroups)
     this.#needs.rooms.loggedIn(welcome.hasRooms === true)
-    // Else the next login would be told of the same loss.
+    // Confirm now, or the next login would report the same gap again.
     if (hasLost || (resumed && options.username !== anonymous)) progress.confirm()
     own.resumeAt(welcome.expect)
     publishing.reached('logged', welcome.expect - 1, welcome.places)
   }
 
-  /** It waits for messages that we no longer keep: it lags far behind. Others may not. */
+  /**
+   * The server lags so far that it expects messages which the client no longer stores. Other servers may be up to date.
+   */
   #serverIsBehind(): void {
     if (this.#needs.retryBudget.spendOnLag()) return this.#needs.search.leave('it lags too far behind')
     this.beginAnew()
@@ -236,7 +239,10 @@ export class Login {
     this.beginAnew('the cluster was restored from a backup')
   }
 
-  /** No server goes on with our numbers. What some part of the network may still have of them is left as it is. */
+  /**
+   * Starts a new session because no server can continue the old one. Unacknowledged messages that were already sent
+   * fail, though part of the cluster may still publish them.
+   */
   beginAnew(why?: string): void {
     const { outbox, search, own, publishing } = this.#needs
     this.#session = undefined

@@ -1,10 +1,12 @@
 /**
- * The connected users, as far as the servers have said. After a change of servers or a healing the list comes again;
- * the program gets only the differences.
+ * The online users, as reported by the servers. The full list arrives again after a failover or a merge, and the
+ * program gets only the differences.
  */
 import type { OnlineList } from './server-lines.js'
 
-/** Names kept, at most: as many as a server lists. Of others we pass on what we hear, and remember nothing. */
+/**
+ * The most names stored, equal to the most that a server lists. Changes for further users are reported but not stored.
+ */
 const maxNames = 4_096
 
 export class OnlineUsers {
@@ -16,12 +18,12 @@ export class OnlineUsers {
     return this.#names
   }
 
-  /** There are, or were, more than `names`. */
+  /** Whether `names` is incomplete because the list was truncated. */
   get isCut(): boolean {
     return this.#isCut
   }
 
-  /** True: that is news. */
+  /** Applies one presence change. Returns whether it should be reported. */
   change(username: string, online: boolean): boolean {
     if (!online) return this.#names.delete(username) || this.#isCut
     if (this.#names.has(username)) return false
@@ -30,7 +32,7 @@ export class OnlineUsers {
     return true
   }
 
-  /** A whole list. What it changes; the first one is no news. */
+  /** Replaces the whole list and returns the differences. The first list yields none. */
   replace({ names, isCut }: OnlineList): [username: string, online: boolean][] {
     const listed = new Set(names.slice(0, maxNames))
     const isMore = isCut || names.length > maxNames

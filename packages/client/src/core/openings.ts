@@ -1,6 +1,6 @@
 /**
- * Subscriptions of the program that have not begun: each first gets what was said before, and then what is new. If the
- * server is lost meanwhile, the next one is asked for the rest.
+ * Subscriptions that are still opening. Each first gets its retained or replayed messages, and then live ones. After a
+ * failover, the remainder is requested from the next server.
  */
 import { filterMatches, maxFilters, type ReplayStart } from '@jwp/protocol'
 import type { BegunSubscription } from './catching-up.js'
@@ -11,17 +11,20 @@ type Place = Pick<Broadcast, 'epoch' | 'index'>
 export type MessageId = Pick<Broadcast, 'n' | 'publisher'>
 
 export interface SubscriptionWish {
-  /** The program's number for it. */
+  /** The caller-assigned subscription id. */
   readonly subscription: number
   readonly filters: readonly string[]
   readonly durable: boolean
-  /** Default: only what is retained. */
+  /** Where the replay starts. Default: retained messages only. */
   readonly from: ReplayStart | undefined
-  /** It replays a backlog, from the subscription's cursor. */
+  /** Whether the request replays a backlog from the subscription's cursor. */
   readonly isBacklog?: boolean
   /** The subscription has the retained messages, unless some of this replay has expired. */
   readonly hasRetained?: boolean
-  /** It only fetches the retained messages for this subscription, which has begun. Its own number is not the program's. */
+  /**
+   * The live subscription for which this request only refetches retained messages. `subscription` is then an internal
+   * id.
+   */
   readonly refreshes?: number | undefined
 }
 
@@ -31,40 +34,40 @@ interface Opening extends SubscriptionWish {
   asked: number
   /** Some server has answered: the program need not wait any more. */
   isAnswered: boolean
-  /** The first server that has answered serves it from here on: whatever was published later has to come. */
+  /** The position at which the first server accepted the subscription. Every later message must be delivered. */
   since: Place | undefined
   hasMissed: boolean
-  /** The last that was replayed. */
+  /** The position of the last replayed message. */
   last: Place | undefined
   readonly had: PastActivities
-  /** It is a refresh that leaves out messages which the subscription had before. */
+  /** Whether this is a refresh that omits messages which the subscription already has. */
   isPartial?: boolean
 }
 
-/** What a server is to be asked now. */
+/** A subscription request that is ready to be sent to the server. */
 export interface OpeningQuestion extends SubscriptionWish {
-  /** It is the first server that is asked. */
+  /** Whether this is the first time that the request is sent. */
   readonly isFirst: boolean
 }
 
-/** Above every number that a program gives to a subscription. */
+/** Internal ids start above every subscription id that a program assigns. */
 const firstRefresh = 2 ** 48
 
 export class Openings {
   readonly #all = new Map<number, Opening>()
-  /** Those that this server has not been asked for. */
+  /** Openings not yet sent to the current server. */
   readonly #unasked = new Set<Opening>()
-  /** Filters of the others. */
+  /** The number of filters in the openings sent to the current server. */
   #askedFilters = 0
-  /** What is past comes in the order of the answers. Undefined: nobody waits for it any more. */
+  /** Openings that await their replay, in the order in which the server answered. Undefined marks a cancelled one. */
   #answered: (Opening | undefined)[] = []
 
-  /** Those that refresh. */
+  /** The openings that only refetch retained messages. */
   readonly #refreshes = new Set<Opening>()
   #nextRefresh = firstRefresh
 
   /**
-   * A subscription that has begun gets the retained messages that it has not got since this call.
+   * Refetches a live subscription's retained messages, omitting any that arrive live after this call.
    * @param known messages that it does not need again
    */
   refresh(subscription: number, filters: readonly string[], known?: Iterable<MessageId>): void {
@@ -86,7 +89,7 @@ export class Openings {
     return false
   }
 
-  /** A live message has come. */
+  /** Records a live message, so that pending refreshes do not deliver it again. */
   passed(broadcast: Broadcast): void {
     const { topic } = broadcast
     if (topic === undefined) return
@@ -98,7 +101,7 @@ export class Openings {
     return typeof subscription === 'number' ? this.#all.get(subscription) : undefined
   }
 
-  /** It has ended. */
+  /** Cancels an ended subscription's opening and its refreshes. */
   end(subscription: number): void {
     this.remove(subscription)
     for (const opening of this.#refreshes)
@@ -113,7 +116,7 @@ export class Openings {
     this.#unasked.add(opening)
   }
 
-  /** It has begun, or is over. */
+  /** Removes an opening that has gone live or was cancelled. */
   remove(subscription: number): void {
     const opening = this.#all.get(subscription)
     if (opening === undefined) return
@@ -127,7 +130,7 @@ export class Openings {
     if (!this.#unasked.delete(opening)) this.#askedFilters -= opening.filters.length
   }
 
-  /** How many of them have this filter. */
+  /** The number of openings, excluding refreshes, that contain this filter. */
   countOf(filter: string): number {
     let count = 0
     for (const { filters, refreshes } of this.#all.values())
@@ -135,7 +138,10 @@ export class Openings {
     return count
   }
 
-  /** A server replays its whole log for a position in a term that it does not know, so those move back to this one. */
+  /**
+   * Moves truncated replay positions back to `common`. Given a position in an unknown term, a server would replay its
+   * whole log.
+   */
   rewound(common: Place): void {
     const isLost = (start: ReplayStart | undefined): boolean =>
       start !== undefined && 'index' in start && start.index > common.index && start.epoch !== common.epoch
@@ -146,21 +152,24 @@ export class Openings {
     }
   }
 
-  /** A connection begins: its server has been asked nothing. */
+  /** Marks all openings as unsent for a new connection. */
   beginConnection(): void {
     this.#answered = []
     this.#askedFilters = 0
     for (const opening of this.#all.values()) this.#unasked.add(opening)
   }
 
-  /** Something was asked that no server has answered. */
+  /** Whether a sent request has not yet been answered by any server. */
   get awaitAnswers(): boolean {
     for (const opening of this.#all.values())
       if (!opening.isAnswered && !this.#unasked.has(opening)) return true
     return false
   }
 
-  /** They count as asked. Servers answer so many at a time: the others have to wait until some have begun. */
+  /**
+   * Returns the requests to send now and marks them as sent. At most `maxFilters` filters may be pending, so the rest
+   * wait.
+   */
   takeQuestions(): readonly OpeningQuestion[] {
     const questions: OpeningQuestion[] = []
     for (const opening of this.#unasked) {
@@ -180,9 +189,10 @@ export class Openings {
   }
 
   /**
-   * @param hasPast what was said before comes now
-   * @param isComplete all that has come on this connection was taken. Else another one will be asked for the rest
-   * @returns it, if it has begun: then it is none of these any more
+   * Handles the server's SUBSCRIBED.
+   * @param hasPast retained or replayed messages follow
+   * @param isComplete no message was dropped on this connection. Otherwise the next connection requests the rest
+   * @returns the subscription if it is now live, in which case its opening is removed
    */
   answered(
     subscription: unknown,
@@ -205,7 +215,7 @@ export class Openings {
     return opening
   }
 
-  /** @returns which subscription gets it; undefined: none, or it has had it */
+  /** @returns the subscription that gets this past message; undefined if there is none or the message is a duplicate */
   takerOf(broadcast: Broadcast): number | undefined {
     const [opening] = this.#answered
     if (opening === undefined) return undefined
@@ -215,7 +225,11 @@ export class Openings {
     return opening.had.isNew(broadcast) ? (opening.refreshes ?? opening.subscription) : undefined
   }
 
-  /** The past is over for the one that got it. @param isComplete as above. @returns it, if it has begun now */
+  /**
+   * Handles the end of the current replay.
+   * @param isComplete see `answered`
+   * @returns the subscription if it is now live
+   */
   replayed(isComplete: boolean): (BegunSubscription & SubscriptionWish) | undefined {
     const opening = this.#answered.shift()
     if (opening === undefined || !isComplete) return undefined
@@ -224,7 +238,7 @@ export class Openings {
   }
 }
 
-/** Where to go on: whatever was asked for, it holds from `since` on. */
+/** Where the replay continues on another server. Whatever `from` requested, it must cover everything after `since`. */
 function restOf({ from, since, last, refreshes }: Opening): ReplayStart | undefined {
   if (refreshes !== undefined) return undefined
   if (last !== undefined || since === undefined) return last ?? from

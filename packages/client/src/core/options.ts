@@ -5,13 +5,13 @@ import type { SavedSession } from './saved-session.js'
 export interface ClientOptions {
   /** Seed servers, at least one. The rest are discovered. */
   readonly seeds: readonly Endpoint[]
-  /** Empty: the token, which the shell adds to each login, determines it. */
+  /** The user name, or empty if the token that the shell adds to each login determines it. */
   readonly username: string
   /** Absent for `anonymous`. */
   readonly secret: string | undefined
   /** The shell asks a function for the token of each login, so a rejected login may succeed later. Default: false. */
   readonly hasTokenFunction?: boolean
-  /** Likewise for the certificate. */
+  /** The shell gets the client certificate from a function, so a rejected login may succeed later. */
   readonly hasTlsFunction?: boolean
   /** When a message counts as acknowledged; normally `logged`. */
   readonly ackLevel: AckLevel
@@ -32,7 +32,7 @@ export interface ClientOptions {
    * what it has handled.
    */
   readonly cursors?: boolean
-  /** Seeds jitter. */
+  /** The random seed for backoff jitter. */
   readonly seed: number
   readonly limits: ClientLimits
 }

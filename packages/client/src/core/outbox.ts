@@ -1,4 +1,4 @@
-/** Collects what the core wants done while it handles one input. */
+/** Collects the effects that the core produces while it handles one input. */
 import type { ClientCommand, RefusalCode } from '@jwp/protocol'
 import type { ClientEffect, ClientEvent } from './effects.js'
 import type { Ticket } from './inputs.js'

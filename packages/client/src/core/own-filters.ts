@@ -1,13 +1,10 @@
-/**
- * The filters of this client. Several subscriptions of the program may hold the same one; a server is told of it once, and at
- * each login of all of them.
- */
+/** The client's filters, reference-counted across its subscriptions. Each is sent to the server once per connection. */
 export class OwnFilters {
-  /** How many subscriptions hold each. */
+  /** The number of subscriptions that use each filter. */
   readonly #holders = new Map<string, number>()
-  /** What the server has been told on this connection. */
+  /** Filters sent to the server on this connection. */
   #said = new Set<string>()
-  /** Of these it has said that they hold. */
+  /** Filters that the server has confirmed. */
   readonly #confirmed = new Set<string>()
 
   get isEmpty(): boolean {
@@ -18,7 +15,7 @@ export class OwnFilters {
     return this.#holders.has(filter)
   }
 
-  /** How many subscriptions hold it. */
+  /** The number of subscriptions that use this filter. */
   holdersOf(filter: string): number {
     return this.#holders.get(filter) ?? 0
   }
@@ -35,19 +32,19 @@ export class OwnFilters {
     }
   }
 
-  /** A login says all of them, but those that are said after it. */
+  /** Returns the filters to send with LOGIN: all except those that must be subscribed afterwards. */
   takeForLogin(isForLater: (filter: string) => boolean): readonly string[] {
     this.#confirmed.clear()
     this.#said = new Set([...this.#holders.keys()].filter((filter) => !isForLater(filter)))
     return [...this.#said]
   }
 
-  /** The login has succeeded: what it said holds, but what needs more than that. */
+  /** Confirms the filters sent with a successful login, except those that `needsMore` selects. */
   loggedIn(needsMore: (filter: string) => boolean): readonly string[] {
     return this.confirm([...this.#said].filter((filter) => !needsMore(filter)))
   }
 
-  /** What the server must be told now: it counts as said. */
+  /** Returns the filters to subscribe and unsubscribe now, and marks them as sent. */
   takeChanges(): { readonly begun: readonly string[]; readonly ended: readonly string[] } {
     const begun = [...this.#holders.keys()].filter((filter) => !this.#said.has(filter))
     const ended = [...this.#said].filter((filter) => !this.#holders.has(filter))
@@ -59,14 +56,14 @@ export class OwnFilters {
     return { begun, ended }
   }
 
-  /** The server says that these hold. @returns those that are still wanted */
+  /** Records the server's confirmation. @returns the filters that are still wanted */
   confirm(filters: readonly string[]): readonly string[] {
     const held = filters.filter((filter) => this.#said.has(filter))
     for (const filter of held) this.#confirmed.add(filter)
     return held
   }
 
-  /** The server does not let us have these. @returns those that are still wanted: now they are not */
+  /** Removes filters that the server has denied. @returns those that were still in use */
   refuse(filters: readonly string[]): readonly string[] {
     const wanted = filters.filter((filter) => this.#holders.has(filter))
     for (const filter of filters) {
@@ -77,7 +74,7 @@ export class OwnFilters {
     return wanted
   }
 
-  /** Which of these hold already. */
+  /** The subset of these filters that the server has already confirmed. */
   confirmedOf(filters: readonly string[]): readonly string[] {
     return filters.filter((filter) => this.#confirmed.has(filter))
   }

@@ -1,39 +1,38 @@
 /**
- * Our own messages: numbered 1, 2, 3…, kept until they are logged and a while longer, so that any server can be given
- * what it has not got.
+ * The client's outgoing messages, numbered 1, 2, 3… They are stored until some time after they are logged, so that any
+ * server can be sent those that it lacks.
  *
- * A number is given at once, since the order of publishing is the order of the numbers; what does not fit into the
- * window yet, or has no server yet, waits under its number. Numbers mean something together with the session only, so
- * a new session numbers anew what was never sent.
+ * Ids are assigned immediately, since they define the publish order. A message that does not fit the window, or has no
+ * server yet, waits with its id. Ids are valid only within a session, so a new session renumbers the unsent messages.
  */
 import type { Activity, NotPublishedReason } from '@jwp/protocol'
 import type { MessageProperties } from '@jwp/protocol/internal'
 import type { Ticket } from './inputs.js'
 import type { ClientLimits } from './options.js'
 
-/** A server has not published it, and its number is withdrawn. */
+/** A server's refusal to publish a message. The message's id is then withdrawn. */
 export interface Refusal {
   readonly reason: NotPublishedReason | 'conflict'
   readonly info: string
-  /** An earlier server had it, too, and may publish it. */
+  /** The message was also sent to an earlier server, which may still publish it. */
   readonly isDoubtful: boolean
 }
 
 export interface OwnMessage {
   readonly ticket: Ticket
   readonly activity: Activity
-  /** Undefined: it is for everybody. */
+  /** The topic, or undefined for a broadcast to all clients. */
   readonly topic?: string | undefined
-  /** It is kept as the last one of its topic. */
+  /** Store the message as its topic's retained message. */
   readonly retain?: boolean
   /** The activity is `{ base64 }`, and stands for those bytes. */
   readonly isRaw?: boolean | undefined
-  /** A request: when its caller stops waiting. */
+  /** For a request, the time at which its caller stops waiting. */
   readonly untilMs?: number | undefined
   readonly ifLast?: string | null | undefined
   readonly expirySeconds?: number | undefined
   readonly properties?: MessageProperties | undefined
-  /** Length of its JSON. */
+  /** The length of the message's JSON. */
   readonly bytes: number
   readonly refusal?: Refusal
 }
@@ -48,7 +47,7 @@ export interface NumberedMessage {
   readonly ifLast?: string | null
   readonly expirySeconds?: number
   readonly properties?: MessageProperties
-  /** Nothing is published under this number any more. */
+  /** The id is withdrawn, so no message is published under it. */
   readonly isWithdrawn: boolean
 }
 
@@ -56,11 +55,11 @@ export interface Settlement {
   readonly ticket: Ticket
   readonly id: number
   readonly refusal: Refusal | undefined
-  /** Only its place tells whether it took effect. */
+  /** The message has an `ifLast` condition, whose outcome is reported with its log position. */
   readonly isConditional?: true
 }
 
-/** What had not settled when it was given up, in the order of publishing. */
+/** The messages that were unsettled when the session was abandoned, in publish order. */
 export interface Abandoned {
   /** These may have been published. */
   readonly sent: readonly OwnMessage[]
@@ -72,19 +71,19 @@ export class OwnMessages {
   /** `#kept[0]` has the number `#firstId`; rising without gaps. */
   #kept: OwnMessage[] = []
   #firstId = 1
-  /** All up to here have a log position at the current server. */
+  /** The highest message id that the current server has logged. */
   #loggedUpTo = 0
-  /** All up to here were sent on this connection, or are logged. */
+  /** The highest message id sent on this connection or already logged. */
   #sentUpTo = 0
-  /** All up to here were sent on some connection. */
+  /** The highest message id sent on any connection. */
   #everSentUpTo = 0
-  /** All up to here were sent on an earlier connection. */
+  /** The highest message id sent on an earlier connection. */
   #sentBeforeUpTo = 0
   #settledUpTo = 0
-  /** Of all that are kept, and of those that were never sent. */
+  /** The total size of all stored messages, and of those never sent. */
   #keptBytes = 0
   #unsentBytes = 0
-  /** Of those between #loggedUpTo and #sentUpTo. */
+  /** The total size of the messages in flight, between `#loggedUpTo` and `#sentUpTo`. */
   #flyingBytes = 0
 
   constructor(limits: ClientLimits) {
@@ -95,57 +94,57 @@ export class OwnMessages {
     return this.#firstId + this.#kept.length - 1
   }
 
-  /** Some of what is kept is not for everybody. */
+  /** Whether any stored message has a topic. */
   get hasTopics(): boolean {
     return this.#kept.some(({ topic }) => topic !== undefined)
   }
 
-  /** A server whose log has our messages below `expect` must be told of numbers that are withdrawn. */
+  /** Whether any message from id `expect` on is withdrawn. */
   hasWithdrawnFrom(expect: number): boolean {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ refusal }) => refusal !== undefined)
   }
 
-  /** Such a server must be sent raw payloads. */
+  /** Whether any message from id `expect` on has a raw payload. */
   hasRawFrom(expect: number): boolean {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ isRaw }) => isRaw)
   }
 
-  /** Such a server must be sent properties. */
+  /** Whether any message from id `expect` on has properties. */
   hasPropertiesFrom(expect: number): boolean {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(({ properties }) => properties)
   }
 
-  /** Such a server must have the feature `retained`. */
+  /** Whether any message from id `expect` on needs the server feature `retained`. */
   needsRetainedFrom(expect: number): boolean {
     return this.#kept.slice(Math.max(0, expect - this.#firstId)).some(needsRetainedFeature)
   }
 
-  /** All up to here are acknowledged. */
+  /** The highest acknowledged message id. */
   get settledUpTo(): number {
     return this.#settledUpTo
   }
 
-  /** Nothing waits for its acknowledgement. */
+  /** Whether every message has been acknowledged. */
   get isSettled(): boolean {
     return this.#settledUpTo === this.#lastId
   }
 
-  /** Only of what was sent: others may get another number. */
+  /** The ticket of a sent message. Unsent messages are excluded, since they may be renumbered. */
   ticketOf(id: number): Ticket | undefined {
     return id <= this.#everSentUpTo ? this.#kept[id - this.#firstId]?.ticket : undefined
   }
 
-  /** Some went out on an earlier connection. */
+  /** Whether any message was sent on an earlier connection. */
   get wasSentBefore(): boolean {
     return this.#sentBeforeUpTo > 0
   }
 
-  /** Sent on this connection, and not yet in the log. */
+  /** Whether any message sent on this connection is not yet logged. */
   get isInFlight(): boolean {
     return this.#sentUpTo > this.#loggedUpTo
   }
 
-  /** False: too many wait already. */
+  /** Queues a message. Returns false if the queue is full. */
   add(message: OwnMessage): boolean {
     const { windowSize, maxWaiting, maxWaitingBytes } = this.#limits
     const unsent = this.#lastId - this.#everSentUpTo
@@ -158,7 +157,7 @@ export class OwnMessages {
     return true
   }
 
-  /** What the window has room for. It counts as sent. */
+  /** Returns the next messages that fit the send window, and marks them as sent. */
   takeForWindow(): NumberedMessage[] {
     const { windowSize, windowBytes } = this.#limits
     const end = Math.min(this.#lastId, this.#loggedUpTo + windowSize)
@@ -199,8 +198,9 @@ export class OwnMessages {
   }
 
   /**
-   * The caller no longer waits for this one. `unsent`: it is taken back, and will never be published. `sent`: it
-   * stays under way. Undefined: it has settled, or is unknown here.
+   * Cancels a message whose caller has stopped waiting.
+   * @returns `unsent` if it was removed and will never be published, `sent` if it remains in flight, or undefined if it
+   * has settled or is unknown
    */
   withdraw(ticket: Ticket): 'unsent' | 'sent' | undefined {
     const at = this.#placeOf(ticket)
@@ -215,8 +215,9 @@ export class OwnMessages {
   }
 
   /**
-   * The server that we are at has not published this one. Nothing else goes under its number: an earlier server may
-   * still publish it. Undefined: it is none that the server can mean.
+   * Records that the current server has refused a message. Its id is not reused, since an earlier server may still
+   * publish it.
+   * @returns undefined if the id is not in flight or was already refused
    */
   refuse(id: number, reason: NotPublishedReason, info: string): OwnMessage | undefined {
     if (id <= this.#loggedUpTo || id > this.#sentUpTo) return undefined
@@ -229,8 +230,8 @@ export class OwnMessages {
   }
 
   /**
-   * The caller has been told the outcome of this one's condition, so a log that has lost it must not decide again: a
-   * success is resent without the condition, and a conflict is withdrawn.
+   * Fixes the outcome of a conditional message once the caller has been told, so that a log which loses it cannot
+   * decide differently. A success is resent without the condition, and a conflict is withdrawn.
    */
   decided(id: number, conflict: string | undefined): void {
     if (id < this.#firstId) return
@@ -259,7 +260,7 @@ export class OwnMessages {
     this.#forgetOld()
   }
 
-  /** All up to `id` have a log position. True if that is news. */
+  /** Records that all messages up to `id` are logged. Returns whether that is progress. */
   logged(id: number): boolean {
     const upTo = Math.min(id, this.#sentUpTo)
     if (upTo <= this.#loggedUpTo) return false
@@ -268,7 +269,7 @@ export class OwnMessages {
     return true
   }
 
-  /** All up to `id` are as safe as was asked for. Returns those that were not before. */
+  /** Records that all messages up to `id` have reached the requested ack level. Returns the newly settled ones. */
   settle(id: number): Settlement[] {
     const settled: Settlement[] = []
     const upTo = Math.min(id, this.#everSentUpTo)
@@ -288,7 +289,7 @@ export class OwnMessages {
     return settled
   }
 
-  /** The session is given up. What was never sent is kept, and numbered anew. */
+  /** Abandons the session. Unsent messages are kept and renumbered from 1. */
   renumber(): Abandoned {
     const open = this.#unsettled()
     this.#kept = [...open.unsent]
@@ -299,7 +300,7 @@ export class OwnMessages {
     return open
   }
 
-  /** The end. */
+  /** Gives up on all unsettled messages and returns them. */
   abandon(): Abandoned {
     const open = this.#unsettled()
     this.#settledUpTo = this.#everSentUpTo = this.#lastId
@@ -313,7 +314,7 @@ export class OwnMessages {
     return { sent, unsent: this.#kept.slice(firstUnsent) }
   }
 
-  /** Tickets rise. */
+  /** Finds a ticket's index in `#kept` by binary search, as tickets increase. */
   #placeOf(ticket: Ticket): number {
     let low = 0
     let high = this.#kept.length
@@ -329,7 +330,7 @@ export class OwnMessages {
     return this.#kept[id - this.#firstId]!
   }
 
-  /** In steps, so that forgetting does not move the list for each message. What has not settled is never forgotten. */
+  /** Drops old settled messages, in batches so that the array is not shifted for each one. */
   #forgetOld(): void {
     const { keptAfterLogged, keptBytesAfterLogged } = this.#limits
     const mayForgetUpTo = Math.min(this.#loggedUpTo, this.#settledUpTo)
@@ -347,7 +348,7 @@ export class OwnMessages {
   }
 }
 
-/** A server without that feature would ignore the expiry or the condition. */
+/** A server without the `retained` feature would ignore the expiry or the condition. */
 export const needsRetainedFeature = ({
   expirySeconds,
   ifLast,
@@ -355,7 +356,7 @@ export const needsRetainedFeature = ({
 }: Pick<OwnMessage, 'expirySeconds' | 'ifLast' | 'isRaw'>): boolean =>
   expirySeconds !== undefined || (isRaw === true && ifLast !== undefined)
 
-/** Its publisher has been told. */
+/** Whether the message was definitely refused, in which case its caller has already been told. */
 const isSurelyRefused = (message: OwnMessage | undefined): boolean => message?.refusal?.isDoubtful === false
 
 function sumOfBytes(messages: readonly OwnMessage[]): number {

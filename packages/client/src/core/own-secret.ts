@@ -1,6 +1,6 @@
 /**
- * The secret that we log in with. While another one is asked for (PASSWD) and its answer is lost with a server, either may
- * count: the next logins tell.
+ * The password used for logins. If the answer to a password change (PASSWD) is lost in a failover, either password may
+ * be valid, and the next logins find out which.
  */
 import { anonymous, type RefusalCode } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
@@ -16,9 +16,9 @@ export interface OwnSecretNeeds {
 export class OwnSecret {
   readonly #needs: OwnSecretNeeds
   #now: string | undefined
-  /** The caller waits for this one, and has told the old one. */
+  /** The password change in progress. */
   #asked: { readonly old: string; readonly new: string } | undefined
-  /** It may count instead of the other one. */
+  /** The new password of a change whose outcome is unknown. It is tried if the current one is rejected. */
   #spare: string | undefined
   #ticket: string | undefined
 
@@ -27,17 +27,23 @@ export class OwnSecret {
     this.#now = needs.options.secret
   }
 
-  /** For the next login. */
+  /** The password for the next login. */
   get now(): string | undefined {
     return this.#now
   }
 
-  /** For the next login. It stays in memory: with a stolen verifier it would make guessing the secret cheap. */
+  /**
+   * The ticket for the next login. It is never persisted: together with a stolen verifier, it would make guessing the
+   * password cheap.
+   */
   get ticket(): string | undefined {
     return this.#ticket
   }
 
-  /** LOGIN_SUCCESS or PASSWD_SUCCESS. An older server issues none, and the one that we have stays valid. */
+  /**
+   * Stores the ticket from LOGIN_SUCCESS or PASSWD_SUCCESS. An older server issues none, and the current ticket stays
+   * valid.
+   */
   takeTicket({ ticket }: Fields): void {
     if (typeof ticket === 'string') this.#ticket = ticket
   }
@@ -49,7 +55,7 @@ export class OwnSecret {
     if (this.#needs.isOnline()) this.#ask()
   }
 
-  /** A server has let us in. */
+  /** Completes or resends a pending password change after a successful login. */
   loggedIn(): void {
     this.#spare = undefined
     if (this.#asked === undefined) return
@@ -71,12 +77,12 @@ export class OwnSecret {
     this.#end({ info, mayHaveHappened: isUndecided })
   }
 
-  /** The server does not know a command. PASSWD is the only one that no feature announces. */
+  /** Handles an unknown-command error. It must concern PASSWD, the only command that no feature flag announces. */
   unsupported(info: string): void {
     this.refused(`the secret was not changed: this server does not support PASSWD (${info})`)
   }
 
-  /** We may not log in, or no longer. True: with another secret we may. */
+  /** After a rejected login, switches to the other possible password. Returns false if there is none. */
   hasAnother(): boolean {
     const other = this.#spare ?? this.#asked?.new
     if (other === undefined || other === this.#now) return false
@@ -85,7 +91,7 @@ export class OwnSecret {
     return true
   }
 
-  /** The connection is over. */
+  /** Fails a pending password change because the client has stopped. */
   stop(info: string): void {
     if (this.#asked !== undefined) this.#end({ info, mayHaveHappened: true })
   }

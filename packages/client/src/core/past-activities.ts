@@ -1,5 +1,6 @@
 /**
- * Which activities of the past a subscription has got, so that none comes twice when another server goes on with them.
+ * The retained and replayed messages that a subscription has received, to discard duplicates when another server
+ * continues the replay.
  */
 import type { PublisherId } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
@@ -8,12 +9,12 @@ const wordBits = 32
 
 export class PastActivities {
   /**
-   * For each publisher a bit for each number, in words: a replay may be long, and what is missing between two numbers
-   * was for others, or was forbidden then and is retained now.
+   * A sparse bitmap of message numbers per publisher, since a replay may be long. The highest number is not enough: a
+   * message that was skipped as forbidden may arrive later as a retained message.
    */
   readonly #had = new Map<PublisherId, Map<number, number>>()
 
-  /** True the first time that this one comes. */
+  /** Records a message. Returns false for a duplicate. */
   isNew({ publisher, n }: Pick<Broadcast, 'publisher' | 'n'>): boolean {
     let words = this.#had.get(publisher)
     if (words === undefined) this.#had.set(publisher, (words = new Map<number, number>()))

@@ -1,4 +1,4 @@
-/** Where a client stands: looking for a server, at one, or done. */
+/** The client's connection state: looking for a server, online or stopped. */
 import type { Endpoint } from '@jwp/protocol'
 
 export type Phase =
@@ -20,7 +20,10 @@ export interface LoggingIn {
   readonly deadlineMs: number
 }
 
-/** Online for so long, in milliseconds: this server serves us. When it is lost, the search begins at once and anew. */
+/**
+ * A connection that stays online this long counts as stable. When it is lost, a new round of attempts starts
+ * immediately.
+ */
 export const stableAfterMs = 1_000
 
 export const onlineForMs = (phase: Phase, nowMs: number): number =>

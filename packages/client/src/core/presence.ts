@@ -26,7 +26,7 @@ export class Presence {
     return this.#online.names
   }
 
-  /** There are more than that. */
+  /** Whether the list of online users is truncated. */
   get isCut(): boolean {
     return this.#online.isCut
   }
@@ -43,7 +43,7 @@ export class Presence {
       outbox.report({ event: 'presence', username, online, timestamp })
   }
 
-  /** The connected users, all of them as far as there was room. */
+  /** Applies a list of the online users, which may be truncated. */
   listed(list: OnlineList | undefined): void {
     const { options, outbox } = this.#needs
     if (list === undefined || !options.presence) return

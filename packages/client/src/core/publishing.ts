@@ -1,4 +1,4 @@
-/** Our own messages on their way: from the program into the server's window, and back as settled or failed. */
+/** Publishes the program's messages: sends them within the server's window, and reports each as settled or failed. */
 import {
   ackLevels,
   utf8Length,
@@ -27,19 +27,19 @@ export interface PublishingNeeds {
   readonly own: OwnMessages
   readonly liveness: Pick<Liveness, 'sent' | 'progressed'>
   readonly retryBudget: Pick<RetryBudget, 'somethingWasLogged' | 'spendOnRefusal'>
-  /** The server that we are at knows topics. */
+  /** Whether the current server supports topics. */
   readonly serverHasTopics: () => boolean
   readonly serverHasRaw: () => boolean
   readonly serverHasProperties: () => boolean
   readonly serverHasRetained: () => boolean
   readonly isServerStrict: () => boolean
-  /** The session is given up, and another one begins. */
+  /** Abandons the session and starts a new one. */
   readonly beginAnew: () => void
-  /** Some message waits no more. */
+  /** Called when messages may have settled or failed. */
   readonly onSettled: () => void
 }
 
-/** The timeout marks a message as a request, so one without a timeout gets this one, about 35 years. */
+/** A timeout is what marks a message as a request, so a request without a deadline gets this value, about 35 years. */
 const maxTimeoutMs = 2 ** 40
 
 const conflictInfo = "conflict: the topic's retained message is not the one in ifLast"
@@ -101,7 +101,7 @@ export class Publishing {
     else this.fillWindow()
   }
 
-  /** The caller has waited long enough for this message. What was sent already may still arrive. */
+  /** Fails a message whose caller has timed out. If it was already sent, it may still be published. */
   giveUp(ticket: Ticket, info: string): void {
     const fate = this.#needs.own.withdraw(ticket)
     if (fate !== undefined) this.#needs.outbox.failed(ticket, fate === 'sent', info)
@@ -129,7 +129,7 @@ export class Publishing {
         ...(ifLast !== undefined && { ifLast }),
         ...(message.expirySeconds !== undefined && { expirySeconds: message.expirySeconds }),
       }
-      // What is left of the wait, so that no clocks need to agree.
+      // Send the remaining time rather than a deadline, so that clocks need not agree.
       const timeout = untilMs !== undefined && { timeoutMs: Math.max(0, Math.ceil(untilMs - time.nowMs)) }
       outbox.send(
         isRaw
@@ -159,21 +159,23 @@ export class Publishing {
     if (isCount(id) && known !== undefined) this.reached(known, id, messagePlacesOf(fields))
   }
 
-  /** The server has not published one of our messages. Those after it wait there until its number is withdrawn. */
+  /** Handles NOT_PUBLISHED. The server holds back later messages until the refused id is withdrawn. */
   refused(fields: Fields): void {
     const refusal = refusalOf(fields)
     if (refusal === undefined) return
     const { own, search, retryBudget } = this.#needs
     const { id, reason, info } = refusal
-    // It was acknowledged, and this server lags. Withdrawn here, it could be lost where it is.
+    // The message was already acknowledged, so this server lags. Withdrawing it here could lose the copy on other
+    // servers.
     if (id <= own.settledUpTo)
       return retryBudget.spendOnRefusal() ? search.leave(info) : this.#needs.beginAnew()
     this.#withdraw(id, reason, info)
   }
 
   /**
-   * The server has no room for another publisher, so it has taken none of our messages, and closes the connection.
-   * @returns false if that is not its reason, or an earlier server may still publish them
+   * Handles a server that is at its limit of publishers: it has accepted none of this session's messages, and closes
+   * the connection.
+   * @returns false if the refusal has another reason, or an earlier server may still publish the messages
    */
   sessionRefused(info: string): boolean {
     const { own, outbox, search, onSettled } = this.#needs
@@ -196,7 +198,10 @@ export class Publishing {
     outbox.send({ command: 'WITHDRAW', id })
   }
 
-  /** All our messages up to `id` have reached this level, and so the lower ones. `places`: where they are, if that is news. */
+  /**
+   * Records that all messages up to `id` have reached this ack level and the lower ones. `places` has any newly known
+   * log positions.
+   */
   reached(level: AckLevel, id: number, places: readonly MessagePlace[]): void {
     const { options, own, outbox } = this.#needs
     if (level !== 'held') this.#logged(id)
@@ -206,7 +211,7 @@ export class Publishing {
         const piece = isConditional && pieceOf(settled, places)
         const isConflict = piece?.conflict === true
         if (isConditional && place !== undefined) own.decided(settled, isConflict ? conflictInfo : undefined)
-        // What has a place was published, by an earlier server.
+        // A refused message that has a log position was published after all, by an earlier server.
         if (refusal !== undefined && place === undefined) outbox.failed(ticket, true, refusal.info)
         else if (isConditional && place === undefined)
           outbox.failed(ticket, true, 'the outcome of ifLast is no longer known')
@@ -225,9 +230,10 @@ export class Publishing {
     this.#needs.onSettled()
   }
 
-  /** Our own message has come to us with the log. */
+  /** Treats the delivery of the client's own message as proof that it is logged. */
   cameBack({ n: id, epoch, index, timestamp }: Broadcast): void {
-    // Those before it may have gone to topics that we do not take: where they are, the server says with its acknowledgement.
+    // Settle only the next message in order. Earlier ones may have gone to unsubscribed topics, and their positions
+    // come with the acknowledgement.
     if (id === this.#needs.own.settledUpTo + 1)
       return this.reached('logged', id, [{ id, count: 1, epoch, index, timestamp }])
     this.#logged(id)

@@ -1,11 +1,11 @@
 /**
- * Flow control of what is read. Without room for more broadcasts the socket is not read: only this client's server
- * waits. But acknowledgements of this client's own messages come behind those broadcasts, and the program that awaits
- * one may be the reader itself. So while an acknowledgement is due, the client reads on, throws away what has no room,
- * and fetches it again later. The same holds for the answers to SUBSCRIBE, and to requests.
+ * Read-side flow control. When the receive queue is full, the socket is paused, which holds up only this client's
+ * server. But acknowledgements arrive behind the unread messages, and the code that awaits one may be the reader
+ * itself. So while an acknowledgement is pending, the client keeps reading, drops messages that do not fit, and
+ * refetches them later. The same holds for answers to SUBSCRIBE and replies to requests.
  *
- * With a window the socket is always read. What comes when there is no room any more is kept: the window bounds it. Only a
- * connection that begins without room throws things away, or each new one would bring another window.
+ * With a flow-control window, the socket is always read, and overflow is kept because the window bounds it. A
+ * connection that starts with a full queue drops messages instead, or each reconnect would add another window.
  */
 export class ReadFlow {
   #isFull = false
@@ -13,12 +13,12 @@ export class ReadFlow {
   #hasBegunFull = false
   #isPaused = false
   #hasSkipped = false
-  /** The program waits for what another client says. */
+  /** Whether the program awaits a reply to a request. */
   areAnswersAwaited = false
-  /** The queues are full by count, and can still take what stands before a reply. */
+  /** The queues are full by count but not by bytes, so they can still buffer the messages that precede a reply. */
   hasReserve = false
 
-  /** The program that reads is behind: there is no room. */
+  /** Whether the receive queue is full because the program reads too slowly. */
   get isFull(): boolean {
     return this.#isFull
   }
@@ -28,13 +28,13 @@ export class ReadFlow {
     this.#hasBegunFull &&= isFull
   }
 
-  /** What comes now is not kept. */
+  /** Whether incoming messages must be dropped. */
   get mustSkip(): boolean {
     if (!this.#isFull || (this.hasReserve && !this.#hasSkipped)) return false
     return !this.#hasWindow || this.#hasBegunFull || this.areAnswersAwaited || this.#hasSkipped
   }
 
-  /** The server has to go on: what comes needs no room. */
+  /** Whether to return window credit to the server: the queue has capacity, or a reply is awaited. */
   get mustReturn(): boolean {
     return !this.#isFull || this.areAnswersAwaited
   }
@@ -48,20 +48,20 @@ export class ReadFlow {
     this.#hasSkipped = true
   }
 
-  /** A connection begins: it is read. */
+  /** Resets the state for a new connection, which starts unpaused. */
   begin(): void {
     this.#hasWindow = false
     this.#isPaused = false
     this.#hasSkipped = false
   }
 
-  /** The server keeps to our window on this connection. */
+  /** Records that the server honours the flow-control window on this connection. */
   openWindow(): void {
     this.#hasWindow = true
     this.#hasBegunFull = this.#isFull
   }
 
-  /** What to do about the socket; undefined: leave it as it is. */
+  /** Whether to pause or resume the socket; undefined for no change. */
   adjust(isAwaiting: boolean): 'pause' | 'resume' | undefined {
     const shouldPause = this.#isFull && !this.#hasWindow && !isAwaiting && !this.areAnswersAwaited
     if (shouldPause === this.#isPaused) return undefined

@@ -1,4 +1,4 @@
-/** The log as it comes: each activity is handed out once, and each line moves our position. */
+/** Processes the incoming log: delivers each activity once, and advances the client's position with each line. */
 import { inboxKindOf, type LinePosition, type PublisherId } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import type { ClientInput } from './inputs.js'
@@ -27,7 +27,7 @@ export interface ReceivingNeeds {
   readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'missed' | 'takerOf'>
   readonly removals: Pick<RemovalWatches, 'checkAll' | 'repeated'>
   readonly rooms: Pick<Rooms, 'live' | 'reset' | 'retained'>
-  /** Under which name the log knows what we publish. */
+  /** This client's publisher id. */
   readonly publisher: () => PublisherId | undefined
 }
 
@@ -53,7 +53,7 @@ export class Receiving {
     }
     if (broadcast.topic !== undefined && isMemberTopic(broadcast.topic)) {
       if (broadcast.past !== undefined) return this.#pastMember(broadcast, bytes)
-      // Also a duplicate: after a merge it may follow another change of its member.
+      // Duplicates are applied too: after a merge, one may follow another change to the same room member.
       this.#needs.rooms.live(broadcast)
     }
     if (broadcast.past !== undefined) return this.#past(broadcast, bytes)
@@ -109,11 +109,14 @@ export class Receiving {
     progress.jumpTo(standing, from)
     if (missed > 0) this.#needs.subscribing.missed(from, to, false)
     progress.confirmIfDue()
-    // Places that hold nothing for us are passed over in silence.
+    // A gap that held no messages for this client is not reported.
     if (missed > 0) outbox.report({ event: 'gap', from, to, missed })
   }
 
-  /** It may be ahead of the stream, so it must not make earlier messages of its server count as seen. */
+  /**
+   * Handles a retained room member. It may be ahead of the stream, so it must not mark earlier messages of its
+   * publisher as seen.
+   */
   #pastMember(broadcast: Broadcast, bytes: number): void {
     const { readFlow, outbox, subscribing, rooms } = this.#needs
     const subscription = subscribing.takerOf(broadcast)
@@ -122,13 +125,13 @@ export class Receiving {
     else outbox.push({ type: 'deliver', broadcast, bytes, subscription })
   }
 
-  /** It moves nothing: what we have seen of the log is where it was. */
+  /** Handles a retained or replayed message. It does not advance the client's log position. */
   #past(broadcast: Broadcast, bytes: number): void {
     const { readFlow, progress, outbox, subscribing } = this.#needs
     if (readFlow.mustSkip || readFlow.hasSkipped) return readFlow.skip()
     const subscription = subscribing.takerOf(broadcast)
     if (subscription === undefined) return
-    // If the log is cut below it, it comes again, as if it were new.
+    // Record it for deduplication: after a truncation below its index, it would arrive again as a live message.
     progress.isNew(broadcast)
     progress.cursors.record(subscription, broadcast)
     const kind =
@@ -138,7 +141,10 @@ export class Receiving {
     outbox.push({ type: 'deliver', broadcast: shown, bytes, subscription })
   }
 
-  /** An activity that we cannot take. Any server would give it to us again: it is missed, once, and counts as seen. */
+  /**
+   * Skips an unreadable activity. Every server would send the same bytes, so it is reported once as missed and marked
+   * as seen.
+   */
   #passOver(place: LinePosition, info: string): void {
     const { readFlow, progress, outbox } = this.#needs
     const { index, past } = place

@@ -1,7 +1,7 @@
 /** The code of a refusal. Releases up to cc1a9ffd send none, so theirs is derived from the text, here and nowhere else. */
 import { refusalCodes, type RefusalCode } from '@jwp/protocol'
 
-/** The first match counts. */
+/** Error texts of older servers and their codes. The first match wins. */
 const releasedTexts: readonly (readonly [RegExp, RefusalCode])[] = [
   [/^not decided within/, 'outcome-unknown'],
   [/^not decided: your login has ended/, 'login-expired'],

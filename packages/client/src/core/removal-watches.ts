@@ -26,31 +26,31 @@ type Cause = NonNullable<Broadcast['removed']>
 
 interface Value {
   readonly message: Omit<Broadcast, 'activity' | 'past'> & { readonly topic: string }
-  /** This server's log lacks it until a merge appends it again, so its absence means nothing. */
+  /** The message was truncated from the log. Until a merge appends it again, its absence does not mean removal. */
   isTruncated: boolean
 }
 
 interface Watch {
   readonly subscription: number
   readonly filters: readonly string[]
-  /** By topic. */
+  /** The retained messages received, by topic. */
   readonly values: Map<string, Value>
-  /** It has caught up, and gets live messages. */
+  /** Whether the subscription has caught up and gets live messages. */
   isLive: boolean
   /** Set if all its values are to be checked: the cause to report for those that are gone. */
   suspected: Cause | undefined
 }
 
-/** Even the longest topics then fit into one line. */
+/** Small enough that a batch of the longest topics fits into one line. */
 const topicsPerCheck = 512
 const retryMs = 1_000
-/** Above the ids of the program's requests. */
+/** Internal request ids start above those of the program's requests. */
 const firstId = 2 ** 48
 
 export class RemovalWatches {
   readonly #watches = new Map<number, Watch>()
   readonly #due = new Set<Watch>()
-  /** These may lack a current value. */
+  /** Watches that may lack a current retained message. */
   readonly #outdated = new Set<Watch>()
   /** One watch is checked at a time, with one request in flight. */
   #check: { readonly watch: Watch; readonly cause: Cause; readonly left: Value[] } | undefined
@@ -74,7 +74,7 @@ export class RemovalWatches {
     const watch = this.#watches.get(subscription)
     if (watch === undefined) return
     watch.isLive = false
-    // Its backlog may lack changes.
+    // The subscription's backlog may omit changes.
     this.#outdated.add(watch)
   }
 
@@ -107,7 +107,7 @@ export class RemovalWatches {
     for (const watch of this.#watches.values()) this.#outdated.add(watch)
   }
 
-  /** A message has come again and is not delivered. A merge may have given it a new position. */
+  /** Updates the stored position of a duplicate message, which a merge may have moved. */
   repeated(broadcast: Broadcast): void {
     for (const watch of this.#watches.values()) {
       const known = watch.values.get(broadcast.topic ?? '')?.message

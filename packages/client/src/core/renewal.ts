@@ -14,7 +14,7 @@ import { infoOf, isCount, type Fields } from './server-lines.js'
  */
 const longestLeadMs = 60_000
 const shortestWaitMs = 400
-/** A call of `renew` that takes longer, such as for a hung token function, gives way to a new login. */
+/** If `renew` takes longer than this, for example because the token function hangs, the client logs in again. */
 const answerWithinMs = 15_000
 
 export interface RenewalNeeds {
@@ -54,7 +54,7 @@ export class Renewal {
     return this.#renewedMs === undefined ? undefined : Math.floor(this.#needs.time.nowMs - this.#renewedMs)
   }
 
-  /** The program asks. While offline, the next login answers. */
+  /** Handles a call of `renew`. While offline, the next login completes it. */
   request(call: number): void {
     if (!this.isAwaiting) this.#timeoutMs = this.#needs.time.nowMs + answerWithinMs
     this.#waiting.push(call)
@@ -74,7 +74,7 @@ export class Renewal {
     this.granted(fields)
   }
 
-  /** LOGIN_SUCCESS or RENEW_SUCCESS. */
+  /** Handles LOGIN_SUCCESS or RENEW_SUCCESS. */
   granted({ expiresInMs }: Fields): void {
     this.#expiresMs = isCount(expiresInMs) ? this.#needs.time.nowMs + expiresInMs : Infinity
     this.#hasWarned = false
@@ -96,13 +96,13 @@ export class Renewal {
     this.#answer(code === 'forbidden' ? undefined : { info, code })
   }
 
-  /** The connection is over. */
+  /** Fails all pending renewals because the client has stopped. */
   stop(info: string, code?: RefusalCode): void {
     this.loggingIn()
     this.#answer({ info: `the login was not renewed: ${info}`, code })
   }
 
-  /** While online. */
+  /** Starts a due renewal or handles its timeout. Call only while online. */
   tick(): void {
     const { time, logInAgain } = this.#needs
     if (time.nowMs < this.nextDeadlineMs()) return

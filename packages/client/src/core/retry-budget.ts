@@ -1,8 +1,11 @@
-/** How often servers may refuse this client before it counts as an answer. One may be healing; many in a row mean it. */
+/**
+ * Limits retries after refusals, lagging servers and redirects. One such failure may be due to a failover, but many in
+ * a row are treated as permanent.
+ */
 
-/** Servers in a row that lag behind what this client no longer keeps, before it begins a new session. */
+/** After this many consecutive servers expect messages that the client no longer stores, it starts a new session. */
 const maxServersBehind = 5
-/** Refusals in a row without anything achieved between them. */
+/** The limit on consecutive refusals with no message logged in between. */
 const maxRefusals = 5
 /** Redirects in a row before the client chooses a server by itself. */
 const maxRedirects = 8
@@ -12,7 +15,7 @@ export class RetryBudget {
   #refusals = 0
   #redirects = 0
 
-  /** A server lags behind. False: the budget is used up, and begins anew. */
+  /** Counts a lagging server. Returns false, and resets the count, when the budget is exhausted. */
   spendOnLag(): boolean {
     if (++this.#serversBehind < maxServersBehind) return true
     this.#serversBehind = 0
@@ -23,7 +26,9 @@ export class RetryBudget {
     this.#serversBehind = 0
   }
 
-  /** A server refused a command. False: the budget is used up, and the reason lies with this client. */
+  /**
+   * Counts a refused command. Returns false when the budget is exhausted, which suggests that the client is at fault.
+   */
   spendOnRefusal(): boolean {
     return ++this.#refusals < maxRefusals
   }
@@ -32,7 +37,7 @@ export class RetryBudget {
     this.#refusals = 0
   }
 
-  /** Redirects in a circle are not followed for ever. `wasStable`: the server that redirects has served this client. */
+  /** Counts a redirect, to break redirect loops. `wasStable` resets the count after a connection that lasted. */
   spendOnRedirect(wasStable: boolean): boolean {
     if (wasStable) this.#redirects = 0
     return ++this.#redirects <= maxRedirects

@@ -1,10 +1,10 @@
 /**
- * Flow control without stopping a socket, which browsers cannot do: the server sends only so many broadcasts that we have
- * not returned. We return them as long as the program has room for more. What comes after that was on its way already:
- * it is kept, and is at most one window.
+ * Credit-based flow control, for browsers, which cannot pause a socket. The server sends at most one window of messages
+ * for which the client has not returned credit. Credit is returned while the receive queue has capacity. Messages
+ * already in transit when it fills are kept, which adds at most one window.
  */
 export class ReturnedLines {
-  /** Undefined: the socket is stopped instead. */
+  /** The window in messages, or undefined if the socket is paused instead. */
   readonly #window: number | undefined
   #open = 0
 
@@ -12,7 +12,7 @@ export class ReturnedLines {
     this.#window = window
   }
 
-  /** A connection begins. */
+  /** Resets the count for a new connection. */
   begin(): void {
     this.#open = 0
   }
@@ -21,7 +21,7 @@ export class ReturnedLines {
     this.#open++
   }
 
-  /** How many to return now; 0: none, or not yet. Half a window at a time: one line for many, and the server never waits. */
+  /** The credit to return now, or 0. Returning half a window at a time saves commands without stalling the server. */
   take(mustReturn: boolean): number {
     if (this.#window === undefined || !mustReturn || this.#open < this.#window / 2) return 0
     const count = this.#open

@@ -1,6 +1,6 @@
 /**
- * Who is in the rooms that the program watches. A subscription brings the current members and then their changes. Where
- * changes may be missing, a new subscription brings the members again, and only the difference is reported.
+ * Tracks the members of the rooms that the program watches. A subscription brings the current members and then their
+ * changes. Where changes may be missing, a new subscription refetches the members, and only the difference is reported.
  */
 import { refusal, type Refusal } from '@jwp/protocol'
 import { memberTopicOf, roomOf } from '@jwp/protocol/internal'
@@ -16,19 +16,19 @@ export interface RoomWatchesNeeds {
 
 interface Watch {
   readonly topic: string
-  /** The program's number. */
+  /** The caller-assigned watch id. */
   readonly number: number
-  /** Each member's state as JSON. Undefined until all have come for the first time. */
+  /** Each member's state as JSON. Undefined until the first member list is complete. */
   states: Map<string, string> | undefined
   subscription: number | undefined
 }
 
-/** Above every number that a program gives to a subscription, and below those of `Openings`. */
+/** Internal subscription ids start above those that a program assigns, and below those of `Openings`. */
 const firstSubscription = 2 ** 47
 
 export class RoomWatches {
   readonly #byTopic = new Map<string, Watch>()
-  /** These need a new subscription. */
+  /** Watches that need a new subscription. */
   readonly #stale = new Set<Watch>()
   /** By subscription, the members that have come so far. */
   readonly #fetches = new Map<number, { readonly watch: Watch; readonly members: Map<string, RoomMember> }>()
@@ -86,7 +86,7 @@ export class RoomWatches {
     for (const watch of this.#byTopic.values()) this.#stale.add(watch)
   }
 
-  /** The next login names none of these filters, so it brings no backlog of changes. */
+  /** Unsubscribes all watches, so that the next login brings no backlog of member changes. */
   disconnected(): void {
     for (const watch of this.#byTopic.values()) this.#unsubscribe(watch)
     this.reset()
@@ -104,12 +104,12 @@ export class RoomWatches {
         this.#fetches.set(subscription, { watch, members: new Map() })
         subscribing.choose({ type: 'subscribe', filters: [memberTopicOf(watch.topic, '+')], subscription })
       }
-    // Afterwards, so that the server keeps a filter that stays in use.
+    // Unsubscribe last, so that the server keeps a filter that stays in use.
     for (const [subscription, topic] of this.#ended.splice(0))
       subscribing.choose({ type: 'unsubscribe', filters: [memberTopicOf(topic, '+')], subscription })
   }
 
-  /** @returns false if the subscription is the program's */
+  /** Collects a fetched room member. @returns false if the subscription belongs to the program, not to a watch */
   retained(subscription: number, broadcast: Broadcast): boolean {
     const member = memberOf(broadcast)
     if (member !== undefined) this.#fetches.get(subscription)?.members.set(idOf(broadcast), member)
@@ -156,6 +156,6 @@ function change(states: Map<string, string>, id: string, member: RoomMember | un
 
 const idOf = ({ topic = '' }: Broadcast): string => topic.slice(topic.lastIndexOf('/') + 1)
 
-/** Undefined: it has left. */
+/** The room member that a message describes, or undefined if the member has left. */
 const memberOf = ({ activity: { state }, user }: Broadcast): RoomMember | undefined =>
   state === undefined ? undefined : { user, state }

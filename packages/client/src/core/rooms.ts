@@ -16,15 +16,15 @@ export interface RoomsNeeds extends RoomWatchesNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'report' | 'send'>
 }
 
-/** Undefined: no member. */
+/** The desired membership; undefined to leave the room. */
 type Wanted = { readonly state: string; readonly graceMs?: number | undefined } | undefined
 
 interface Membership {
   readonly topic: string
   wanted: Wanted
-  /** The last that a server has confirmed. */
+  /** The last membership state that a server has confirmed. */
   confirmed: Wanted
-  /** Of the last request on this connection. */
+  /** The id of the last request on this connection. */
   id: number | undefined
   inFlight: { readonly wanted: Wanted; readonly calls: readonly number[] } | undefined
   calls: number[]
@@ -60,7 +60,7 @@ export class Rooms {
     }
     let membership = this.#byTopic.get(topic)
     if (membership === undefined) {
-      // A resumed session may be a member from its earlier program.
+      // A resumed session may have joined the room in an earlier process.
       if (input.does === 'leave' && this.needs.options.resumes === undefined)
         return this.#answer([input.call], undefined)
       membership = {
@@ -131,7 +131,7 @@ export class Rooms {
     this.#watches.live(broadcast)
   }
 
-  /** @returns false if the subscription is the program's */
+  /** Collects a fetched room member. @returns false if the subscription belongs to the program, not to a watch */
   retained(subscription: number, broadcast: Broadcast): boolean {
     return this.#watches.retained(subscription, broadcast)
   }

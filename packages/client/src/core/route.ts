@@ -12,9 +12,9 @@ import { endpointKey } from './endpoint-key.js'
 import type { ClientLimits } from './options.js'
 import { stableAfterMs } from './phase.js'
 
-/** Online for so long, in milliseconds: the trouble is over. */
+/** After this long online, the reconnect backoff is reset. */
 const calmAfterMs = 10_000
-/** More than a server tells; bounds what a strange one can make us try. */
+/** More addresses than a real server sends. It bounds what a faulty server can make the client try. */
 const maxLearned = 64
 
 export class Route {
@@ -22,7 +22,7 @@ export class Route {
   readonly #limits: ClientLimits
   readonly #random: Random
   #learned: readonly Endpoint[] = []
-  /** It names all but itself, and may be the only one that comes back. */
+  /** The server that supplied `#learned`. It does not list itself, yet may be the only one that restarts. */
   #teller: Endpoint | undefined
   /** Tried in this round. */
   readonly #tried = new Set<string>()
@@ -31,7 +31,7 @@ export class Route {
   #roundsInVain = 0
   /** The seed whose connection was closed or redirected last, until it is tried again. */
   #closedSeed: Endpoint | undefined
-  /** A learned server did not answer, and none has let us in since. */
+  /** A discovered server timed out, and none has accepted a login since. */
   #areLearnedSilent = false
 
   constructor(seeds: readonly Endpoint[], limits: ClientLimits, random: Random) {
@@ -40,7 +40,7 @@ export class Route {
     this.#random = random
   }
 
-  /** Where to go when `teller` is lost, in its own words. */
+  /** Stores the failover addresses that a server has sent. */
   learned(servers: readonly Endpoint[], teller: Endpoint): void {
     this.#learned = servers.slice(0, maxLearned)
     this.#teller = teller
@@ -53,7 +53,7 @@ export class Route {
     this.#closedSeed = this.#isSeed(endpoint) ? endpoint : undefined
   }
 
-  /** A dial has had no answer of any kind. */
+  /** Records that a connection attempt timed out. */
   timedOut(endpoint: Endpoint): void {
     if (this.#closedSeed === undefined || this.#isSeed(endpoint)) return
     this.#areLearnedSilent = true
@@ -62,8 +62,9 @@ export class Route {
   }
 
   /**
-   * If it served this client for a while, a new round begins, at once. Otherwise this round continues. Pauses are short
-   * again only after a longer while: servers that start together fall together.
+   * Records a lost server. After a stable connection a new round starts immediately; otherwise the current round
+   * continues. The backoff resets only after a longer time online, since servers that start together tend to fail
+   * together.
    */
   lost(endpoint: Endpoint, servedMs: number): void {
     this.#lost = endpoint
@@ -71,7 +72,7 @@ export class Route {
     if (servedMs >= calmAfterMs) this.#roundsInVain = 0
   }
 
-  /** Try this one next, even if it was tried already. The caller bounds how often. */
+  /** Tries this server next, even if it was already tried in this round. The caller limits repetitions. */
   prefer(endpoint: Endpoint): void {
     this.#first = endpoint
   }

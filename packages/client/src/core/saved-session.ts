@@ -1,23 +1,20 @@
-/**
- * A session as a text that a program can keep beyond its own end: who we are to the network, how far we have read, and
- * which topics we take.
- */
+/** Serialises a session so that a later process can resume it: its identity, log position and filters. */
 import type { Lineage, PublisherId, SessionToken } from '@jwp/protocol'
 import { filtersOf, lineageOf, type Fields } from './server-lines.js'
 
 export interface Session {
-  /** A client that shows it may continue the session. */
+  /** The credential needed to resume the session. */
   readonly token: SessionToken
   readonly publisher: PublisherId
 }
 
 export interface SavedSession extends Session {
-  /** Of the log, what the program has handled. */
+  /** The part of the log that the program has handled. */
   readonly lineage: Lineage
   readonly filters: readonly string[]
 }
 
-/** Others may save more, or less: a text of another version is none. */
+/** The format version. A saved session of any other version is rejected. */
 const version = 1
 
 export function textOfSession({ token, publisher, lineage, filters }: SavedSession): string {
@@ -25,7 +22,7 @@ export function textOfSession({ token, publisher, lineage, filters }: SavedSessi
   return JSON.stringify({ ...fields, checksum: checksumOf(fields) })
 }
 
-/** FNV-1a. A changed position would skip messages without a gap. */
+/** An FNV-1a checksum, because a corrupted position would skip messages without reporting a gap. */
 function checksumOf({ token, publisher, lineage, filters }: Fields): number {
   let hash = 0x811c9dc5
   for (const character of JSON.stringify([token, publisher, lineage, filters]))
@@ -33,11 +30,11 @@ function checksumOf({ token, publisher, lineage, filters }: Fields): number {
   return hash >>> 0
 }
 
-/** Undefined: this is no such text. */
+/** Parses a saved session. Returns undefined if the text is invalid. */
 export function sessionFromText(text: string): SavedSession | undefined {
   const fields = fieldsIn(text)
   const { jwpSession, token, publisher, checksum } = fields
-  // Older releases save none.
+  // Older releases save no checksum.
   if (checksum !== undefined && checksum !== checksumOf(fields)) return undefined
   const lineage = lineageOf(fields['lineage'])
   if (jwpSession !== version || lineage === undefined) return undefined

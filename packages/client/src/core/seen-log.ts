@@ -6,7 +6,7 @@ export class SeenLog {
   #lineage: [Epoch, LogIndex][] = []
   #hasBegun = false
 
-  /** A copy. */
+  /** A copy of the lineage received so far. */
   get lineage(): Lineage {
     return this.#lineage.map(([epoch, last]) => [epoch, last] as const)
   }
@@ -20,7 +20,7 @@ export class SeenLog {
     return this.#hasBegun
   }
 
-  /** This place is in what we have seen, and was not cut. */
+  /** Whether this position has been received and not truncated since. */
   has(epoch: Epoch, index: LogIndex): boolean {
     for (let k = this.#lineage.length - 1; k >= 0; k--) {
       const [its, last] = this.#lineage[k]!
@@ -29,13 +29,13 @@ export class SeenLog {
     return false
   }
 
-  /** The term of the place at `index`; undefined: we have not seen it. */
+  /** The epoch of the entry at `index`, or undefined if it has not been received. */
   epochAt(index: LogIndex): Epoch | undefined {
     if (index < 1) return undefined
     return this.#lineage.find(([, last]) => index <= last)?.[0]
   }
 
-  /** The server's log up to where delivery begins. */
+  /** Starts from the server's lineage, which ends where delivery begins. */
   startAt(lineage: Lineage): void {
     this.#hasBegun = true
     this.#lineage = lineage.map(([epoch, last]) => [epoch, last])
@@ -47,9 +47,10 @@ export class SeenLog {
   }
 
   /**
-   * The entry at `index` is of `epoch`, and all before it was received. What lies between it and the one before is
-   * not shown to clients (logins and the like) and is of the term before, since every change of term is sent; without
-   * saying so here, two histories would seem to part there, and far too much would be sent again.
+   * Records that everything up to the entry (`epoch`, `index`) has been received. Skipped indexes hold entries that
+   * clients do not see, such as logins. They belong to the previous term, since every change of term is sent, so that
+   * term is extended to cover them. Otherwise the lineage would seem to diverge from the server's, which would resend
+   * far too much.
    */
   reached(epoch: Epoch, index: LogIndex): void {
     if (index <= this.end) this.#cut(index - 1)

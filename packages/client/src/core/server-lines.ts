@@ -1,6 +1,6 @@
 /**
- * What a server's line says. A server is trusted more than a client is, but a line from an unknown program's port is
- * not.
+ * Parses and validates the commands that a server sends. Servers are trusted, but the dialled port may belong to
+ * another program.
  */
 import {
   epochNumber,
@@ -24,7 +24,7 @@ import type { Broadcast } from './effects.js'
 
 export type Fields = Readonly<Record<string, unknown>>
 
-/** The command and its fields; undefined for what is no command. */
+/** The command's name and fields, or undefined if the value is not a command. */
 export function commandOf(value: unknown): { name: string; fields: Fields } | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined
   const fields = value as Fields
@@ -32,7 +32,7 @@ export function commandOf(value: unknown): { name: string; fields: Fields } | un
 }
 
 export interface Welcome {
-  /** Whose token it was; undefined: we have said our name ourselves. */
+  /** The user that the token identifies; undefined if the client supplied the username. */
   readonly username: string | undefined
   readonly session: SessionToken
   readonly publisher: PublisherId
@@ -40,44 +40,44 @@ export interface Welcome {
   readonly at: LogIndex
   readonly lineage: Lineage
   readonly servers: readonly Endpoint[]
-  /** Undefined: it says nothing of connected users. */
+  /** The online users, if the server has listed them. */
   readonly online: OnlineList | undefined
-  /** Of the protocol, as that server speaks it to us; undefined: it names none. */
+  /** The protocol version that the server uses on this connection; undefined if invalid. */
   readonly version: VersionRange | undefined
-  /** It knows topics: what we publish to one does not go to everybody. */
+  /** The server supports topics. One that does not would broadcast every message to all clients. */
   readonly hasTopics: boolean
-  /** It refuses single messages, and takes back their numbers. */
+  /** The server can refuse individual messages, and accepts WITHDRAW for their ids. */
   readonly hasRefusals: boolean
   readonly hasHistory: boolean
   readonly hasRaw: boolean
   readonly hasGroups: boolean
-  /** It confirms a logout once that is committed. */
+  /** The server confirms a logout once it is committed. */
   readonly hasLogout?: true
   readonly hasRooms?: true
   readonly hasProperties?: true
   readonly hasRetained?: true
   readonly isStrict?: true
-  /** Backlog to us, and kept no longer. */
+  /** The number of backlog messages that expired before this login. */
   readonly missed: number
-  /** The index after which that loss begins; 0: unknown. */
+  /** The log index after which the expired messages start, or 0 if unknown. */
   readonly missedAfter: LogIndex
-  /** Of our messages that are logged and were not acknowledged to us. */
+  /** Log positions of this client's messages that were logged but not yet acknowledged. */
   readonly places: readonly MessagePlace[]
-  /** Filters that our device has, whichever program has said so. */
+  /** The device's durable filters, including those created by other processes. */
   readonly durable: readonly string[]
-  /** Those with a position of their own; undefined: the server keeps one cursor per device. */
+  /** The durable filters that have their own position; undefined if the server keeps one cursor per device. */
   readonly cursors: ReadonlyMap<string, LogIndex> | undefined
 }
 
 export interface OnlineList {
   readonly names: readonly string[]
-  /** There are more than are listed. */
+  /** Whether the list is truncated. */
   readonly isCut: boolean
   /** The ACLs deny presence. */
   readonly isDenied?: boolean
 }
 
-/** Undefined: that server does not speak the features that we asked for. */
+/** Parses LOGIN_SUCCESS. Returns undefined if the server lacks the required session features. */
 export function welcomeOf(fields: Fields): Welcome | undefined {
   const { username, session, publisher, expect, at, missed, missedAfter, features } = fields
   const has = (feature: string): boolean => Array.isArray(features) && features.includes(feature)
@@ -118,7 +118,7 @@ export function cursorsOf({ cursors }: Fields): ReadonlyMap<string, LogIndex> {
   return new Map(Array.isArray(cursors) ? cursors.filter(isCursor) : [])
 }
 
-/** Undefined: it names no message. */
+/** Parses NOT_PUBLISHED. Returns undefined if it has no message id. */
 export function refusalOf(
   fields: Fields,
 ): { id: number; reason: NotPublishedReason; info: string } | undefined {
@@ -159,13 +159,13 @@ export function broadcastOf(fields: Fields, own: PublisherId | undefined): Broad
   }
 }
 
-/** After the dot stands which program of the session it was. */
+/** The part of a publisher id before the dot identifies the session, and the rest identifies the process. */
 function isSameSession(publisher: string, own: string): boolean {
   const dot = own.indexOf('.')
   return publisher === own || (dot > 0 && publisher.startsWith(own.slice(0, dot)))
 }
 
-/** Where our messages stand in the log, as far as the line says. */
+/** The log positions of this client's messages that a command reports. */
 export function messagePlacesOf({ places }: Fields): readonly MessagePlace[] {
   return Array.isArray(places) ? places.filter(isMessagePlace) : []
 }
@@ -175,7 +175,7 @@ function isMessagePlace(value: unknown): value is MessagePlace {
   return typeof epoch === 'string' && [id, count, index, timestamp].every(isCount)
 }
 
-/** The place of an activity, whatever else is wrong with its line. */
+/** An activity's log position, even if the rest of its line is invalid. */
 export function linePositionOf(fields: Fields): LinePosition | undefined {
   const { publisher, n } = fields
   const place = epochOf(fields)
@@ -242,7 +242,7 @@ export function lineageOf(value: unknown): Lineage | undefined {
   return value.every(isPair) ? (value as Lineage) : undefined
 }
 
-/** The filters that a line says we may not have: instead of the others, or any more. */
+/** The filters that a command reports as denied. */
 export function deniedOf({ denied }: Fields): readonly string[] {
   return filtersOf({ filters: denied })
 }

@@ -1,6 +1,6 @@
 /**
- * The way to a server, and from one that is lost to the next: the only piece that changes the phase. What is said on a
- * connection is not its business.
+ * Finds a server and fails over to the next one. This is the only component that changes the connection phase. It does
+ * not handle the commands on a connection.
  */
 import { Random, type Endpoint } from '@jwp/protocol'
 import { ConnectLimits } from './connect-limits.js'
@@ -17,7 +17,7 @@ export interface ServerSearchNeeds {
   readonly outbox: Pick<Outbox, 'push' | 'report'>
   readonly retryBudget: Pick<RetryBudget, 'spendOnRedirect'>
   readonly liveness: Pick<Liveness, 'connected'>
-  /** The connection is over, or was never there. */
+  /** Called when a connection ends or an attempt fails. */
   readonly onLost: () => void
 }
 
@@ -47,7 +47,7 @@ export class ServerSearch {
     return this.#phase.is === 'online'
   }
 
-  /** The server can hear us, and we it. */
+  /** Whether a connection is open, logged in or not. */
   get isConnected(): boolean {
     return this.#phase.is === 'logging-in' || this.#phase.is === 'online'
   }
@@ -56,7 +56,7 @@ export class ServerSearch {
     if (this.#phase.is === 'idle') this.#tryNext()
   }
 
-  /** True: it is the connection that we wait for, and we log in. */
+  /** Handles an opened connection. Returns true if it was expected, in which case the caller logs in. */
   connected(): boolean {
     if (this.#phase.is !== 'dialling') return false
     const { endpoint, sinceMs } = this.#phase
@@ -85,7 +85,7 @@ export class ServerSearch {
     this.lost(info)
   }
 
-  /** This server has let us in. */
+  /** Goes online after a successful login. */
   loggedIn({ endpoint }: LoggingIn): void {
     this.#loginTimeouts = 0
     this.#phase = { is: 'online', endpoint, sinceMs: this.#needs.time.nowMs }
@@ -104,19 +104,19 @@ export class ServerSearch {
     }
   }
 
-  /** Undefined: nothing is waited for. */
+  /** The end of the current backoff, dial or login attempt, if there is one. */
   nextDeadlineMs(): number | undefined {
     const phase = this.#phase
     if (phase.is === 'pausing') return phase.untilMs
     return phase.is === 'dialling' || phase.is === 'logging-in' ? phase.deadlineMs : undefined
   }
 
-  /** Tries the next server now, if that was to be done later. */
+  /** Skips the rest of the backoff and tries the next server. */
   hurry(): void {
     if (this.#phase.is === 'pausing') this.#tryNext()
   }
 
-  /** Where to go when this server dies, in its own words. */
+  /** Stores the failover addresses that the current server has sent. */
   learned(servers: readonly Endpoint[]): void {
     if ('endpoint' in this.#phase) this.#route.learned(servers, this.#phase.endpoint)
   }
@@ -127,7 +127,7 @@ export class ServerSearch {
     this.lost(info, pauseMs)
   }
 
-  /** Leaves, and returns at once to go on where we were. */
+  /** Disconnects, then immediately reconnects to the same server to resume the session. */
   comeBack(why: string): void {
     if ('endpoint' in this.#phase) this.#route.prefer(this.#phase.endpoint)
     this.leave(why)
@@ -135,7 +135,7 @@ export class ServerSearch {
 
   /** The other end has closed the connection. */
   closed(info: string): void {
-    // That was the previous connection, whose end was queued behind the line that made us leave it.
+    // The close belongs to the previous connection: it was queued behind the command that made the client leave.
     if (this.#phase.is === 'dialling') return
     if (this.#phase.is === 'online') this.#route.closed(this.#phase.endpoint)
     this.lost(info)
@@ -158,13 +158,13 @@ export class ServerSearch {
     this.#moveOn()
   }
 
-  /** No server any more, and no search. */
+  /** Disconnects and stops reconnecting. */
   stop(): void {
     if ('endpoint' in this.#phase) this.#needs.outbox.push({ type: 'disconnect' })
     this.#phase = { is: 'stopped' }
   }
 
-  /** This server is ours no more: on to the next one. */
+  /** Abandons the current server and tries the next one. */
   #moveOn(pauseMs?: number): void {
     const phase = this.#phase
     if (!('endpoint' in phase)) return

@@ -1,24 +1,24 @@
-/** The numbered session that our messages belong to, and how we ask for it. */
+/** Builds the LOGIN command that starts or resumes a session. */
 import { clientProtocolVersions, type ClientCommand, type Lineage } from '@jwp/protocol'
 import type { ClientOptions } from './options.js'
 import type { Session } from './saved-session.js'
 
 export interface Progress {
-  /** What we have seen of the log. */
+  /** The part of the log that the client has received. */
   readonly lineage: Lineage
-  /** Our messages up to this one are acknowledged. */
+  /** The highest acknowledged message id. */
   readonly settledUpTo: number
-  /** The topics that we take. */
+  /** The filters to subscribe to. */
   readonly filters: readonly string[]
   /** Durable filters that earlier runs have handled beyond the lineage. */
   readonly cursorsAhead: readonly (readonly [filter: string, index: number])[]
-  /** Spares the server the hash of our secret. */
+  /** A login ticket, which saves the server from hashing the password. */
   readonly ticket: string | undefined
-  /** The oldest cached answer of a provider that may serve this login. */
+  /** The maximum age of an authentication provider's cached answer that this login may use. */
   readonly maxAgeMs: number | undefined
 }
 
-/** `session` undefined: the server begins a new one. */
+/** Without a `session`, the server starts a new one. */
 export function loginCommand(
   { username, secret, ackLevel, presence, broadcasts, device, window, holder, cursors }: ClientOptions,
   session: Session | undefined,

@@ -1,4 +1,4 @@
-/** The topics that this client takes, as its program wants them and as its server has been told. */
+/** Keeps the server's view of the client's subscriptions in step with what the program wants. */
 import { inboxKindOf, type LogIndex } from '@jwp/protocol'
 import { DurableFilters } from './durable-filters.js'
 import { CatchingUp, type BegunSubscription } from './catching-up.js'
@@ -21,7 +21,7 @@ export interface SubscribingNeeds {
   readonly search: Pick<ServerSearch, 'isOnline' | 'leave'>
   readonly readFlow: Pick<ReadFlow, 'hasSkipped'>
   readonly progress: Pick<LogProgress, 'cursors' | 'end' | 'expectsRepeats' | 'furthest'>
-  /** The server that we are at knows topics. */
+  /** Whether the current server supports topics. */
   readonly serverHasTopics: () => boolean
 }
 
@@ -40,12 +40,12 @@ export class Subscribing {
     this.#needs = needs
   }
 
-  /** The program wants no topics. */
+  /** Whether the program has no subscriptions. */
   get isEmpty(): boolean {
     return this.#filters.isEmpty
   }
 
-  /** The program may wait until a server has confirmed what it wants. */
+  /** Whether the program may be waiting for a server to confirm a subscription. */
   get awaitsAnswers(): boolean {
     return this.#openings.awaitAnswers
   }
@@ -97,11 +97,11 @@ export class Subscribing {
     this.#openings.rewound(common)
   }
 
-  /** Messages are lost, and retained ones may be among them: every subscription gets the current ones. */
+  /** Handles a gap. It may have included retained messages, so every subscription refetches those. */
   missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
     this.#needs.progress.cursors.missed(from, to, isOfLogin)
     for (const [subscription, filters] of this.#subscriptions)
-      // These get them when they have caught up.
+      // Opening and suspended subscriptions get their retained messages when they catch up.
       if (this.#openings.get(subscription) === undefined && !this.#suspended.has(subscription))
         this.#refresh(subscription, filters)
     this.#tellChanges()
@@ -123,20 +123,24 @@ export class Subscribing {
   }
 
   /**
-   * What LOGIN has to say.
-   * @param isResuming we go on where we were. Else durable filters hold from their own places, which the server knows
+   * Returns the filters to send with LOGIN.
+   * @param isResuming the session resumes at its position. Otherwise durable filters start at the positions that the
+   * server stores
    */
   takeForLogin(isResuming: boolean): readonly string[] {
     this.#openings.beginConnection()
     return this.#filters.takeForLogin(
       (filter) =>
         (!isResuming && this.#durable.isWanted(filter)) ||
-        // What comes first must be asked for first.
+        // An opening subscription must get its replay before any live message, so it is subscribed separately.
         this.#isOnlyOpening(filter),
     )
   }
 
-  /** For LOGIN. A second subscription to such a filter may need the earlier messages. */
+  /**
+   * The filter positions to send with LOGIN. A filter shared by two subscriptions is omitted, as the second may need
+   * earlier messages.
+   */
   get cursorsAhead(): (readonly [filter: string, index: LogIndex])[] {
     return this.#needs.progress.cursors.ahead.filter(([filter]) => this.#filters.holdersOf(filter) === 1)
   }
@@ -199,19 +203,22 @@ export class Subscribing {
     return true
   }
 
-  /** @returns which subscription gets this activity of the past */
+  /** @returns the subscription that gets this retained or replayed message */
   takerOf(broadcast: Broadcast): number | undefined {
     return this.#openings.takerOf(broadcast)
   }
 
-  /** What was said before has come. */
+  /** Handles REPLAYED, which ends a subscription's retained and replayed messages. */
   replayed(fields: Fields): void {
     const wish = this.#openings.get(fields['id'])
     this.#began(this.#openings.replayed(!this.#needs.readFlow.hasSkipped))
     this.#tellMissed(fields, wish)
   }
 
-  /** @returns which subscriptions alone get this activity, which is not past. @param isNew all that match get it */
+  /**
+   * @param isNew the live message is no duplicate, so every matching subscription gets it
+   * @returns the late subscriptions that need it although it is a duplicate
+   */
   lateTakersOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
     this.#openings.passed(broadcast)
     return this.#catchingUp.takersOf(broadcast, isNew)
@@ -240,7 +247,11 @@ export class Subscribing {
     this.#tellIncomplete(info, wish, missed)
   }
 
-  /** @param missed an upper bound. Whoever passes a cursor expects every successor, so for them it is also a gap. */
+  /**
+   * Warns of an incomplete replay. A caller that passed a cursor expects every later message, so it also gets a gap
+   * event.
+   * @param missed an upper bound
+   */
   #tellIncomplete(info: string, wish: SubscriptionWish | undefined, missed = 1): void {
     const { outbox, progress } = this.#needs
     outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
@@ -255,11 +266,15 @@ export class Subscribing {
     this.#needs.progress.cursors.forget(filters)
   }
 
-  /** @param why default: we may not read them. @returns those that go on all the same */
+  /**
+   * Handles denied filters.
+   * @param why the reason (default: no read permission)
+   * @returns the durable filters, which stay subscribed
+   */
   #refused(filters: readonly string[], why?: string, isQuota = false): readonly string[] {
     const { outbox, options } = this.#needs
     const user = options.username === '' ? 'this user' : options.username
-    // The device keeps these, and gets what comes after the permission is back, without asking again.
+    // The device keeps its durable filters, and delivery resumes automatically once permission is restored.
     const kept = filters.filter((filter) => this.#durable.isKept(filter))
     if (kept.length > 0) {
       const info = isQuota
@@ -275,7 +290,7 @@ export class Subscribing {
     return kept
   }
 
-  /** What has changed since the server was told last. */
+  /** Sends SUBSCRIBE and UNSUBSCRIBE for everything that has changed since the last call. */
   #tellChanges(): void {
     const { outbox } = this.#needs
     const { begun, ended } = this.#filters.takeChanges()
@@ -291,13 +306,13 @@ export class Subscribing {
         forNow.delete(filter)
         forGood.delete(filter)
       }
-    // What the device keeps ends only with a subscription that is durable.
+    // Ending a non-durable subscription must not remove the device's durable filter.
     const forNowOnly = ended.filter((filter) => !this.#durable.isKept(filter))
     const over = [...new Set([...forNowOnly, ...this.#durable.takeEnded()])]
     if (forNow.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...forNow] })
     if (forGood.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...forGood], durable: true })
     if (over.length > 0) outbox.send({ command: 'UNSUBSCRIBE', filters: over })
-    // The device has had them since before this program began.
+    // Durable filters that the device already has need no confirmation from the server.
     this.#hold(this.#filters.confirm(begun.filter((filter) => this.#durable.isKept(filter))))
   }
 
@@ -318,7 +333,7 @@ export class Subscribing {
       if (isKnown) outbox.push({ type: 'ready', subscription })
       return
     }
-    // The server already delivers these, from where an earlier run stopped.
+    // The server already delivers these filters, from where an earlier run stopped.
     const running = filters.filter(
       (filter) => ongoing.includes(filter) || (hasCursor && this.#durable.isKept(filter)),
     )
@@ -329,7 +344,7 @@ export class Subscribing {
     if (fresh.length < filters.length) outbox.push({ type: 'began', subscription })
   }
 
-  /** @returns for which filters the server has been asked */
+  /** Sends an opening subscription's request. @returns the filters that were sent */
   #open({
     subscription,
     filters,
@@ -342,7 +357,7 @@ export class Subscribing {
     const isFirst = isFirstServer && isBacklog !== true
     const begun = durable ? filters.filter((filter) => !this.#durable.isKept(filter)) : []
     if (durable && isFirst && begun.length < filters.length) {
-      // The device has had it since before this program began: what it is owed comes by itself.
+      // The device already had some of these filters, so the server sends their backlog unasked.
       outbox.push({ type: 'ready', subscription })
       outbox.push({ type: 'began', subscription })
       if (begun.length === 0) this.#openings.remove(subscription)

@@ -3,7 +3,7 @@ import type { RefusalCode } from '@jwp/protocol'
 
 const firstPauseMs = 100
 const longestPauseMs = 5_000
-/** About 3 s in all. */
+/** The retries take about 3 s in total. */
 const maxRetries = 5
 
 export class TokenRetries {
@@ -15,7 +15,10 @@ export class TokenRetries {
     this.#wasOnline = true
   }
 
-  /** Undefined: give up. A connection that has worked outlasts any outage of the issuer. */
+  /**
+   * The delay before the next attempt, or undefined to give up. A client that has been online retries invalid tokens
+   * indefinitely, to outlast an outage of the issuer.
+   */
   pauseMsAfter(code: RefusalCode | undefined): number | undefined {
     const isUnlimited = this.#wasOnline && code === 'bad-token'
     if (code === 'banned' || (!isUnlimited && this.#failures >= maxRetries)) return undefined

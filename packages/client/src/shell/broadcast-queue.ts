@@ -5,7 +5,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   readonly #pause: (paused: boolean, hasBytesLeft: boolean) => void
   readonly #onReturn: () => void
   readonly #onDone: (item: Item) => void
-  /** In the hands of the reader. */
+  /** The item that the reader is currently handling. */
   #handedOut: Item | undefined
   #waiting: { readonly item: Item; readonly bytes: number }[] = []
   #bytes = 0
@@ -49,28 +49,28 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     }
   }
 
-  /** Hands out nothing more. What waits stays unhandled. */
+  /** Stops handing out items. Queued ones stay unhandled. */
   stop(): void {
     this.#isStopped = true
   }
 
-  /** There is room for no more. */
+  /** Whether the queue has reached its count or byte limit. */
   get isFull(): boolean {
     return this.#waiting.length >= this.#maxWaiting || this.#bytes >= this.#maxBytes
   }
 
-  /** The first that its reader is not done with. */
+  /** The oldest item that the reader has not finished handling. */
   get oldest(): Item | undefined {
     return this.#handedOut ?? this.#waiting[0]?.item
   }
 
-  /** The first of these that its reader is not done with. */
+  /** The oldest unhandled item that matches the predicate. */
   oldestOf(isMeant: (item: Item) => boolean): Item | undefined {
     if (this.#handedOut !== undefined && isMeant(this.#handedOut)) return this.#handedOut
     return this.#waiting.find(({ item }) => isMeant(item))?.item
   }
 
-  /** The first that waits, for a reader that does not use `next`. */
+  /** Dequeues an item, for a reader that does not use `next`. */
   take(): Item | undefined {
     const first = this.#waiting.shift()
     if (first === undefined) return undefined
@@ -81,7 +81,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     return first.item
   }
 
-  /** No reader wants what waits. */
+  /** Empties the queue and returns the discarded items. */
   drop(): Item[] {
     const dropped = this.#waiting.map(({ item }) => item)
     this.#waiting = []
@@ -101,14 +101,14 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
     this.#handedOut = undefined
   }
 
-  /** The reader is done with what it has. */
+  /** Marks the reader's current item as handled. */
   settle(): void {
     const item = this.#handedOut
     this.#handedOut = undefined
     if (item !== undefined) this.#onDone(item)
   }
 
-  /** The reader has had enough (`break`): nothing is kept for it any more. */
+  /** Called when the reader leaves its loop, as with `break`. Discards the queued items. */
   return(): Promise<IteratorResult<Item>> {
     this.settle()
     this.drop()
@@ -117,7 +117,7 @@ export class BroadcastQueue<Item> implements AsyncIterator<Item> {
   }
 
   next(): Promise<IteratorResult<Item>> {
-    // A reader that asks for the next one is done with the last.
+    // Requesting the next item marks the previous one as handled.
     this.settle()
     const first = this.#isStopped ? undefined : this.take()
     if (first !== undefined) {

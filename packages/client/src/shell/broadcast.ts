@@ -18,26 +18,26 @@ export interface Broadcast<T = Activity> extends MessageProperties {
   readonly topic: string | undefined
   /** The sender; `anonymous` for clients without a login. */
   readonly user: string
-  /** When it was ordered, by the cluster's clock. */
+  /** When the message was ordered, by the cluster's clock. */
   readonly time: Date
   /** The exact timestamp, which increases from one broadcast to the next. */
   readonly timestamp: number
-  /** Its position, for `history`, `subscribe({ from })` and `ifLast`, at any server. */
+  /** The message's position, for `history`, `subscribe({ from })` and `ifLast`. Valid on any server. */
   readonly cursor: string
   /** The log index. Use it to compare the order of two broadcasts of one connection. */
   readonly index: number
   readonly epoch: string
-  /** The session that published it. `id` is its sequence number in that session, from 1. */
+  /** The session that published the message. `n` is the message's sequence number in that session, from 1. */
   readonly publisher: string
   readonly n: number
-  /** This connection published it. */
+  /** Whether this connection published the message. */
   readonly own: boolean
   /**
    * Set if it was published before the subscription began: `replayed` if the subscription asked for past messages,
    * `retained` if it is the topic's retained message. Undefined for a live message.
    */
   readonly past: 'replayed' | 'retained' | undefined
-  /** It was published with `retain`, to set or clear its topic's retained message. Absent for a plain message. */
+  /** The message was published with `retain`, to set or clear its topic's retained message. Absent otherwise. */
   readonly retain?: true
   /**
    * The topic no longer has a retained message. Every subscriber gets a message that has `cleared` it. With the option

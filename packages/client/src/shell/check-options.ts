@@ -1,4 +1,4 @@
-/** Options that make no sense are refused before anything happens, in words that name the option. */
+/** Validates options before they are used. Each error message names the invalid option. */
 import type { ClientTls } from '@jwp/lines'
 import {
   ackLevels,
@@ -26,7 +26,7 @@ const maxUnixMs = 8.64e15
 
 const year10000UnixMs = 253_402_300_800_000
 
-/** Throws, or is content. It is not asked about options that are not given. */
+/** Throws if the value is invalid. Not called for omitted options. */
 type Check = (value: unknown, option: string) => void
 
 type Checks<Options> = Readonly<Record<keyof Options, Check>>
@@ -94,7 +94,10 @@ export function checkSecrets(oldSecret: unknown, newSecret: unknown): void {
   filledText(newSecret, 'the new secret')
 }
 
-/** @returns whether it is to be durable. @throws BadOption */
+/**
+ * @returns whether the subscription is durable
+ * @throws BadOption
+ */
 export function checkSubscribeOptions(
   options: SubscribeOptions,
   username: string,
@@ -145,7 +148,11 @@ export function checkRoom(topic: unknown, options: unknown, others: number): voi
     throw new BadOption(`presence: a connection has at most ${maxFilters} filters and rooms`)
 }
 
-/** @param others that the connection has already; @returns the filters, each once. @throws BadOption */
+/**
+ * @param others the connection's existing filters
+ * @returns the filters without duplicates
+ * @throws BadOption
+ */
 export function checkFilters(
   filters: unknown,
   others: ReadonlyMap<string, unknown>,
@@ -337,7 +344,7 @@ const limits: Check = (value, option) => {
   }
 }
 
-/** Looked at, address by address, by `endpointsFrom`. */
+/** `endpointsFrom` validates the addresses. */
 const servers: Check = () => undefined
 
 const connectChecks: Checks<ConnectOptions> = {

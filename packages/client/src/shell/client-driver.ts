@@ -14,7 +14,7 @@ import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayB
 import { noteRawPayload } from './raw-payload.js'
 import type { ServerLine } from './server-line.js'
 
-/** The members that follow the activity in a line of a history page. */
+/** Matches the JSON fields that follow the activity in a line of a history page. */
 const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
 
 export class ClientDriver {
@@ -22,21 +22,21 @@ export class ClientDriver {
   readonly #driver: MachineDriver<ClientInput, ClientEffect>
   readonly #observe: (effect: ClientEffect) => void
   #tls: DialTls | undefined
-  /** Asked before each attempt but the first. */
+  /** The `tls` function, called before each connection attempt except the first. */
   readonly #tlsSource: Parameters<typeof tlsOf>[0] | undefined
   #hasDialled = false
-  /** Why its last call failed. */
+  /** The error from the last call of the `tls` function. */
   #tlsFailure: string | undefined
-  /** What a login is completed with; undefined: it is whole. */
+  /** Fetches the password or token to add to a login; undefined if the core already has the credentials. */
   readonly #proof: (() => Promise<{ secret: string } | { token: string }>) | undefined
   readonly #stopListening: () => void
   #line: ServerLine | undefined
   #dialling: { cancel(): void } | undefined
   #isPaused = false
-  /** Lines written in one turn leave together. */
+  /** Lines queued during this turn, to be written together. */
   #outgoing: string[] = []
 
-  /** `observe` gets what is not the socket's business: deliveries, settlements, reports, the end. */
+  /** `observe` receives the effects that do not concern the socket: deliveries, settlements, reports and `stop`. */
   constructor(
     {
       secret,
@@ -106,7 +106,8 @@ export class ClientDriver {
       case 'dial':
         return this.#dial(effect.endpoint)
       case 'send':
-        // The core knows one only when it was changed since.
+        // With a password function, the core has a password only after a password change, and that one takes
+        // precedence.
         return (effect.command.command === 'LOGIN' || effect.command.command === 'RENEW') &&
           effect.command.secret === undefined &&
           this.#proof !== undefined
@@ -128,7 +129,9 @@ export class ClientDriver {
     }
   }
 
-  /** What a listener throws is the program's to hear of, and must not cost us the other effects. */
+  /**
+   * Rethrows a listener's exception asynchronously, so that the program sees it and the remaining effects still run.
+   */
   #tell(effect: ClientEffect): void {
     try {
       this.#observe(effect)
@@ -139,7 +142,10 @@ export class ClientDriver {
     }
   }
 
-  /** Lines that wait come at once, and each may pause the connection again: so not in the middle of anything. */
+  /**
+   * Resumes in a microtask, because buffered lines are dispatched synchronously and each may pause the connection
+   * again.
+   */
   #resume(): void {
     const line = this.#line
     queueMicrotask(() => {
@@ -157,7 +163,10 @@ export class ClientDriver {
     })
   }
 
-  /** The files may be half replaced, while the last certificate is still valid. */
+  /**
+   * On failure the previous TLS settings are kept: the files may be half replaced while the old certificate is still
+   * valid.
+   */
   async #renewTls(source: Parameters<typeof tlsOf>[0]): Promise<void> {
     try {
       this.#tls = dialTlsFrom(await tlsOf(source))
@@ -215,7 +224,7 @@ export class ClientDriver {
     this.handle({ type: 'disconnected', info })
   }
 
-  /** With the secret or token that the program has for this login. */
+  /** Sends LOGIN or RENEW with the password or token that the program supplies. */
   #logIn(command: ClientCommand, proof: () => Promise<object>): void {
     const line = this.#line
     proof().then(
@@ -257,7 +266,7 @@ export class ClientDriver {
     const lines = this.#outgoing
     this.#outgoing = []
     const text = `${lines.join('\n')}\n`
-    // A server takes no WebSocket message that is longer than its longest line. A character has up to three bytes.
+    // A server rejects WebSocket messages longer than its line limit. A UTF-16 unit takes up to three bytes.
     if (3 * text.length <= maxLineBytes) this.#line?.send(text)
     else for (const line of lines) this.#line?.send(`${line}\n`)
   }

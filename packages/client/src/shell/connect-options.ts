@@ -96,7 +96,7 @@ export function credentialsFrom(
   { username, secret, token, device }: ConnectOptions,
   tls: ClientTls | undefined,
 ): {
-  /** Empty: the token or certificate determines it. */
+  /** The user name, or empty if the token or certificate determines it. */
   username: string
   secret: ConnectOptions['secret']
   token: ConnectOptions['token']

@@ -47,7 +47,7 @@ export function emitReport(event: ClientEvent, emit: Emit): void {
       return
     case 'gap': {
       const gap = { from: event.from, to: event.to, missed: event.missed }
-      // A program that still awaits the connection cannot listen yet.
+      // Deferred, because a program that still awaits `connect` has no listener yet.
       afterThisTurn(() => emit('gap', gap))
       return
     }
@@ -61,7 +61,7 @@ export function emitReport(event: ClientEvent, emit: Emit): void {
       return
     }
     case 'warning':
-      // This one may come with the first login, before the program can listen.
+      // This warning may come with the first login, before the program can add a listener.
       if (event.code === 'presence-denied') afterThisTurn(() => emit('warning', event.info))
       else emit('warning', visibleText(event.info))
       return

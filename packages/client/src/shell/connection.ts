@@ -114,7 +114,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #server: Endpoint | undefined
   #ended = false
   #error: Error | undefined
-  /** Calls of `close` that wait for the end. */
+  /** Pending `close` calls, resolved when the connection has ended. */
   readonly #closers: (() => void)[] = []
   readonly #onNewListener = (event: unknown): void => {
     if (event === 'broadcast') this.#readers.listenerComes()
@@ -168,7 +168,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
       this.#driver.handle({ type: 'close', gracefully: false })
     }
     options.signal?.addEventListener('abort', abort)
-    // A program may use one signal for all connections that it ever has.
+    // The listener must be removed on close, since a program may share one signal between all its connections.
     this.#forgetSignal = () => options.signal?.removeEventListener('abort', abort)
     watchNewListeners(this, this.#onNewListener)
   }
@@ -339,7 +339,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const chosen = checkFilters(filters, this.#readers.filters, 'subscribe', this.#rooms.size)
     if (durable && chosen.some(isMemberTopic)) throw new BadOption('subscribe: presence cannot be durable')
     const subscription = this.#readers.subscribe(chosen, durable, from, options.removals)
-    // A program that reads topics need not read the rest, and must not wait for it.
+    // A program that subscribes to topics may never read broadcasts, so unread ones must not block it.
     this.#readers.endWait()
     return subscription as Subscription<T>
   }
@@ -517,7 +517,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     if (this.#driver.session === undefined)
       throw new BadOption('save: a new session is starting; save after the `connected` event')
     this.#readers.confirm()
-    // Another program has questions of its own.
+    // Omit the session's inbox: replies to this process's requests are of no use to the next one.
     const filters = this.#readers.allFilters.filter((filter) => inboxKindOf(filter) !== 'session')
     return textOfSession({ ...this.#driver.session, filters })
   }

@@ -20,7 +20,7 @@ interface Open {
   readonly consumer: Consumer
   readonly joined: () => void
   readonly end: (error: Error | undefined) => void
-  /** Handlers wait for it, so that the caller of `consume` has its consumer before the first job. */
+  /** Handlers await this promise, so that `consume` resolves before the first job runs. */
   firstTurn?: Promise<void>
   readonly results: Extract<ClientInput, { does: 'finish' }>['results'][number][]
 }
@@ -44,7 +44,7 @@ export class Consumers {
     return this.#open.size === 0
   }
 
-  /** The arguments have been checked. */
+  /** Starts a consumer. The caller has validated the arguments. */
   start(
     filter: string,
     options: ConsumeOptions,
@@ -111,7 +111,7 @@ export class Consumers {
     await Promise.all([...this.#open.values()].map(({ consumer }) => consumer.stop()))
   }
 
-  /** The connection has ended. */
+  /** Ends all consumers because the connection has closed. */
   end(error: Error | undefined): void {
     this.#isClosing = true
     for (const open of this.#open.values()) open.end(error)

@@ -1,7 +1,7 @@
-/** Longest time that Node's timers take. */
+/** The longest delay that `setTimeout` accepts. */
 const longestTimerMs = 2_147_483_647
 
-/** Calls `missed` after `withinMs`, unless the function that it returns was called before. `Infinity`: never. */
+/** Starts a timeout, and returns a function that cancels it. A timeout of `Infinity` never fires. */
 export function inTime(withinMs: number, missed: () => void): () => void {
   if (withinMs > longestTimerMs) return () => undefined
   const timer = setTimeout(missed, withinMs)

@@ -1,4 +1,4 @@
-/** The defaults of all options: here and nowhere else. The README's table shows the same values; a test compares. */
+/** The defaults of all options. A test checks that the README's table matches them. */
 import { anonymous } from '@jwp/protocol'
 import { defaultClientLimits } from '@jwp/client/core'
 

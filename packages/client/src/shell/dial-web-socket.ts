@@ -39,7 +39,7 @@ class NodeWebSocketLine implements ServerLine {
   onUnreadable: ServerLine['onUnreadable']
   onClosed: ServerLine['onClosed']
   readonly #socket: WebSocket
-  /** Received and not handed over, from `#next` on. Undefined stands for the end of the connection. */
+  /** Received lines, undispatched from index `#next` on. Undefined marks the end of the connection. */
   #lines: (string | undefined)[] = []
   #next = 0
   #isPaused = false

@@ -1,4 +1,4 @@
-/** What the program has handled: passed to the core once per turn, however many broadcasts that were. */
+/** Reports the last handled message to the core, at most once per turn of the event loop. */
 import { afterThisTurn } from './platform.js'
 
 interface Positioned {
@@ -15,7 +15,7 @@ export class HandledMark<Item extends Positioned> {
     this.#tell = tell
   }
 
-  /** This one, and all before it. */
+  /** Marks this item and all earlier ones as handled. */
   done(item: Item): void {
     this.#last = item
     if (this.#isScheduled) return

@@ -1,4 +1,4 @@
-/** Keeps a program's listeners and the library's own work out of each other's way. */
+/** Isolates the library from a program that throws in, or removes, event listeners. */
 import { afterThisCode, EventEmitter } from './platform.js'
 
 /** A listener's exception is rethrown as an uncaught one, outside of the library's own work. */

@@ -24,7 +24,7 @@ export interface Receipt {
 interface OpenSend {
   resolve(receipt: Receipt): void
   reject(error: Error): void
-  /** It has settled in time. */
+  /** Cancels the send's timeout. */
   met(): void
 }
 
@@ -36,7 +36,7 @@ export class OpenSends {
     return this.#nextTicket
   }
 
-  /** @param onLate it has not settled within so many milliseconds */
+  /** @param onLate called if the send has not settled within `withinMs` */
   add(send: Omit<OpenSend, 'met'>, withinMs: number, onLate: (ticket: Ticket) => void): Ticket {
     const ticket = this.#nextTicket++
     const met = inTime(withinMs, () => {

@@ -1,6 +1,6 @@
 /**
- * All that the client needs of Node. In a browser `../browser/platform.ts` stands in its place: package.json says so, and both
- * export the same names.
+ * The Node implementation of the client's platform functions. For browsers, package.json substitutes
+ * `../browser/platform.ts`, which exports the same names.
  */
 import { randomBytes, randomInt } from 'node:crypto'
 import {
@@ -19,20 +19,20 @@ export { EventEmitter } from 'node:events'
 
 export const alarmClock = nodeAlarmClock
 
-/** A text that nobody guesses. */
+/** An unguessable random string. */
 export const randomText = (): string => randomBytes(16).toString('hex')
 
 export const randomSeed = (): number => randomInt(2 ** 32)
 
-/** When all that is ready now has been handled. */
+/** Runs the callback after the current turn of the event loop. */
 export const afterThisTurn = (call: () => void): void => void setImmediate(call)
 
-/** After the code that runs now, and before anything else. */
+/** Runs the callback right after the current call stack, before any I/O. */
 export const afterThisCode = (call: () => void): void => {
   process.nextTick(call)
 }
 
-/** Calls once, unless it is taken back by what this returns. A program that is otherwise done does not stay for it. */
+/** Starts a timer that does not keep the process alive. Returns a function that cancels it. */
 export function laterIfStillThere(waitMs: number, call: () => void): () => void {
   const timer = setTimeout(call, waitMs)
   timer.unref()
@@ -41,16 +41,16 @@ export function laterIfStillThere(waitMs: number, call: () => void): () => void 
   }
 }
 
-/** The way to the servers may be open again. A program in Node is not told. */
+/** Listens for hints that the network is back. Node has none, so this does nothing. */
 export const onWayBack =
   (_call: () => void): (() => void) =>
   () =>
     undefined
 
-/** Where the program came from. */
+/** The default servers. Only browsers have any. */
 export const homeServers = (_needsTls: boolean): readonly string[] => []
 
-/** @throws Error when `ca` is no certificate. */
+/** @throws Error if `ca` is not a valid certificate. */
 export const dialTlsOf = (tls: ClientTls | undefined): DialTls | undefined => tls && asClient(tls)
 
 export function dialServer(

@@ -1,14 +1,14 @@
-/** Payloads of any bytes, to and from the JSON in which they travel. */
+/** Converts binary payloads to and from their JSON wire form. */
 import { fromBase64, toBase64, type Activity, type MessageMeta } from '@jwp/protocol'
 import { BadOption, NotPublished } from './errors.js'
 
-/** Its base64 form fits into a line. */
+/** The payload limit, chosen so that its base64 form fits into a line. */
 const maxRawBytes = 750 * 1_024
 
 const activityOpening = '"activity":{'
 const encoder = new TextEncoder()
 const decoder = new TextDecoder()
-/** Kept beside the messages, so that they have the same fields whatever their payload. */
+/** Payloads are stored outside the message objects, so that those have the same fields whatever their payload. */
 const payloads = new WeakMap<object, { readonly text?: string; readonly base64?: string }>()
 
 let keepsAll = false
@@ -40,7 +40,7 @@ export function noteRawPayload(value: unknown, line: { toString(): string } | un
   else if (line !== undefined) payloads.set(activity, { text: objectIn(line.toString()) })
 }
 
-/** Parsing has lost the spacing and the form of numbers. */
+/** Extracts the activity's original text, since parsing loses whitespace and number formatting. */
 function objectIn(line: string): string {
   const from = line.indexOf(activityOpening) + activityOpening.length
   return `{${line.slice(from, Math.max(from, line.lastIndexOf('"authenticated_user":"') - 1))}}`

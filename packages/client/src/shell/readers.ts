@@ -14,7 +14,10 @@ import type { SubscriptionHandlers } from './subscription-handlers.js'
 import { Subscriptions, type SubscriptionsNeeds } from './subscriptions.js'
 import { Unread } from './unread.js'
 
-/** How long what comes may pile up for the first reader, here and at the server, before the program counts as one that only publishes. */
+/**
+ * How long broadcasts may queue for the first reader, here and at the server, before the program is assumed to be
+ * publish-only.
+ */
 const firstReaderLimitMs = 30_000
 
 interface LogPlace {
@@ -28,7 +31,7 @@ export interface ReadersNeeds {
   readonly brake: ReadingBrake
   readonly handle: (input: ClientInput) => void
   readonly emit: Emit
-  /** Of `broadcast` events. */
+  /** Whether there are listeners for the `broadcast` event. */
   readonly hasListeners: () => boolean
 }
 
@@ -38,7 +41,7 @@ export class Readers {
   readonly #queue: BroadcastQueue<Broadcast>
   readonly #subscriptions: Subscriptions
   readonly #resumed: ResumedFilters
-  /** What has arrived before the first reader. */
+  /** Tracks whether the program has started to read broadcasts. */
   readonly #unread = new Unread()
   readonly #handled = new HandledMark<LogPlace>((last) => {
     for (const [subscription, { epoch, index }] of this.#subscriptions.takeHandled())
@@ -75,7 +78,7 @@ export class Readers {
       onEnded: (filters, subscription) => {
         this.#handled.flush()
         needs.handle({ type: 'unsubscribe', filters, subscription })
-        // What waited in it holds nothing back any more.
+        // The ended subscription's queued messages no longer hold back the handled position.
         if (this.#lastDelivered !== undefined) this.#handled.done(this.#lastDelivered)
       },
       onSuspended: (subscription, isSuspended) => {
@@ -93,7 +96,7 @@ export class Readers {
     return this.#subscriptions.filters
   }
 
-  /** Also those of a resumed session that the program has not opened yet. */
+  /** The open filters, plus those of a resumed session that the program has not opened yet. */
   get allFilters(): string[] {
     return [...new Set([...this.filters.keys(), ...this.#resumed.filters])]
   }
@@ -116,7 +119,7 @@ export class Readers {
     }
   }
 
-  /** From now on, broadcasts wait for their first reader only while there is room. */
+  /** From now on, broadcasts are kept for the first reader only until the queue fills. */
   endWait(): void {
     this.#unread.endWait()
     this.#letGoIfFull()
@@ -148,7 +151,7 @@ export class Readers {
   }
 
   listenerComes(): void {
-    // It is not in the list of listeners yet.
+    // Deferred, because `newListener` fires before the listener is added.
     if (this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
   }
 
@@ -175,13 +178,16 @@ export class Readers {
     }
   }
 
-  /** Tells the core at once what is handled. What nobody reads needs no reader later. */
+  /** Reports the handled position to the core immediately. Broadcasts that still await a first reader are discarded. */
   confirm(): void {
     if (this.#unread.isAwaited) this.#letGo()
     this.#handled.flush()
   }
 
-  /** A program that closes gracefully has handled what its loops hold. One that never read does not need what waits. */
+  /**
+   * On a graceful close, each loop's current message counts as handled. If the program never read broadcasts, the
+   * queued ones are discarded.
+   */
   settle(): void {
     this.#isClosing = true
     if (this.#unread.isAwaited) this.#letGo()
@@ -224,12 +230,12 @@ export class Readers {
     }
     const isHeard = this.#needs.emit('broadcast', broadcast)
     if (this.#iterating) this.#queue.push(broadcast, bytes)
-    // What no listener wants is handled, too; but not what comes when the program is on its way out.
+    // A broadcast without a listener also counts as handled, unless the connection is closing.
     else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
     if (!isHeard && !this.#iterating) this.#unread.letGo(broadcast)
   }
 
-  /** Each subscription is read at its own pace: the slowest one tells how far all are. */
+  /** Subscriptions are read at different speeds, so the slowest determines the handled position. */
   #handledUpTo(last: LogPlace): LogPlace {
     if (!this.#hasSubscribed) return last
     const open = [
@@ -242,7 +248,7 @@ export class Readers {
       : { epoch: first.epoch, index: first.index - 1 }
   }
 
-  /** Listeners count as the first reader: they get what has waited for it. */
+  /** A listener counts as the first reader, and gets the broadcasts queued so far. */
   #giveToListeners(): void {
     while (this.#unread.isAwaited && this.#needs.hasListeners()) {
       const broadcast = this.#queue.take()
@@ -259,7 +265,7 @@ export class Readers {
     if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#letGo()
   }
 
-  /** The program does not read: what waits counts as handled, and so does what comes. */
+  /** Stops waiting for a first reader. Queued and future unread broadcasts count as handled. */
   #letGo(): void {
     this.#unread.giveUp()
     for (const broadcast of this.#queue.drop()) {

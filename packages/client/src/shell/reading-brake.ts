@@ -1,4 +1,4 @@
-/** The connection is read while nobody holds the brake: each queue that is full does. */
+/** Pauses reading from the connection while any holder, normally a full queue, applies backpressure. */
 export class ReadingBrake {
   readonly #onChange: (paused: boolean, hasBytesLeft: boolean) => void
   /** For each holder, whether it is still below its byte limit. */

@@ -1,6 +1,6 @@
 /**
- * Requests: activities that wait for an answer. The answer is an activity, too. It goes to the inbox of this session,
- * under the number of the request.
+ * Request-reply. A request is an ordinary activity. Its reply is published to the session's inbox, on a topic that ends
+ * in the request's message id.
  */
 import { answerTopicOf } from '@jwp/protocol'
 import type { Ticket } from '@jwp/client/core'
@@ -11,14 +11,17 @@ import { Gate } from './gate.js'
 import type { Subscription } from './subscription.js'
 
 export interface RequestsNeeds {
-  /** Under which name the network knows what we publish; undefined: it has not told yet. */
+  /** This client's publisher id, or undefined while it has no session. */
   readonly publisher: () => string | undefined
   readonly subscribe: (filter: string) => Subscription
-  /** Of the message with this number; undefined: there is none, or it was acknowledged a while ago. */
+  /** The ticket of the outgoing message with this id; undefined if unknown or acknowledged long ago. */
   readonly ticketOf: (id: number) => Ticket | undefined
-  /** Of what comes, answers must come at once, even if the program does not read the rest. */
+  /** Tells the core that replies are awaited, so it must pass them on even if the receive queue is full. */
   readonly awaitAnswers: (areAwaited: boolean) => void
-  /** The message is waited for no longer. Its receipt rejects, and says whether it may arrive. */
+  /**
+   * Stops waiting for an acknowledgement. The receipt rejects with an error that says whether the message may be
+   * published.
+   */
   readonly giveUp: (ticket: Ticket, info: string) => void
 }
 
@@ -35,11 +38,11 @@ interface Question {
 interface Inbox {
   readonly publisher: string
   readonly ready: Gate
-  /** On their way, without a receipt: an answer may be here before it. */
+  /** Requests that are not acknowledged yet. A reply may arrive before the receipt. */
   readonly leaving: Map<Ticket, Question>
-  /** By the number of the request. */
+  /** Acknowledged requests, by message id. */
   readonly published: Map<number, Question>
-  /** Why no answers come any more. */
+  /** Why the inbox has closed. */
   end?: string
 }
 
@@ -124,13 +127,13 @@ export class Requests {
     if (areAwaited !== wereAwaited) this.#needs.awaitAnswers(areAwaited)
   }
 
-  /** Between two sessions there is none, and no inbox. */
+  /** Waits for the next login, since there is no publisher id or inbox between two sessions. */
   async #publisherWithin(untilMs: number, withinMs: number): Promise<string> {
     await this.#login.pass(untilMs, withinMs)
     return this.#needs.publisher()!
   }
 
-  /** A session that had to begin anew has another one. */
+  /** Subscribes to the session's inbox on first use. A new session has a new inbox. */
   #openInbox(publisher: string): Inbox {
     if (this.#inbox?.publisher === publisher) return this.#inbox
     const answers = this.#needs.subscribe(answerTopicOf(publisher, '+')!)
@@ -148,16 +151,16 @@ export class Requests {
   async #read(answers: Subscription, inbox: Inbox): Promise<void> {
     inbox.end = await this.#answerFrom(answers, inbox)
     if (this.#inbox === inbox) this.#inbox = undefined
-    // Those that are leaving hear it with their receipts.
+    // Unacknowledged requests are rejected when their receipts arrive.
     for (const { reject } of inbox.published.values()) reject(noMoreAnswers(inbox.end))
   }
 
-  /** It has come ahead of what the program has no room for, and will come again with that. */
+  /** Handles a reply that bypassed a full receive queue. It is delivered again later with the dropped messages. */
   cameEarly(answer: Broadcast): void {
     if (this.#inbox !== undefined) this.#answered(answer, this.#inbox)
   }
 
-  /** Anybody can send answers. What nobody here has asked, or what was answered, is dropped. */
+  /** Any client can publish to the inbox, so replies to unknown or already answered requests are dropped. */
   #answered(answer: Broadcast, { leaving, published }: Inbox): void {
     const id = Number(answer.topic!.split('/').at(-1))
     const ticket = this.#needs.ticketOf(id)
@@ -172,7 +175,7 @@ export class Requests {
       for await (const answer of answers) this.#answered(answer, inbox)
       return 'the connection was closed'
     } catch (error) {
-      // Nobody may read the inbox of a session that is no more.
+      // The server denies access to the inbox of a replaced session.
       if (this.#needs.publisher() !== inbox.publisher) return 'the session was replaced'
       return (error as Error).message
     }

@@ -25,7 +25,7 @@ export class ResumedFilters {
     })
   }
 
-  /** The program has subscribed to these itself, or does not want them. */
+  /** Releases filters that the program has subscribed to itself, or has not opened in time. */
   release(filters: readonly string[]): void {
     const released = filters.filter((filter) => this.filters.delete(filter))
     if (released.length > 0) this.#unsubscribe(released)

@@ -13,12 +13,12 @@ export interface RoomOptions {
 
 /** The events of a room, with their listeners' arguments. `members` has the change already. */
 export interface RoomEvents<State = Activity> {
-  /** Also for each member that is there when the room becomes ready. */
+  /** A member has joined. Also emitted for each member present when the room becomes ready. */
   join: [id: string, member: RoomMember<State>]
   update: [id: string, member: RoomMember<State>]
-  /** With the member's last state. */
+  /** A member has left. The argument has its last state. */
   leave: [id: string, member: RoomMember<State>]
-  /** Once after any number of the above, and when the room becomes ready. */
+  /** Emitted once after a batch of `join`, `update` and `leave` events, and when the room becomes ready. */
   change: []
   /** Watching has ended, with an error unless a close was requested. `members` is empty. */
   closed: [Error | undefined]

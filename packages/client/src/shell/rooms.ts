@@ -165,7 +165,7 @@ function jsonOf(state: unknown = {}): string {
   if (text === undefined) throw new BadOption('presence: the state must be a JSON value')
   if (utf8Length(text) > roomLimits.stateBytes)
     throw new BadOption(`presence: the state exceeds ${roomLimits.stateBytes} bytes`)
-  // The stored message wraps it in two objects.
+  // The stored message wraps the state in two objects.
   if (depthOf({ activity: { state: JSON.parse(text) as unknown } }) > maxJsonDepth)
     throw new BadOption(`presence: the state is nested deeper than ${maxJsonDepth - 2} levels`)
   return text

@@ -2,28 +2,28 @@
 import type { Endpoint } from '@jwp/protocol'
 
 export interface ServerLine {
-  /** One line, parsed: any JSON value. `bytes`: its length. `line`: as it came. */
+  /** Called for each line, with its parsed JSON value, its length and its original text. */
   onValue: ((value: unknown, bytes: number, line?: { toString(): string }) => void) | undefined
-  /** A line that cannot be read. `end`: its last characters; undefined: nothing can be read behind it. */
+  /** Called for an unparseable line, with its last characters. `end` is undefined if the stream cannot continue. */
   onUnreadable: ((info: string, end: string | undefined) => void) | undefined
-  /** The other end or the network has ended it. */
+  /** Called when the server or the network closes the connection. */
   onClosed: (() => void) | undefined
-  /** Finished lines. */
+  /** Sends newline-terminated lines. */
   send(lines: string): void
-  /** Nothing is handed over until `resume`. */
+  /** Stops dispatching lines until `resume`. */
   pause(): void
   resume(): void
-  /** After what was sent has left. */
+  /** Closes the connection after flushing its output. */
   close(): void
 }
 
-/** Exactly one of them is called, and not at once. */
+/** The callbacks of a dial. Exactly one is called, asynchronously. */
 export interface DialOutcome {
   onOpen(line: ServerLine): void
   onFailure(info: string): void
 }
 
-/** Where to, and the means to speak TLS, if that is wanted. */
+/** The server to dial, with TLS settings if the connection is to be encrypted. */
 export interface DialPlan<Tls> extends Endpoint {
   readonly tls: Tls | undefined
 }

@@ -1,8 +1,8 @@
-/** Values in messages. */
+/** Formats values for error messages. */
 
 const longestShown = 60
 
-/** A value as a program's author would recognize it, and no more of it than that. */
+/** A recognisable form of the value, truncated if long. */
 export function shown(value: unknown): string {
   const words =
     value === null || (typeof value !== 'object' && typeof value !== 'string' && typeof value !== 'function')

@@ -23,7 +23,7 @@ export interface SubscribeOptions {
 export function replayStartFrom(from: PastStart | undefined): ReplayStart | undefined {
   if (from === undefined) return undefined
   if ('last' in from) return { last: from.last }
-  // A broadcast has a time as well: its place says more.
+  // A `Broadcast` also has a time and a cursor, but its log position is more precise.
   if ('epoch' in from) return { epoch: from.epoch as Epoch, index: from.index }
   if ('cursor' in from)
     return { time: unixMsOfTimestamp(parseCursor(from.cursor)!.timestamp), cursor: from.cursor }

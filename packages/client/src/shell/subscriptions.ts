@@ -1,4 +1,4 @@
-/** The subscriptions of one connection: who gets an activity that has a topic. */
+/** The subscriptions of one connection. Routes each message with a topic to those that match. */
 import { filterMatches } from '@jwp/protocol'
 import type { Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
@@ -6,9 +6,9 @@ import { Subscription } from './subscription.js'
 import { SubscriptionHandlers } from './subscription-handlers.js'
 
 export interface SubscriptionsNeeds {
-  /** Of what waits for each subscription. */
+  /** The limits of each subscription's queue. */
   readonly limits: { readonly maxWaiting: number; readonly maxBytes: number }
-  /** A queue is full, or has room again. */
+  /** Called when a queue becomes full or regains capacity. */
   readonly onFull: (queue: object, isFull: boolean, hasBytesLeft?: boolean) => void
   readonly onHandled: (broadcast: Broadcast) => void
   readonly onEnded: (filters: readonly string[], number: number) => void
@@ -20,26 +20,26 @@ interface Reader {
   readonly subscription: Subscription
   readonly queue: BroadcastQueue<Broadcast>
   readonly isDurable: boolean
-  /** It has had what was said before. */
+  /** The subscription has received its retained and replayed messages, and is live. */
   hasBegun: boolean
-  /** A loop has asked it for a message, and has not been left. */
+  /** A `for await` loop is currently reading the subscription. */
   hasLoop: boolean
-  /** Its last loop or handler has ended, and the program has not asked for it again. */
+  /** The subscription's last loop or handler has ended, and the program has not reopened it. */
   isLeft: boolean
-  /** It gets nothing, and holds back neither the connection nor the device's cursor. */
+  /** A suspended subscription gets no messages, and holds back neither the connection nor the device's cursor. */
   isSuspended: boolean
   isReady: boolean
-  /** It is getting history or retained messages, which its cursor does not cover. */
+  /** The subscription is receiving history or retained messages, which its cursor does not cover. */
   isInHistory: boolean
 }
 
-/** Topics whose takers are remembered. */
+/** The maximum number of topics whose matching queues are cached. */
 const maxRemembered = 10_000
 
 export class Subscriptions {
   readonly handlers = new SubscriptionHandlers()
   readonly #needs: SubscriptionsNeeds
-  /** By the number that the core knows them by. */
+  /** Keyed by the subscription id that the core uses. */
   readonly #readers = new Map<number, Reader>()
   #count = 0
   /** How many subscriptions hold each filter. */
@@ -57,7 +57,10 @@ export class Subscriptions {
     return this.#holders
   }
 
-  /** @param isDurable leaving a loop does not end it. @returns it, and its number */
+  /**
+   * @param isDurable the subscription survives the end of a loop
+   * @returns the subscription and its id
+   */
   add(filters: readonly string[], isDurable: boolean): { subscription: Subscription; number: number } {
     const { limits, onHandled } = this.#needs
     const number = ++this.#count
@@ -108,7 +111,7 @@ export class Subscriptions {
     return undefined
   }
 
-  /** False: nobody takes it any more. */
+  /** Queues a live message for all matching subscriptions. Returns false if there is none. */
   deliver(broadcast: Broadcast, bytes: number): boolean {
     const takers = this.#takersOf(broadcast.topic!)
     for (const queue of takers) queue.push(broadcast, bytes)
@@ -122,7 +125,7 @@ export class Subscriptions {
     return handled
   }
 
-  /** What was said before this subscription began. */
+  /** Queues a retained or replayed message for one subscription. */
   deliverPast(number: number, broadcast: Broadcast, bytes: number): void {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
@@ -138,7 +141,7 @@ export class Subscriptions {
     reader.subscription.confirmed()
   }
 
-  /** What is new comes to it from now on. */
+  /** Switches the subscription to live delivery. */
   began(number: number): void {
     const reader = this.#readers.get(number)
     if (reader === undefined) return
@@ -147,13 +150,16 @@ export class Subscriptions {
     this.#takers.clear()
   }
 
-  /** These filters bring nothing any more: the subscriptions that have one of them end. */
+  /** Ends, with this error, every subscription that has one of the denied filters. */
   denied(filters: readonly string[], error: Error): void {
     for (const [number, { subscription }] of [...this.#readers])
       if (subscription.filters.some((filter) => filters.includes(filter))) this.#remove(number, error)
   }
 
-  /** The first of each that the program has not handled. What is past has its place elsewhere, and was never owed. */
+  /**
+   * The oldest unhandled message of each subscription. Retained and replayed messages are not part of the backlog, and
+   * are ignored.
+   */
   open(): Broadcast[] {
     const oldest = [...this.#readers.values()].map(({ queue, isSuspended }) =>
       isSuspended ? undefined : queue.oldestOf(({ past }) => past === undefined),
@@ -166,7 +172,7 @@ export class Subscriptions {
     for (const { queue } of this.#readers.values()) if (!this.handlers.reads(queue)) queue.settle()
   }
 
-  /** Durable loops get nothing more: what waits for them goes to the next run. */
+  /** Stops the loops of durable subscriptions. Their queued messages go to the device's next run. */
   stopDurable(): void {
     for (const { queue, isDurable } of this.#readers.values()) if (isDurable) queue.stop()
   }
@@ -246,7 +252,7 @@ export class Subscriptions {
   }
 }
 
-/** A program that leaves its loop may come back to it: until then its activities wait. */
+/** An iterator that keeps its queue when a loop exits, so that a later loop can continue. */
 function keptOpen(
   queue: BroadcastQueue<Broadcast>,
   onLoop: (hasLoop: boolean) => void,

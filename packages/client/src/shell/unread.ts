@@ -20,12 +20,12 @@ export class Unread {
   #stopTimer: (() => void) | undefined
   #missed: MissedByReaders | undefined
 
-  /** The first reader has not come, and may. */
+  /** Whether the first reader is still expected. */
   get isAwaited(): boolean {
     return this.#is === 'awaited'
   }
 
-  /** When no room is left, the wait for a first reader ends. */
+  /** Whether the time limit has passed, so that a full queue ends the wait for a first reader. */
   get isWaitOver(): boolean {
     return this.#isWaitOver
   }
@@ -38,12 +38,15 @@ export class Unread {
     })
   }
 
-  /** It has no claim to more than there is room for. */
+  /** Ends the time limit early: the first reader gets only what fits in the queue. */
   endWait(): void {
     this.#isWaitOver = true
   }
 
-  /** The program reads now. Returns once what was dropped before, since the reader hears of it in no other way. */
+  /**
+   * Records that a reader has started. Returns, once, the range of broadcasts dropped before then, to be reported as a
+   * gap.
+   */
   readerCame(): MissedByReaders | undefined {
     this.#stopTimer?.()
     this.#is = 'come'
@@ -60,7 +63,7 @@ export class Unread {
     this.#stopTimer?.()
   }
 
-  /** No reader has had this one, and none will. */
+  /** Records a broadcast that was dropped unread. */
   letGo({ index }: Positioned): void {
     if (this.#is !== 'given up') return
     const { from = index, missed = 0 } = this.#missed ?? {}

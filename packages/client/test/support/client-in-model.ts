@@ -1,4 +1,4 @@
-/** A client's core in the model network: executes what it wants, and notes what it says to its user. */
+/** Runs a client's core against the model cluster: executes its effects and records what the program would see. */
 import type { AckLevel, Endpoint } from '@jwp/protocol'
 import type { ClientLimits } from '@jwp/client/core'
 import { CoreBench } from './core-bench.js'
@@ -55,7 +55,7 @@ export class ClientInModel {
     this.execute()
   }
 
-  /** The client gets up to `most` lines. */
+  /** Delivers up to `most` lines to the client. */
   receive(most: number): void {
     for (let i = 0; i < most; i++) {
       if (this.#isPaused) return
@@ -66,7 +66,7 @@ export class ClientInModel {
     }
   }
 
-  /** The user has more than it wants, or has room again. */
+  /** Simulates the program's receive queue filling or draining. */
   fill(isFull: boolean): void {
     if (this.#isFull === isFull) return
     this.#isFull = isFull
@@ -100,7 +100,7 @@ export class ClientInModel {
           break
         case 'disconnect':
           this.#dialling = undefined
-          // What was sent is still on its way.
+          // The server still reads the lines that were already sent.
           this.network.sever(Infinity)
           break
         case 'pause':
@@ -128,7 +128,7 @@ export class ClientInModel {
     }
   }
 
-  /** What is under way arrives, is ordered, applied and told. */
+  /** Lets everything in flight arrive and be ordered, applied and delivered. */
   flow(): void {
     while (this.network.hasLineForServer) this.network.readLine()
     this.network.order(Infinity)
@@ -139,7 +139,7 @@ export class ClientInModel {
     this.receive(Infinity)
   }
 
-  /** No more faults: everything arrives. False: it has not come to rest within a bound. */
+  /** Runs without faults until `isDone`. Returns false if that does not happen within a bounded number of rounds. */
   heal(isDone: () => boolean): boolean {
     this.fill(false)
     for (let round = 0; round < 3_000; round++) {

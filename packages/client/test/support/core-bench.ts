@@ -1,4 +1,4 @@
-/** One client's core on a bench: told what happens, asked what it wants. Time is a number that only tests move. */
+/** A test harness for one client core: it feeds inputs and collects effects, on simulated time. */
 import {
   ClientCore,
   defaultClientLimits,
@@ -32,7 +32,7 @@ type EffectOf<Type extends ClientEffect['type']> = Extract<ClientEffect, { type:
 export class CoreBench {
   readonly core: ClientCore
   nowMs = 1_000_000
-  /** All that the core wanted since the last `take`. */
+  /** The effects emitted since the last `take`. */
   #effects: ClientEffect[] = []
   #nextTicket = 1
 
@@ -69,7 +69,7 @@ export class CoreBench {
     return ticket
   }
 
-  /** Lets time pass, ticking when the core asked for it. A core that wants to be woken without end is stuck. */
+  /** Advances time, ticking at each deadline. Throws if the core keeps requesting ticks without progress. */
   advance(ms: number): void {
     const endMs = this.nowMs + ms
     for (let ticks = 0; ticks < 10_000; ticks++) {
@@ -84,7 +84,7 @@ export class CoreBench {
     throw new Error(`the core asked for 10,000 ticks within ${ms} ms`)
   }
 
-  /** What the core wanted since the last call. */
+  /** Returns and clears the collected effects. */
   take(): ClientEffect[] {
     const effects = this.#effects
     this.#effects = []
@@ -139,7 +139,7 @@ export function broadcastLine(fields: {
   }
 }
 
-/** Which of these effects are lines to the server, as objects. */
+/** The commands that these effects send to the server. */
 export function linesIn(effects: readonly ClientEffect[]): Record<string, unknown>[] {
   return effects
     .filter((effect) => effect.type === 'send')
@@ -154,13 +154,13 @@ export function dialledIn(effects: readonly ClientEffect[]): number[] {
   return effects.filter((effect) => effect.type === 'dial').map((effect) => effect.endpoint.port)
 }
 
-/** What was sent since the last look; those that publish; their numbers. */
+/** The commands sent since the last `take`. `messages` selects the publishes, and `ids` their ids. */
 export const lines = (bench: CoreBench) => linesIn(bench.take())
 export const messages = (bench: CoreBench) =>
   lines(bench).filter(({ command }) => command === 'ACTIVITY_MESSAGE')
 export const ids = (bench: CoreBench) => messages(bench).map(({ id }) => id)
 
-/** Goes on at the next server, which says `welcome`. Returns the LOGIN line. */
+/** Fails over to the next server, whose LOGIN_SUCCESS has the fields in `welcome`. Returns the LOGIN command. */
 export function moveOn(bench: CoreBench, welcome: object): Record<string, unknown> {
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'connected' })

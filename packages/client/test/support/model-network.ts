@@ -1,15 +1,15 @@
 /**
- * A network as one client sees it, small enough to be obviously right: one log, servers that lag behind it, a
- * connection that may break at any moment and take with it what was under way, roots that change and cut the log.
+ * A minimal model of a cluster as one client sees it: one log, lagging servers, a connection that may break at any
+ * moment and lose the data in flight, and root changes that truncate the log.
  *
- * What the real network promises, it keeps: numbers of a publisher without gaps, and only what was not acknowledged
- * may be lost (or the tail of the log with its client's own entries, which that client must then send again).
+ * It keeps the real cluster's guarantees: a publisher's numbers have no gaps, and only unacknowledged messages may be
+ * lost (or the client's own entries in the tail of the log, which the client must then resend).
  */
 import { commonPrefix, extendLineage, type Epoch, type Lineage } from '@jwp/protocol'
 
 interface Entry {
   readonly epoch: Epoch
-  /** Undefined: an entry that clients do not see, as a login. */
+  /** Undefined for an entry that clients do not see, such as a login. */
   readonly publisher: string | undefined
   readonly n: number
   readonly text: string
@@ -92,7 +92,7 @@ export class ModelNetwork {
     this.log.push({ epoch: this.#epoch, publisher: undefined, n: 0, text: '' })
   }
 
-  /** The root orders at most this many of what waits. */
+  /** The root appends at most this many pending messages to the log. */
   order(most: number): void {
     let left = most
     for (const [publisher, waiting] of this.#pending) {
@@ -105,12 +105,12 @@ export class ModelNetwork {
     }
   }
 
-  /** A server gets to know the next entries. */
+  /** A server applies up to `most` further entries. */
   apply(server: number, most: number): void {
     this.applied[server] = Math.min(this.log.length, this.applied[server]! + most)
   }
 
-  /** What the client's server has applied goes out, and its acknowledgements. */
+  /** Sends the client the entries that its server has applied, and then the acknowledgements. */
   flush(): void {
     const connection = this.connection
     if (connection?.publisher === undefined) return
@@ -173,7 +173,7 @@ export class ModelNetwork {
       lineage: this.#lineageUpTo(at),
       servers: this.applied.map((_, server) => ({ hostname: 'jwp.test', port: server + 1 })),
     })
-    // An acknowledgement of `everywhere` for what was logged before comes when all have it.
+    // Messages that were logged before this login still need their `everywhere` acknowledgement.
     if (connection.ackLevel === 'everywhere') connection.told = 0
   }
 

@@ -45,7 +45,7 @@ export async function startTree(count: number): Promise<RunningServer[]> {
 
 export const addressOf = (server: RunningServer): string => `127.0.0.1:${server.port}`
 
-/** It ends with the test, also with one that fails: a connection that looks for a server keeps the process alive. */
+/** Connects, and closes the connection at teardown, since a reconnecting client would keep the process alive. */
 export async function join(t: ExecutionContext, options: ConnectOptions): Promise<Connection> {
   const connection = await connect(options)
   t.teardown(() => connection.close({ now: true }))

@@ -1,4 +1,4 @@
-/** A server that does on purpose what a real one cannot be made to do. Loopback, a port of its own. */
+/** A fake server on a loopback port, scripted to behave in ways that a real one cannot be made to. */
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { LineConnection } from '@jwp/lines'
 import { broadcastLine, welcomeLine } from './core-bench.js'
@@ -8,12 +8,12 @@ export type Line = Record<string, unknown>
 export class ScriptedServer {
   readonly #server: Server
   readonly #sockets = new Set<Socket>()
-  /** Lines of clients, in order, of all connections. */
+  /** The commands received on all connections, in order. */
   readonly heard: Line[] = []
   readonly connections: LineConnection[] = []
   /** What this server does with a line. Change it at any time. */
   onLine: (line: Line, connection: LineConnection, server: ScriptedServer) => void
-  /** Broadcasts that it has: sent after a login from the resumed position on, and when they are said. */
+  /** The server's broadcasts. Each is sent when it is appended, and replayed to a login that resumes before it. */
   readonly log: { readonly publisher: string; readonly n: number; readonly text: string }[] = []
   readonly #listening: Promise<void>
 
@@ -65,7 +65,7 @@ export class ScriptedServer {
   }
 }
 
-/** As a lone server would: a log of its own, acknowledged at once. */
+/** The default script: behaves like a single healthy server that logs and acknowledges immediately. */
 export function answerWell(line: Line, connection: LineConnection, server: ScriptedServer): void {
   switch (line['command']) {
     case 'LOGIN': {

@@ -1,9 +1,9 @@
 /**
- * The clock: hands out timestamps, each once, ever rising, whatever happens to the wall clock or to the process.
+ * The clock's state machine. It issues unique, increasing timestamps, despite wall-clock jumps and restarts.
  *
- * Before it serves a timestamp, an upper bound (the ceiling) above it is on disk, and a restart begins at that bound.
- * So it never repeats or goes back, and the disk is written once per step, not once per request: the next ceiling is
- * asked for long before the present one is used up.
+ * Before a timestamp is issued, an upper bound above it (the ceiling) is on disk, and a restart begins at that bound.
+ * So timestamps never repeat or go back. The disk is written once per step rather than per request, and the next
+ * ceiling is written well before the current one is reached.
  */
 import {
   isTimestamp,
@@ -16,7 +16,7 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 
-/** A connection to an asker, numbered by the shell. */
+/** Identifies a client's connection. Assigned by the shell. */
 export type AskerId = number
 
 export type ClockInput =
@@ -35,11 +35,11 @@ export type ClockEffect =
   | { readonly type: 'persist-ceiling'; readonly ceiling: Timestamp }
 
 export interface ClockCoreOptions {
-  /** What the disk had at the start; 0 for a new clock. */
+  /** The ceiling read from disk at start-up; 0 for a new clock. */
   readonly ceiling: Timestamp
   /**
-   * How far ahead of need the ceiling is written, in milliseconds of timestamps. Raise: fewer writes, and a bigger
-   * jump at a restart. Lower: the reverse.
+   * How far ahead the ceiling is set, in milliseconds. A higher value means fewer writes but a bigger jump at a
+   * restart.
    */
   readonly ceilingStepMs: number
   /** Requests that may wait for the disk; more are refused. */
@@ -60,7 +60,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
   /** Invariant: every timestamp that was served is at most #last, and #last < #ceiling, and #ceiling is on disk. */
   #last: Timestamp
   #ceiling: Timestamp
-  /** Being written. */
+  /** The ceiling that is being written to disk. */
   #nextCeiling: Timestamp | undefined
   #waiting: Waiting[] = []
   #served = 0
@@ -69,7 +69,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
   constructor(options: ClockCoreOptions) {
     this.#options = options
     this.#ceiling = options.ceiling
-    // The run before may have served anything below the bound.
+    // The previous run may have issued any timestamp below the ceiling.
     this.#last = options.ceiling
   }
 
@@ -100,7 +100,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
     }
   }
 
-  /** Waiting requests are not served here: the caller tells the askers so. */
+  /** Removes and returns the waiting requests. The caller must answer them. */
   dismissWaiting(): readonly { readonly asker: AskerId; readonly nonce: number }[] {
     return this.#waiting.splice(0)
   }
@@ -128,7 +128,8 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
     if (!Number.isSafeInteger(count) || count < 1) return 'count must be a whole number, 1 or more'
     if (count > maxGrantCount) return `at most ${maxGrantCount} timestamps at once`
     if (!isTimestamp(atLeast)) return 'atLeast must be a timestamp'
-    // What was granted lies below the ceiling, whatever time it was by the calendar of that day.
+    // A value up to the ceiling may have been granted while the wall clock was wrong, so it never counts as too far
+    // ahead.
     const isGranted = atLeast <= Math.max(this.#ceiling, this.#last)
     if (!isGranted && atLeast > timestampAtUnixMs(nowMs + maxAheadMs))
       return 'atLeast is more than a day ahead of this clock'
@@ -154,7 +155,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
       served++
     }
     this.#waiting.splice(0, served)
-    // Half a step left: write the next one while there is still something to serve.
+    // With half a step left, write the next ceiling, so that requests need not wait for the disk.
     if (this.#last > this.#ceiling - (this.#options.ceilingStepMs * ticksPerMs) / 2)
       this.#raiseCeiling(this.#last, effects)
     return effects

@@ -44,7 +44,7 @@ export const clockOptions = defineOptions({
 
 const group = 'replication'
 
-/** As `peers`: they make sense for one of several clocks only. */
+/** The options under `peers`, which apply only to a replicated clock. */
 export const clockPeersOptions = defineOptions({
   key: {
     flag: 'key',

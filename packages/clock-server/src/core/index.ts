@@ -1,4 +1,4 @@
-/** The cores of a clock, alone or one of several: pure, the same on a disk and in the simulator. */
+/** The pure state machines of the standalone and the replicated clock, shared by production and the simulator. */
 export * from './clock-core.js'
 export * from './lease-record.js'
 export * from './leadership-facts.js'

@@ -1,54 +1,51 @@
 /**
- * Which of several clocks leads: a lease that every clock measures by its own monotonic clock, and no two hold at
- * once.
+ * Leader election among replicated clocks, by a lease that each measures on its own monotonic clock.
  *
- * The leader writes the record again and again, each time only if no other has written since its own last write. It
- * counts on its lease from the moment *before* a write that succeeded left. A standby counts from the moment *after*
- * it first saw a record, waits a tenth longer, and writes only if the record is still that one. So the standby's wait
- * begins after the leader's and ends after it, as long as no monotonic clock runs a tenth faster than another; and
- * whatever these do, a leader that was replaced raises no ceiling any more.
+ * The leader renews the lease with compare-and-set writes, and counts it from just *before* it sent the last successful
+ * write. A standby counts from just *after* it first saw a record, waits 10 % longer, and takes over only if the record
+ * is unchanged. So the standby's wait ends after the leader's lease, provided that no monotonic clock runs 10 % faster
+ * than another. Even if one does, a replaced leader can no longer raise the ceiling.
  *
- * Every write is a revision that etcd keeps. So while no timestamps are requested, a leader may let its lease run out and
- * only read the record: it stays the leader by name, and writes again before it serves. A standby leaves such a record
- * alone until it is asked itself, finds the leader gone, or has seen no write for a long time.
+ * etcd keeps a revision for every write. So while no timestamps are requested, a leader may let its lease expire and
+ * only read the record: it remains the nominal leader, and writes again before it serves. A standby leaves such a
+ * record alone until it gets a request itself, finds the leader dead, or has seen no write for a long time.
  */
 import { timestampAtUnixMs, ticksPerMs, type ClockAddress, type Timestamp } from '@jwp/protocol'
 import type { LeadershipEffect, LeadershipInput, Moment } from './leadership-facts.js'
 import type { LeaseRecord, LeaseView } from './lease-record.js'
 
 export interface LeadershipOptions {
-  /** This run of this clock, unlike any other. */
+  /** A unique id for this run of this clock. */
   readonly id: string
   /** Where servers reach this clock. */
   readonly place: ClockAddress
   /**
-   * How long a leader that cannot be heard stays the leader, in milliseconds. Raise: short troubles of the store and
-   * of busy machines pass unnoticed. Lower: a leader that died is replaced sooner. The record is written four times
-   * in that time.
+   * The lease duration in milliseconds. A longer lease tolerates brief store outages and busy machines; a shorter one
+   * replaces a dead leader sooner. The lease is renewed four times per duration.
    */
   readonly leaseMs: number
   /** Renews the lease only while timestamps are requested. Default: always. */
   readonly mayIdle?: boolean
 }
 
-/** How much longer than the lease a standby waits: watches may differ by so much. */
+/** A standby waits this multiple of the lease, to allow for clock drift. */
 const standbyFactor = 1.1
 const renewalsPerLease = 4
 const looksPerLease = 5
-/** After the last request the lease is renewed for so many of its lengths. Longer than a standby's wait. */
+/** Renewal continues for this many lease durations after the last request, which is longer than a standby's wait. */
 const busyLeases = 2
-/** An idle leader writes once in so many leases. A standby that is not asked waits twice as long. */
+/** An idle leader writes once per this many lease durations. A standby without requests waits twice as long. */
 const idleLeases = 30
-/** Most reasons that are reported while the store does not serve. */
+/** The maximum number of distinct errors reported during one store outage. */
 const maxTroublesReported = 8
 
 interface Term {
-  /** The ceiling of the term before: above it is ours. */
+  /** The previous term's ceiling. This term issues timestamps above it. */
   readonly beganAt: Timestamp
   ceiling: Timestamp
-  /** The end of the lease, by whichever watch comes first: one of them may have slept. */
+  /** The end of the lease, by whichever clock reaches it first, since the monotonic clock may stop during sleep. */
   until: Moment
-  /** Until then it is the leader by name: as `until`, and extended by the reads of an idle leader. */
+  /** The end of the nominal leadership: like `until`, but extended by an idle leader's reads. */
   namedUntil: Moment
 }
 
@@ -67,7 +64,7 @@ type Call =
   | {
       readonly kind: 'write'
       readonly record: LeaseRecord
-      /** The ceiling that it raises. */
+      /** The ceiling before this write. */
       readonly above: Timestamp
       readonly sent: Moment
     }
@@ -78,18 +75,18 @@ export class Leadership {
   #view: LeaseView | undefined
   /** When we first saw this revision. */
   #seenSinceMs = 0
-  /** The highest ceiling that we ever saw or wrote: a store that forgets must not make us forget. */
+  /** The highest ceiling ever seen or written, kept in case the store loses its data. */
   #floor: Timestamp = 0
-  /** The last record in the store is ours, for all we know. */
+  /** Set while this clock believes that it wrote the store's latest record. */
   #term: Term | undefined
   #call: Call | undefined
   #nextCallMs = 0
   #wanted: Timestamp = 0
   #trouble: string | undefined
-  /** Reasons that were reported since the store answered last, each once. */
+  /** The errors reported since the store last answered. */
   readonly #troublesReported = new Set<string>()
   #hasStore = true
-  /** What was reported last about the leader: `leads`, `none`, or where. */
+  /** The last reported leadership state: `leads`, `none` or the leader's address. */
   #told = 'none'
   #ending: 'no' | 'wanted' | 'done' = 'no'
   #terms = 0
@@ -108,11 +105,11 @@ export class Leadership {
     return this.#effects.splice(0)
   }
 
-  /** By the watch that is not set. */
+  /** The next deadline, on the monotonic clock. */
   nextDeadlineMs(): number | undefined {
     const until = this.#told === 'leads' ? this.#term?.namedUntil.steadyMs : undefined
     if (this.#call !== undefined || this.#ending === 'done') return until
-    // A store that failed is asked again in its time, and no sooner.
+    // After a store failure, wait for the retry time even if the lease is free.
     const isFree = this.#term === undefined && this.#hasStore
     const next = isFree ? Math.min(this.#nextCallMs, this.#freeAtMs()) : this.#nextCallMs
     return until === undefined ? next : Math.min(next, until)
@@ -142,7 +139,7 @@ export class Leadership {
     return this.#effects.splice(0)
   }
 
-  /** The ceiling in the store while the last record there is ours. */
+  /** The stored ceiling, or undefined if this clock did not write the latest record. */
   get ceiling(): Timestamp | undefined {
     return this.#term?.ceiling
   }
@@ -162,7 +159,7 @@ export class Leadership {
     return this.#terms
   }
 
-  /** What keeps us from the store, in words. */
+  /** The last error from the store, while it is unavailable. */
   get trouble(): string | undefined {
     return this.#trouble
   }
@@ -173,14 +170,14 @@ export class Leadership {
     return Math.min(until.steadyMs - now.steadyMs, until.unixMs - now.unixMs)
   }
 
-  /** Where the leader is if it is another clock, and was heard of within its lease. */
+  /** The leader's address, if it is another clock whose lease has not expired. */
   leaderAt(now: Moment): ClockAddress | undefined {
     const record = this.#view?.record
     if (record === undefined || record.leader === this.#options.id || record.released) return undefined
     return now.steadyMs < this.#freeAtMs() ? record.place : undefined
   }
 
-  /** The ceiling is to be raised as soon as it can. */
+  /** Requests that the ceiling be raised as soon as possible. */
   want(ceiling: Timestamp, now: Moment): readonly LeadershipEffect[] {
     this.#now = now
     if (this.#term !== undefined) this.#wanted = Math.max(this.#wanted, ceiling)
@@ -215,7 +212,7 @@ export class Leadership {
     }
   }
 
-  /** Asks the store for the next thing, if it is time and nothing else is asked. */
+  /** Starts the next call to the store, if one is due and none is in flight. */
   #act(): void {
     if (this.#call !== undefined || this.#ending === 'done') return
     if (this.#ending === 'wanted' && this.#term === undefined) return this.#end()
@@ -251,7 +248,7 @@ export class Leadership {
     if (this.#view === undefined) return Infinity
     const { record } = this.#view
     if (record?.released === true) return -Infinity
-    // Where there is no record one may have been taken away, and its leader serve for as long as before.
+    // A missing record may have been deleted while its leader still serves, so wait a full lease anyway.
     const { leaseMs, place } = record ?? this.#options
     // A record with our own address is from a run of this clock that has ended.
     const isVacant = place.host === this.#options.place.host && place.port === this.#options.place.port
@@ -260,8 +257,8 @@ export class Leadership {
 
   #write(): void {
     const { id, place, leaseMs } = this.#options
-    // Room for one lease: a clock that cannot write for longer does not lead any more. The next leader begins at the
-    // ceiling, so more room would only make its timestamps run ahead of the time.
+    // Reserve timestamps for one lease, since a clock that cannot write for longer is no longer the leader. The next
+    // leader starts at the ceiling, so a larger reserve would only push its timestamps ahead of real time.
     const room = timestampAtUnixMs(this.#now.unixMs) + leaseMs * ticksPerMs
     const above = this.#floor
     const released = this.#ending === 'wanted'
@@ -291,7 +288,7 @@ export class Leadership {
     this.#nextCallMs = sent.steadyMs + leaseMs / renewalsPerLease
   }
 
-  /** The store shows this record. */
+  /** Handles the record that the store has returned. */
   #saw(view: LeaseView): void {
     const { record } = view
     if (view.revision !== this.#view?.revision) this.#seenSinceMs = this.#now.steadyMs
@@ -311,7 +308,8 @@ export class Leadership {
       return
     }
     if (view.revision === 0 && this.mayServe(this.#now)) {
-      // The store has forgotten us. Others wait now as long as if we were heard of: we are back before they come.
+      // The store has lost the record. Standbys wait a full lease for a missing record, so rewrite it before they take
+      // over.
       this.#nextCallMs = this.#now.steadyMs
       return
     }
@@ -323,14 +321,14 @@ export class Leadership {
   #failed(info: string): void {
     this.#call = undefined
     this.#trouble = info
-    // Another reason than before is news, too: first it did not answer, then what it holds turns out to be no clock's.
+    // Report each distinct error, such as a timeout that is followed by an invalid record.
     if (!this.#troublesReported.has(info) && this.#troublesReported.size < maxTroublesReported) {
       this.#troublesReported.add(info)
       this.#effects.push({ type: 'report', event: { event: 'store-lost', info } })
     }
     this.#hasStore = false
     this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / looksPerLease
-    // Others wait for the lease instead.
+    // If the release cannot be written, the standbys wait for the lease to expire.
     if (this.#ending === 'wanted') this.#end()
   }
 
@@ -347,7 +345,7 @@ export class Leadership {
     this.#effects.push({ type: 'released' })
   }
 
-  /** Says once what has become of the leadership. */
+  /** Reports a change of leadership, once. */
   #tell(): void {
     if (this.#ending !== 'no') return
     const leader = this.leaderAt(this.#now)

@@ -1,7 +1,6 @@
 /**
- * The one thing that several clocks share: a record under one key of a store that compares before it writes. It holds
- * the leader, the length of its lease, and the ceiling that it may serve below, together, so that one comparison
- * guards all.
+ * The only state that replicated clocks share: one record in a compare-and-set store. It holds the leader, the lease
+ * duration and the ceiling together, so that one comparison guards them all.
  */
 import {
   count,
@@ -17,15 +16,15 @@ import {
 import { clockPeersOptions } from './clock-options.js'
 
 export interface LeaseRecord {
-  /** One run of one clock: a clock that is started again is another one. */
+  /** The id of the leader's run. A restarted clock has a new id. */
   readonly leader: string
-  /** Where servers reach it. */
+  /** The address at which servers reach the leader. */
   readonly place: ClockAddress
-  /** A clock that has seen this record unchanged for so long, and a tenth more, may put its own in its place. */
+  /** A standby that has seen this record unchanged for this long, plus 10 %, may replace it. */
   readonly leaseMs: number
-  /** Nothing at or above it has been served by any clock. */
+  /** No clock has issued a timestamp at or above this value. */
   readonly ceiling: Timestamp
-  /** The leader has left in order and serves nothing any more: there is nothing to wait for. */
+  /** The leader has shut down gracefully, so a standby may take over without waiting. */
   readonly released: boolean
 }
 
@@ -36,7 +35,7 @@ export interface LeaseView {
 }
 
 /**
- * Shorter, and the pauses of an ordinary machine end a lease; longer, and a network would be without a clock for too
+ * A shorter lease would expire during ordinary pauses, and a longer one would leave a cluster without a clock for too
  * long.
  */
 const { min: minLeaseMs, max: maxLeaseMs } = clockPeersOptions.leaseMs

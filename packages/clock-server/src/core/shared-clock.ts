@@ -1,10 +1,10 @@
 /**
- * One of several clocks. While it leads it is an ordinary clock whose ceiling lies in the store that all share; else
- * it tells askers where the leader is.
+ * A replicated clock. As the leader, it is an ordinary clock whose ceiling is in the shared store. As a standby, it
+ * redirects clients to the leader.
  *
- * Nothing is granted but below a ceiling that the store has, and only the leader of the store's last record can raise
- * it; each term begins at the ceiling of the one before. So no timestamp is given twice, whatever pauses or gets
- * lost. That timestamps rise for all askers needs the lease, too: see `leadership.ts`.
+ * Timestamps are granted only below the stored ceiling, which only the writer of the latest record can raise, and each
+ * term starts at the previous term's ceiling. So no timestamp is issued twice, despite pauses and lost messages.
+ * Monotonicity across clients also depends on the lease: see `leadership.ts`.
  */
 import type { ClockMessage, Timestamp } from '@jwp/protocol'
 import {
@@ -35,9 +35,9 @@ export interface SharedClockState {
 export class SharedClock {
   readonly leadership: Leadership
   readonly #options: LeadershipOptions
-  /** While the last record in the store is ours: each term has a core of its own. */
+  /** The current term's core; undefined unless this clock wrote the store's latest record. */
   #clock: ClockCore | undefined
-  /** By the cores of terms that are over. */
+  /** Totals from the cores of earlier terms. */
   #served = 0
   #refused = 0
   #notLeader = 0
@@ -78,7 +78,7 @@ export class SharedClock {
     return { last, ceiling, waiting, served: this.#served + served, refused: this.#refused + refused }
   }
 
-  /** Requests that were sent on to the leader. */
+  /** The number of requests answered with NOT_LEADER. */
   get sentOn(): number {
     return this.#notLeader
   }
@@ -92,10 +92,10 @@ export class SharedClock {
     return []
   }
 
-  /** Brings the clock into line with what became of the leadership. */
+  /** Starts, updates or retires the term's core to match the leadership state. */
   #follow(effects: SharedClockEffect[], now: Moment): void {
     const { ceiling } = this.leadership
-    // With the next write its lease may begin again. No request waits for that, so none is served too late.
+    // Redirect waiting requests once the lease expires. The next write may renew it, but they would be served too late.
     if (this.#clock !== undefined && !this.leadership.mayServe(now)) this.#dismiss(this.#clock, effects, now)
     if (ceiling === undefined) return this.#retire()
     const core = (this.#clock ??= this.#begin())
@@ -106,7 +106,7 @@ export class SharedClock {
   #begin(): ClockCore {
     return new ClockCore({
       ...defaultClockCoreOptions,
-      // As far ahead as the lease: see there.
+      // Reserve one lease of timestamps at a time, as `Leadership` does when it writes.
       ceilingStepMs: this.#options.leaseMs,
       ceiling: this.leadership.beganAt,
     })

@@ -1,4 +1,7 @@
-/** Askers of a clock over net-ipc: their links, their questions checked, and all answers to what was read at once in one frame. */
+/**
+ * The clock's net-ipc links to its clients. Validates their requests, and batches the answers to one read into one
+ * frame.
+ */
 import type { AskerId } from '@jwp/clock-server/core'
 import {
   clockMessageFromWire,
@@ -14,19 +17,19 @@ import { recordRequestShape, type RecordRequest } from '@jwp/protocol/internal'
 import type { AskerInput } from './clock-engine.js'
 
 /**
- * Most questions of one link in one frame. A server has one open, and a frame of an unknown peer holds tens of
- * thousands, while others wait for their answer.
+ * The most requests allowed in one frame. A server has only one open, but a hostile frame could hold tens of thousands
+ * and delay other clients.
  */
 const maxQuestionsPerFrame = 1_024
 
 export class AskerLinks {
   readonly #handle: (input: AskerInput) => void
   readonly #askers = new Map<AskerId, Link>()
-  /** Links with answers that have not left yet. */
+  /** Links with buffered answers. */
   readonly #unflushed = new Set<Link>()
   /** The version of the protocol that each link speaks. */
   readonly #spoken = new WeakMap<Link, number>()
-  /** Links whose last question was packed. */
+  /** Links whose last request used the packed format. */
   readonly #packed = new WeakSet<Link>()
   #nextAsker = 1
 
@@ -52,8 +55,7 @@ export class AskerLinks {
     link.onClosed = () => {
       this.#gone(asker)
     }
-    // A server has one question open. A peer that asks on without reading the answers is none, and would fill the
-    // memory.
+    // A real server has one request open. A peer that keeps asking without reading the answers would exhaust memory.
     link.onBlocked = () => {
       link.close()
       this.#gone(asker)
@@ -68,7 +70,7 @@ export class AskerLinks {
         ? packClockMessage(message)
         : clockMessageToWire(message, this.#spoken.get(link)),
     )
-    // After what was read of one socket at once: all answers to that are one frame.
+    // Flush after the current read has been processed, so that all its answers share one frame.
     if (this.#unflushed.size === 0) process.nextTick(this.#flush)
     this.#unflushed.add(link)
   }

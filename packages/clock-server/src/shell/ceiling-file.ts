@@ -1,7 +1,6 @@
 /**
- * The clock's ceiling on disk. Replaced in one step and forced to the disk before it counts, so that a crash of the
- * machine leaves the old number or the new one. A file that cannot be read is an error, never a zero: a clock that
- * began at zero again could repeat what it has served.
+ * The clock's ceiling on disk. It is replaced atomically and fsynced before use, so a machine crash leaves the old or
+ * the new value. An unreadable file is an error, since restarting from zero could repeat timestamps.
  */
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname } from 'node:path'
@@ -23,8 +22,8 @@ export class CeilingFile {
   readonly path: string
 
   /**
-   * A link is followed: what it leads to is replaced, not the link.
-   * @throws CeilingFileError when it leads nowhere: the disk that it led to may only be away.
+   * A symlink is resolved, so that writes replace its target.
+   * @throws CeilingFileError for a dangling symlink, whose disk may merely be unmounted
    */
   constructor(path: string) {
     this.path = path
@@ -47,7 +46,7 @@ export class CeilingFile {
       const text = readFileSync(this.path, 'utf8')
       if (text === '') throw new Error('it is empty')
       const { ceiling, checksum } = JSON.parse(text) as { ceiling?: unknown; checksum?: unknown }
-      // Older releases write none.
+      // Older releases write no checksum.
       if (checksum !== undefined && checksum !== crc32(String(ceiling)))
         throw new Error('it does not match its checksum')
       if (isTimestamp(ceiling)) return ceiling

@@ -1,4 +1,4 @@
-/** What decides behind a clock's port: a clock of its own with its file, or one of several that share an etcd. */
+/** The interface shared by the standalone, file-backed clock and the replicated, etcd-backed one. */
 import type { AskerId, ClockInput } from '@jwp/clock-server/core'
 import type { ClockMessage, ClockAddress } from '@jwp/protocol'
 import type { RecordStore } from './record-keeper.js'
@@ -15,7 +15,7 @@ export interface ClockState {
   readonly waiting: number
 }
 
-/** Of one of several clocks. */
+/** The election state of a replicated clock. */
 export interface LeadershipState {
   readonly isLeader: boolean
   /** Milliseconds until this leader must have renewed its lease. */
@@ -24,23 +24,23 @@ export interface LeadershipState {
   readonly leader: ClockAddress | undefined
   /** How often this clock has begun to lead. */
   readonly terms: number
-  /** Requests that were sent on to the leader. */
+  /** The number of requests redirected to the leader. */
   readonly sentOn: number
   /** Calls to etcd that failed. */
   readonly storeFailures: number
-  /** What keeps it from etcd, in words. */
+  /** The last error from etcd, while it is unavailable. */
   readonly trouble: string | undefined
 }
 
 export interface ClockEngine {
-  /** Of several. Undefined: this is the only clock. */
+  /** The election state, or undefined for a standalone clock. */
   readonly leadership: LeadershipState | undefined
   readonly state: ClockState
-  /** Where the record of a strict cluster is. */
+  /** The store for a strict cluster's record. */
   readonly records: RecordStore
-  /** More for `/status`. */
+  /** Extra fields for `/status`. */
   readonly about: object
   handle(input: AskerInput): void
-  /** Everything is sent, written or given up. */
+  /** Resolves when all pending work has finished or been abandoned. */
   stop(): Promise<void>
 }

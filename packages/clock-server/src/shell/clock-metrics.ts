@@ -1,9 +1,9 @@
-/** Prometheus figures of a clock, read on request. Nothing is counted for their sake. */
+/** The clock's Prometheus metrics. They are read from existing state when scraped. */
 import { ticksPerMs } from '@jwp/protocol'
 import { MetricsRegistry } from '@jwp/transport'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
 
-/** @throws Error when their library cannot be loaded now */
+/** @throws Error if the metrics library cannot be loaded */
 export function clockMetrics(engine: ClockEngine, servers: () => number): MetricsRegistry {
   const metrics = new MetricsRegistry()
   const state = (): ClockEngine['state'] => engine.state

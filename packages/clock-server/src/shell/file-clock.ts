@@ -1,4 +1,4 @@
-/** The only clock of a network: its ceiling is in a file. */
+/** A standalone clock, which stores its ceiling in a file. */
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { nodeAlarmClock } from '@jwp/lines'
 import { MachineDriver } from '@jwp/protocol'
@@ -11,7 +11,7 @@ import { RecordFile } from './record-file.js'
 export interface FileClockOptions {
   readonly path: string
   readonly answer: Answer
-  /** It must not go on: what was written last may not be on the disk. */
+  /** Called when a write fails. The clock must stop, since the file's content is unknown. */
   readonly onFailure: (info: string) => void
 }
 
@@ -24,10 +24,10 @@ export class FileClock implements ClockEngine {
   readonly #core: ClockCore
   readonly #driver: MachineDriver<ClockInput, ClockEffect>
   readonly #unlock: () => void
-  /** What an earlier clock has given out here is not known any more; undefined: it is, or there was none. */
+  /** A warning, set if an earlier clock used this path and its ceiling file is missing. */
   readonly loss: string | undefined
 
-  /** @throws CeilingFileError, or what the file system says. */
+  /** @throws CeilingFileError or a file system error */
   constructor(options: FileClockOptions) {
     this.#options = options
     this.#file = new CeilingFile(options.path)
@@ -42,20 +42,20 @@ export class FileClock implements ClockEngine {
       throw error
     }
     this.#driver = new MachineDriver<ClockInput, ClockEffect>(this.#core, {
-      // A ceiling from before a restart is of this machine's calendar, and so is the time.
+      // Uses the wall clock, on which the ceiling from before a restart is also based.
       clock: nodeAlarmClock(Date.now),
       execute: (effects) => {
         for (const effect of effects) this.#execute(effect)
       },
-      // It has no deadlines.
+      // The core has no deadlines.
       due: () => undefined,
     })
   }
 
   /**
-   * Written once before the first answer: a disk that cannot be written is known now, not at the first grant. Through
-   * the same queue as later writes, since a server may ask already.
-   * @throws what the file system says.
+   * Writes the file once at start-up, to detect an unwritable disk before the first grant. It uses the same queue as
+   * later writes, since requests may already be arriving.
+   * @throws a file system error
    */
   async prove(): Promise<void> {
     const { ceiling } = this.#core.state
@@ -101,6 +101,9 @@ export class FileClock implements ClockEngine {
   }
 }
 
-/** Not refused: the network protects itself, and without its clock it has no timestamps but those of one machine. */
+/**
+ * A missing file is only a warning: servers guard against duplicates themselves, and without a clock they would fall
+ * back to one machine's time.
+ */
 const lossWords = (path: string): string =>
   `${path} is missing but was used before: restarting from this host's wall clock. Servers request timestamps above their last one, so their log gets no duplicates; other programs may see a timestamp twice. If you have a copy of the file, stop the clock and restore it`

@@ -20,7 +20,7 @@ export function lockFile(path: string): () => void {
   }
 }
 
-/** The lock's file stays where a clock has been, so it tells that there was one. */
+/** Whether a clock has ever used this path. The lock file remains after the clock exits. */
 export function wasLocked(path: string): boolean {
   return existsSync(`${path}.lock`)
 }

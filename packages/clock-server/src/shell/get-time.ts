@@ -1,8 +1,8 @@
-/** `{"command":"GET_TIME"}` from any client, as the source design's clock answers it. */
+/** Answers `{"command":"GET_TIME"}` from any client with the wall-clock time. */
 import type { LineConnection } from '@jwp/lines'
 import type { LeadershipState } from './clock-engine.js'
 
-/** Of several clocks only the leader answers: a client that asked two of them could see the time go back. */
+/** Among replicated clocks only the leader answers, or a client that asked two of them could see time go backwards. */
 export function answerTime(connection: LineConnection, leadership: () => LeadershipState | undefined): void {
   const refuse = (info: string): void => {
     connection.writeCommand({ command: 'INVALID_MESSAGE', info })

@@ -1,13 +1,13 @@
-/** What a clock tells over HTTP: `/healthz`, `/status` and `/metrics`, none of which holds a secret. */
+/** The clock's HTTP routes: `/healthz`, `/status` and `/metrics`. None of them reveals a secret. */
 import { visibleText } from '@jwp/protocol'
 import { HttpRouter, jsonAnswer, type HttpAnswer, type MetricsRegistry } from '@jwp/transport'
 import type { LeadershipState } from './clock-engine.js'
 
 export interface HttpRoutesOptions {
   readonly status: () => object
-  /** Made at the first request: their library would slow down every start. */
+  /** Creates the metrics at the first request, since loading their library would slow down every start. */
   readonly metrics: () => MetricsRegistry
-  /** Of several clocks. Undefined: this is the only one. */
+  /** The election state, or undefined for a standalone clock. */
   readonly leadership: () => LeadershipState | undefined
 }
 
@@ -18,7 +18,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
     { path: '/status', answer: () => jsonAnswer(options.status()) },
     {
       path: '/metrics',
-      // What failed once is tried again with the next question.
+      // If loading fails, the next request tries again.
       answer: () => (made ??= options.metrics()).answer(),
       // No descriptor is free, or the program's files are gone.
       onFailure: 'cannot load the metrics library',
@@ -26,7 +26,7 @@ export function httpRoutes(options: HttpRoutesOptions): HttpRouter {
   ])
 }
 
-/** Healthy is the clock that leads, and one that knows the leader. */
+/** A clock is healthy if it is standalone, is the leader, or knows the leader. */
 function healthOf(leadership: LeadershipState | undefined): HttpAnswer {
   if (leadership === undefined || leadership.isLeader || leadership.leader !== undefined)
     return { text: 'ok\n' }

@@ -1,4 +1,4 @@
-/** One of several clocks: its core, the watches that it goes by, and the record in etcd. */
+/** The shell of a replicated clock: connects its core to the system clocks and to the lease record in etcd. */
 import {
   SharedClock,
   type LeaseRecord,
@@ -157,7 +157,7 @@ export class PeerClock implements ClockEngine {
 
   #report(event: LeadershipEvent): void {
     const { log } = this.#options
-    // Programs read the event, people the words.
+    // `event` is for programs that parse the log; the message is for people.
     const fields = { event: event.event }
     switch (event.event) {
       case 'leads':
@@ -185,5 +185,5 @@ function isUnencrypted(endpoint: string): boolean {
   return url?.protocol === 'http:' && !isLoopbackHost(url.hostname.replace(/^\[|\]$/g, ''))
 }
 
-/** `performance.now()` is monotonic; it may stand still while the machine sleeps, which the calendar shows. */
+/** `performance.now()` is monotonic but may stand still while the machine sleeps, which the wall clock reveals. */
 const moment = (): Moment => ({ steadyMs: performance.now(), unixMs: Date.now() })

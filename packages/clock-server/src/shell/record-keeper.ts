@@ -10,12 +10,12 @@ import {
 } from '@jwp/protocol/internal'
 
 export interface StoredRecord {
-  /** Whatever the store compares. */
+  /** The revision for compare-and-set writes. */
   readonly revision: number
   readonly record: ClusterRecord | undefined
 }
 
-/** All calls reject with an error for people. */
+/** Stores the cluster record. Failed calls reject with a human-readable error. */
 export interface RecordStore {
   read(): Promise<StoredRecord>
   /** @returns what the store holds afterwards, durably */
@@ -25,12 +25,12 @@ export interface RecordStore {
 }
 
 export interface RecordAsker {
-  /** It has shown a certificate of the cluster's CA, or runs on this machine. */
+  /** The client has presented a certificate from the cluster's CA, or runs on this machine. */
   readonly isTrusted: boolean
   answer(result: RecordResult): void
 }
 
-/** A server has one request open. */
+/** The limit on queued requests. Each server has at most one open. */
 const maxWaiting = 4_096
 
 const sha256Hex = (text: string): string => createHash('sha256').update(text).digest('hex')

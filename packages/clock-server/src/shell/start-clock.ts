@@ -29,13 +29,15 @@ import { PeerClock } from './peer-clock.js'
 import { RecordKeeper } from './record-keeper.js'
 import { defaultCeilingPath } from './state-folder.js'
 
-/** Plain values are described in `core/clock-options.ts`. What has a structure of its own is here. */
+/**
+ * The options of `startClock`. The scalar ones are described in `core/clock-options.ts`, and the structured ones here.
+ */
 export interface ClockProcessOptions extends GivenOptions<Omit<typeof clockOptions, 'listenPort'>> {
   /** Port for servers, `GET_TIME` and HTTP alike. 0: any free one. */
   readonly listenPort: number
-  /** Makes it one of several clocks, whose ceiling is in etcd. */
+  /** Runs a replicated clock, whose ceiling is in etcd. */
   readonly peers?: ClockPeersOptions | undefined
-  /** With it nothing but TLS is spoken, and servers must show a certificate of its CA. Default: nothing but plain. */
+  /** Accept only TLS, and require servers to present a certificate from this CA. Default: plain TCP only. */
   readonly tls?: TlsIdentity | undefined
   readonly log?: ClockLogSettings | undefined
 }
@@ -66,12 +68,12 @@ export interface RunningClock {
   note(info: string): void
   warn(info: string): void
   /**
-   * Shown from now on to whoever connects.
-   * @throws Error when certificate and key are none, or not each other's: nothing is changed then
+   * Replaces the TLS identity for new connections.
+   * @throws Error if the certificate or key is invalid or they do not match. Nothing changes in that case
    */
   renewTls(tls: TlsIdentity): void
   stop(): Promise<{ exitCode: number; info: string }>
-  /** Resolves when the clock has ended, however it came to that. */
+  /** Resolves when the clock has stopped, for any reason. */
   readonly stopped: Promise<{ exitCode: number; info: string }>
 }
 
@@ -93,7 +95,7 @@ class ClockShell implements RunningClock {
   )
   #records: RecordKeeper | undefined
   #port!: SharedPort
-  /** There before the first question. */
+  /** Set during start-up, before the first request. */
   #engine: ClockEngine | undefined
   #ending = false
   #resolveStopped!: (reason: { exitCode: number; info: string }) => void
@@ -128,7 +130,8 @@ class ClockShell implements RunningClock {
     checkValues(clockOptions, this.#options, ['peers', 'tls', 'log'])
     if (peers !== undefined) {
       checkPeers(peers)
-      // On a busy machine this takes longer than a lease: the first request for /metrics must not cost the lead.
+      // Load it now: on a busy machine that takes longer than a lease, so the first /metrics request could cost the
+      // leadership.
       loadPromClient()
     }
     this.#port = await this.#listen()
@@ -275,7 +278,7 @@ class ClockShell implements RunningClock {
   }
 }
 
-/** @throws CannotStartClock when certificate and key are none, or not each other's. */
+/** @throws CannotStartClock if the certificate or key is invalid, or they do not match */
 function checkTls(tls: TlsIdentity | undefined): void {
   try {
     if (tls !== undefined) contextOf(tls)
@@ -284,7 +287,7 @@ function checkTls(tls: TlsIdentity | undefined): void {
   }
 }
 
-/** The name by which others reach this clock (default). */
+/** The default advertised host of this clock. */
 function hostOf(bindHost: string | undefined): string {
   return bindHost === undefined || ['0.0.0.0', '::'].includes(bindHost) ? defaultHost : bindHost
 }

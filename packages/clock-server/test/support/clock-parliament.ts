@@ -1,6 +1,6 @@
 /**
- * Several clocks and the store that they share, on invented time, one step at a time: the caller decides what arrives
- * when, what is lost, who sleeps, and how fast each one's watch runs. Every grant is judged against all before it.
+ * Simulates replicated clocks and their shared store, step by step. The test controls delivery, loss, pauses and clock
+ * drift. Every grant is checked against all earlier ones.
  */
 import { timestampAtUnixMs } from '@jwp/protocol'
 import {
@@ -19,12 +19,12 @@ type Answer = Extract<SharedClockInput, { type: 'lease-read' | 'lease-written' |
 
 interface Member {
   core: SharedClock
-  /** On its way to the store, or back. */
+  /** The store call in flight, with its answer once it has been executed. */
   call: { readonly call: Call; answer?: Answer } | undefined
   isPaused: boolean
-  /** Its watch runs so much faster than the time. */
+  /** The speed of the member's monotonic clock relative to real time. */
   readonly rate: number
-  /** What its watch has missed or gained, and its calendar. */
+  /** The offsets of the member's monotonic clock and wall clock. */
   watchOffMs: number
   calendarOffMs: number
 }
@@ -38,7 +38,7 @@ export class ClockParliament {
   readonly members: Member[]
   readonly broken: Broken[] = []
   readonly grants: { readonly start: number; readonly end: number }[] = []
-  /** Who was told last that it leads, by member. */
+  /** The leadership events reported, each prefixed with its member's index. */
   readonly reports: string[] = []
   view: LeaseView = { revision: 0, record: undefined }
   nowMs = 0
@@ -98,7 +98,7 @@ export class ClockParliament {
     this.#handle(i, answer)
   }
 
-  /** The clock waits no longer for the store; what it has sent may still arrive, or has. */
+  /** Times out the clock's store call, which may have been executed or may still be. */
   giveUp(i: number): void {
     const member = this.members[i]!
     if (member.call === undefined || member.isPaused) return
@@ -106,7 +106,7 @@ export class ClockParliament {
     this.#handle(i, { type: 'store-failed', info: 'no answer' })
   }
 
-  /** One of the answers that no clock waits for arrives. */
+  /** Executes the oldest write whose sender has timed out. */
   arriveAstray(): void {
     const call = this.#astray.shift()
     if (call !== undefined) this.#execute(call)
@@ -133,7 +133,7 @@ export class ClockParliament {
     return this.#highest > before ? this.#highest : undefined
   }
 
-  /** Each clock that is awake and reaches the store does what it should, step by step. */
+  /** Runs all clocks in steps of 10 ms. Those listed in `cut` cannot reach the store. */
   run(ms: number, { cut = [] as readonly number[], asks = true } = {}): void {
     for (let passed = 0; passed < ms; passed += 10) {
       this.nowMs += 10
@@ -203,5 +203,5 @@ export class ClockParliament {
   }
 }
 
-/** The timestamp of now, by the true time, which no watch shows. */
+/** The timestamp for a true simulation time, without any member's drift. */
 export const timestampAt = (nowMs: number): number => timestampAtUnixMs(someday + nowMs)

@@ -1,4 +1,4 @@
-/** A wire to a server that, from some moment on, takes in nothing of what the server says, and still passes on the rest. */
+/** A TCP relay that can stop reading the server's output while it still forwards the client's. */
 import type { ExecutionContext } from 'ava'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 
@@ -10,7 +10,7 @@ export class DeafRelay {
     this.#target = target
   }
 
-  /** Takes one connection. */
+  /** Starts a relay for a single connection to `targetPort`. */
   static async before(t: ExecutionContext, targetPort: number): Promise<DeafRelay> {
     const target = connect(targetPort, '127.0.0.1')
     target.on('error', () => undefined)

@@ -1,12 +1,12 @@
 /** Amounts with a unit, as people write them: `90s`, `10min`, `256MiB`. A bare number is milliseconds, or bytes. */
 
 export interface AmountUnits {
-  /** What a bare number counts. */
+  /** The unit of a number without a suffix. */
   readonly base: string
   readonly examples: string
-  /** Largest first; how many of the base each is. */
+  /** Each unit with its size in base units, largest first. */
   readonly factors: readonly (readonly [unit: string, factor: number])[]
-  /** Understood, but not written by us. */
+  /** Units that are accepted as input but never printed. */
   readonly others?: readonly (readonly [unit: string, factor: number])[]
 }
 
@@ -58,7 +58,7 @@ export function readAmount(text: string, { examples, factors, others = [] }: Amo
   throw new Error(`expected an amount such as ${examples}, not ${JSON.stringify(text)}`)
 }
 
-/** In the largest unit that shows it whole, as `readAmount` reads it. */
+/** Formats an amount in the largest unit that divides it, in a form that `readAmount` accepts. */
 export function showAmount(amount: number, { factors }: AmountUnits): string {
   const fitting = factors.find(([, factor]) => amount >= factor && amount % factor === 0)
   return fitting === undefined ? String(amount) : `${amount / fitting[1]}${fitting[0]}`

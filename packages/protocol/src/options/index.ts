@@ -1,4 +1,7 @@
-/** How options are described. Apart from the rest of the protocol: a command line must not wait for all of it to load. */
+/**
+ * Option definitions. This is a separate entry point, so that the command line need not load the whole protocol
+ * package.
+ */
 export { maxServerNameLength } from '../limits.js'
 export * from './option-kind.js'
 export * from './option.js'

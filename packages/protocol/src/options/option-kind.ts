@@ -1,21 +1,23 @@
-/** What sort of value an option has: how it is typed, checked and shown. */
+/** The value types of options: how each is parsed, validated and formatted. */
 import { maxHostLength, maxSecretBytes } from '../limits.js'
 import { readAmount, showAmount, sizeUnits, timeUnits, type AmountUnits } from './amounts.js'
 
 export interface OptionKind<Value> {
-  /** Stands behind the flag in `--help`: `<time>`. Undefined: the flag takes no value, it is on or off. */
+  /** Shown after the flag in `--help`, such as `<time>`. Undefined for a boolean flag without a value. */
   readonly placeholder: string | undefined
-  /** What its number counts: `ms`, `bytes`, `servers`. Undefined: it is no amount. */
+  /** The unit of a numeric value, such as `ms`, `bytes` or `servers`; otherwise undefined. */
   readonly unit: string | undefined
-  /** Not for messages and logs. */
+  /** The value must not appear in messages or logs. */
   readonly isSecret?: true
-  /** The only words that it takes. */
+  /** The allowed values, for an enumeration. */
   readonly choices?: readonly string[]
   /** @throws Error that says what was expected. */
   readonly read: (text: string) => Value
-  /** Says of a program's value what was expected. Undefined: it is what was expected. */
+  /**
+   * Validates a value passed through the API. Returns a description of what was expected, or undefined if it is valid.
+   */
   readonly complaint: (value: unknown) => string | undefined
-  /** As it is typed. */
+  /** Formats the value as it would be typed on the command line. */
   show(value: Value): string
 }
 
@@ -40,7 +42,7 @@ function notAnAmount(value: unknown, unit: string): string | undefined {
   return fits ? undefined : `a number of ${unit}, 0 or more`
 }
 
-/** A bare number of milliseconds, as the flags of the source designs have it. */
+/** A number of milliseconds without a unit suffix. */
 export const milliseconds: OptionKind<number> = {
   placeholder: '<ms>',
   unit: 'ms',
@@ -73,7 +75,7 @@ function readWholeNumber(text: string, what: string): number {
 
 const lastPort = 65_535
 
-/** A port that others reach. A program may say 0 for any free one. */
+/** A TCP port. The API also accepts 0, for any free port. */
 export const port: OptionKind<number> = {
   placeholder: '<port>',
   unit: undefined,
@@ -85,14 +87,14 @@ export const port: OptionKind<number> = {
   show: String,
 }
 
-/** @throws Error that says what a port is. */
+/** @throws Error if the text is not a port from 1 to 65535 */
 export function readPort(text: string): number {
   const read = /^\d{1,5}$/.test(text) ? Number(text) : 0
   if (read >= 1 && read <= lastPort) return read
   throw new Error(`a port is a number from 1 to ${lastPort}, not ${JSON.stringify(text)}`)
 }
 
-/** Any text that is one: a name, a folder. `maxLength`: what every peer takes. */
+/** Any non-empty string, such as a name or a folder. `maxLength` is the longest that peers accept. */
 export function text(placeholder: string, maxLength = Infinity): OptionKind<string> {
   return checkedText(placeholder, (value) => {
     if (value === '') return 'a non-empty string'
@@ -109,7 +111,7 @@ export function printableText(placeholder: string, maxLength: number): OptionKin
   )
 }
 
-/** An empty one counts as none. */
+/** A secret string. An empty one counts as unset. */
 export function secretText(placeholder: string, maxLength = maxSecretBytes): OptionKind<string> {
   const fault = (value: string): string | undefined =>
     value.length > maxLength ? `a string of at most ${maxLength} characters` : undefined
@@ -124,14 +126,14 @@ export function secretText(placeholder: string, maxLength = maxSecretBytes): Opt
   }
 }
 
-/** A name that a name service may know, or an IP address without brackets. */
+/** A DNS name, or an IP address without brackets. */
 const hostPattern = /^(?:[\p{L}\p{M}\p{N}_.-]+|[\dA-Fa-f:.]*:[\dA-Fa-f:.]*(?:%[\w.-]+)?)$/u
 
 export function host(placeholder: string): OptionKind<string> {
   return checkedText(placeholder, hostFault)
 }
 
-/** What was expected instead of this host. Undefined: it may be one. */
+/** A description of what was expected if the host is invalid, otherwise undefined. */
 export const hostFault = (value: string): string | undefined =>
   value.length <= maxHostLength && hostPattern.test(value)
     ? undefined
@@ -151,7 +153,7 @@ function checkedText(placeholder: string, fault: (value: string) => string | und
   }
 }
 
-/** Several of a kind, with commas between them. */
+/** A comma-separated list of values of one kind. */
 export function listOf<Value>(kind: OptionKind<Value>): OptionKind<readonly Value[]> {
   return {
     placeholder: `${kind.placeholder},…`,
@@ -165,21 +167,24 @@ export function listOf<Value>(kind: OptionKind<Value>): OptionKind<readonly Valu
   }
 }
 
-/** An IP address, or a network of them. What is beyond its looks is told by whoever compares addresses with it. */
+/**
+ * An IP address or CIDR range. Only the rough syntax is checked here; the code that matches addresses validates the
+ * rest.
+ */
 export const addressRange: OptionKind<string> = checkedText('<cidr>', (value) =>
   /^(?=.*[.:])[\da-f:.]+(?:\/\d{1,3})?$/i.test(value)
     ? undefined
     : 'an IP address, or a network such as 10.0.0.0/8',
 )
 
-/** A page's server as browsers name it. */
+/** A web origin, as in a browser's Origin header. */
 export const origin: OptionKind<string> = checkedText('<origin>', (value) =>
   /^https?:\/\/[^/?#@\s,\\]+\/?$/i.test(value)
     ? undefined
     : 'an origin without a path, such as https://chat.example',
 )
 
-/** Where secrets may be sent: what others could read on the way is refused. */
+/** A URL to which secrets may be sent: HTTPS, or plain HTTP on loopback only. */
 export const secretUrl: OptionKind<string> = checkedText('<url>', (value) =>
   /^(?:https:\/\/[^/?#@\s\\]+|http:\/\/(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d{1,5})?)(?:[/?]\S*)?$/i.test(
     value,
@@ -190,7 +195,7 @@ export const secretUrl: OptionKind<string> = checkedText('<url>', (value) =>
       : 'a URL without a user name or password',
 )
 
-/** A line for the shell. An empty one would do nothing, and the shell would call it a success. */
+/** A shell command. An empty one is rejected, since the shell would do nothing and report success. */
 export const shellCommand: OptionKind<string> = {
   placeholder: '<command>',
   unit: undefined,
@@ -244,7 +249,7 @@ export const onOff: OptionKind<boolean> = {
 
 const longestShown = 60
 
-/** As a message may show it, however long it is. */
+/** Formats a value for an error message, truncating it if long. */
 export function shownBriefly(value: unknown): string {
   const isPlain = typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'string'
   const words =

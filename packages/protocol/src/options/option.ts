@@ -1,64 +1,64 @@
 /**
- * An option: everything that is known of it, in one place. Flags, environment, `--help`, docs, checks and the options
- * of the cores are made from it.
+ * The single definition of an option. Flags, environment variables, `--help`, the docs, validation and the cores'
+ * options are all derived from it.
  */
 import { shownBriefly, type OptionKind } from './option-kind.js'
 
 export interface Option<Value = unknown> {
-  /** Without its dashes. */
+  /** The flag's name, without leading dashes. */
   readonly flag: string
-  /** Written with one dash, as in the source designs: `-lp`. */
+  /** The flag is written with one dash, such as `-lp`. */
   readonly singleDash?: true
-  /** One letter that means the same. */
+  /** A one-letter alias. */
   readonly char?: string
   readonly kind: OptionKind<Value>
   readonly default?: NoInfer<Value>
-  /** What holds when nothing is said and there is no default value: `any number`. */
+  /** Describes the behaviour when the option is unset and has no default value, such as `any number`. */
   readonly otherwise?: string
-  /** In the unit of its kind. */
+  /** The allowed range, in the unit of `kind`. */
   readonly min?: number
   readonly max?: number
-  /** One sentence on what it does, without its default. */
+  /** One sentence on what the option does, without its default. */
   readonly help: string
-  /** What a higher and a lower amount costs or brings. */
+  /** The effects of a higher and of a lower value. */
   readonly raise?: string
   readonly lower?: string
-  /** Its headline in `--help` and in the docs; undefined: it is among the first. */
+  /** The heading under which `--help` and the docs list the option. Options without one come first. */
   readonly group?: string
-  /** The variable of the environment that counts when the flag is not given. */
+  /** The environment variable used when the flag is not given. */
   readonly env?: string
-  /** The flag that names a file with its value, which counts for more than the environment. */
+  /** A flag that names a file containing the value. It takes precedence over the environment. */
   readonly file?: string
   readonly required?: true
   /** Flags that must be given, too. */
   readonly needs?: readonly string[]
-  /** Flags that may not be given, too. */
+  /** Flags that cannot be combined with this one. */
   readonly excludes?: readonly string[]
   /** `--no-x` is understood as well. */
   readonly negatable?: true
-  /** It concerns one server only: a server that is started by this one does not get it. */
+  /** The option is not inherited by servers that this server starts. */
   readonly ownOnly?: true
   /** All servers of a cluster need the same value. */
   readonly mustMatch?: true
   /** Servers work with different values, but their clients notice. */
   readonly shouldMatch?: true
-  /** Where a core finds it: `timing.silenceLimitMs`. */
+  /** The option's path in the core's options, such as `timing.silenceLimitMs`. */
   readonly core?: string
 }
 
-/** Options by the name that a program gives them. */
+/** Option definitions, keyed by their names in the API. */
 export type Options = Readonly<Record<string, Option>>
 
 export const defineOptions = <const Defined extends Options>(options: Defined): Defined => options
 
 export type ValueOf<Defined> = Defined extends { readonly kind: OptionKind<infer Value> } ? Value : never
 
-/** What a program may say. */
+/** The option values that an API caller may pass. */
 export type GivenOptions<Defined extends Options> = {
   readonly [Name in keyof Defined]?: ValueOf<Defined[Name]> | undefined
 }
 
-/** What holds in the end. */
+/** The type of an option's value after its default is applied. */
 export type Setting<Defined> = Defined extends
   | { readonly default: unknown }
   | { readonly required: true }
@@ -70,7 +70,7 @@ export type Settings<Defined extends Options> = {
   readonly [Name in keyof Defined]: Setting<Defined[Name]>
 }
 
-/** The options of one section of a core: `timing`, by the names that it has there. */
+/** The options in one section of a core's settings, such as `timing`, under their names there. */
 export type CoreSection<Defined extends Options, Section extends string> = {
   readonly [
     Name in keyof Defined as Defined[Name] extends { readonly core: `${Section}.${infer Field}` }
@@ -79,7 +79,7 @@ export type CoreSection<Defined extends Options, Section extends string> = {
   ]: Setting<Defined[Name]>
 }
 
-/** What is said, and for the rest the defaults. */
+/** The given values, completed with the defaults. */
 export function settingsFrom<Defined extends Options>(
   options: Defined,
   given: GivenOptions<Defined>,
@@ -113,7 +113,7 @@ export function readOption<Value>(option: Option<Value>, text: string): Value {
   return value
 }
 
-/** What is wrong with a value that a program gives, with the option's names. Undefined: nothing. */
+/** Validates a value passed through the API. Returns an error message that names the option, or undefined. */
 export function faultOf<Value>(name: string, option: Option<Value>, value: unknown): string | undefined {
   if (value === undefined) return option.required ? `${name} (${flagName(option)}) is required` : undefined
   const fault = option.kind.complaint(value) ?? outOfRange(option, value)
@@ -122,9 +122,9 @@ export function faultOf<Value>(name: string, option: Option<Value>, value: unkno
 }
 
 /**
- * The first thing that is wrong with what a program gives; undefined: nothing.
- * @param others names of options that are no plain values
- * @param prefix of all names: `data.`
+ * Validates the options passed through the API. Returns the first error message, or undefined.
+ * @param others names of structured options, which are allowed but not checked
+ * @param prefix prepended to names in messages, such as `data.`
  */
 export function faultAmong(
   options: Options,
@@ -145,7 +145,7 @@ export function faultAmong(
 export const flagName = ({ flag, singleDash }: Pick<Option, 'flag' | 'singleDash'>): string =>
   `${singleDash ? '-' : '--'}${flag}`
 
-/** The words of a command line that say these values. What is undefined is not said. */
+/** The command-line arguments that set these values. Undefined values are omitted. */
 export function argvOf<Defined extends Options>(options: Defined, given: GivenOptions<Defined>): string[] {
   return Object.entries(options).flatMap(([name, option]) => {
     const value = given[name]
@@ -157,13 +157,13 @@ export function argvOf<Defined extends Options>(options: Defined, given: GivenOp
   })
 }
 
-/** In the words of `--help`: `8`, `1min`, `any number`. */
+/** The default as `--help` shows it: `8`, `1min`, `any number`. */
 export function defaultInWords<Value>(option: Option<Value>): string | undefined {
   if (option.default !== undefined) return option.kind.show(option.default)
   return option.otherwise ?? (option.kind.placeholder === undefined ? 'off' : undefined)
 }
 
-/** `200 to 60000 ms`; undefined: any. */
+/** The allowed range as text, such as `200 to 60000 ms`; undefined if unbounded. */
 export function rangeInWords({ min, max, kind }: Option): string | undefined {
   if (min === undefined && max === undefined) return undefined
   const unit = kind.unit === undefined ? '' : ` ${kind.unit}`
@@ -171,7 +171,7 @@ export function rangeInWords({ min, max, kind }: Option): string | undefined {
   return `${min ?? 0} to ${max}${unit}`
 }
 
-/** One sentence or three: what it does, and what more and less of it costs. */
+/** The help text: what the option does, and the effects of a higher and a lower value. */
 export function helpInWords({ help, mustMatch, raise, lower }: Option): string {
   return [
     `${help}${mustMatch ? '; must match on all servers' : ''}.`,

@@ -3,7 +3,7 @@
 export const defaultHost = 'localhost'
 /** Where a clock listens, and where servers look for it. */
 export const defaultClockPort = 3_779
-/** Where the examples begin, and `jwp up`. */
+/** The first server's port in the examples and in `jwp up`. */
 export const defaultServerPort = 3_781
 /** Most connections from one address, and most new ones at once. */
 export const defaultConnectionsPerAddress = 4_096

@@ -1,4 +1,4 @@
-/** Puts something else at any one place inside a value. */
+/** Generates corrupted copies of a value, each with one nested part replaced. */
 import fc, { type Arbitrary } from 'fast-check'
 
 type Place = readonly (string | number)[]
@@ -37,7 +37,7 @@ const wrong = fc.oneof(
   ),
 )
 
-/** Bytes that are nearly the same: one of them another, or some fewer, or more. */
+/** Corrupts a byte array by changing one byte, and sometimes its length. */
 const otherBytes = fc
   .record({ at: fc.nat(), byte: fc.nat(255), length: fc.option(fc.nat(5), { freq: 3, nil: undefined }) })
   .map(({ at, byte, length }) => (value: unknown): unknown => {

@@ -1,4 +1,4 @@
-/** What the other end of a link gets: what is bytes as one piece of bytes, everything else as it is. */
+/** A message as the other end of a link receives it: a packed one as a single buffer, any other unchanged. */
 import { PackedMessage, toWire, type ServerMessage } from '@jwp/protocol'
 
 export function received(message: ServerMessage, spoken?: number): unknown {

@@ -1,4 +1,4 @@
-/** Any well-formed message between servers, every type of it. */
+/** Generators for well-formed server messages of every type. */
 import {
   accessKinds,
   type RetainMark,
@@ -93,7 +93,7 @@ const presence = fc.record({
   ),
 })
 const body = fc.uint8Array({ maxLength: 30 })
-/** Small numbers, so that runs come about; now and then a huge one. */
+/** Mostly small numbers, so that consecutive entries form runs, and occasionally a huge one. */
 const rising = fc.oneof(
   { weight: 9, arbitrary: fc.integer({ min: 1, max: 4 }) },
   fc.integer({ min: 1, max: 2 ** 52 }),
@@ -127,7 +127,7 @@ export const logEntry: Arbitrary<LogEntry> = fc
   .tuple(fc.oneof({ weight: 9, arbitrary: pendingEntry }, marker), epoch, rising)
   .map(([entry, epoch, timestamp]) => ({ ...entry, epoch, timestamp }))
 
-/** Entries of one publisher, of one body or some. */
+/** A run of one to six entries from one publisher. */
 export const pendingRun: Arbitrary<EntryRun> = fc
   .tuple(pendingEntry, fc.array(body, { maxLength: 5 }))
   .map(([entry, more]) =>
@@ -209,7 +209,7 @@ const snapshotRows = {
   retained: fc.array(retainedRow, { maxLength: 3 }),
 }
 
-/** The fields of each, `type` left out. A type without its line here does not compile. */
+/** A generator for each message type's fields, without `type`. Every message type needs one. */
 type Fields = { [Type in ServerMessageType]: Arbitrary<Omit<ServerMessageOf<Type>, 'type'>> }
 
 /** Fields that are undefined are absent, as they are after the wire. */

@@ -40,7 +40,7 @@ export class TestAuthority {
   readonly #name: string
   #issued = 0
 
-  /** @param parent signs it; without one it is a root */
+  /** @param parent the CA that signs this one. Without it, this is a root CA */
   constructor(name = 'a CA for tests', parent?: TestAuthority, days = 30) {
     this.#name = name
     const isCa = extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true }))

@@ -1,12 +1,12 @@
-/** Frames of a WebSocket as a client sends them, right and wrong; and what the server answers, taken apart. */
+/** Builds valid and invalid client WebSocket frames, and parses the server's frames. */
 
 export interface FrameFlaws {
-  /** 1: text, 2: binary, 0: goes on. */
+  /** 1 for text, 2 for binary, 0 for a continuation. */
   readonly opcode?: number
   readonly isLast?: boolean
   readonly isMasked?: boolean
   readonly reservedBits?: number
-  /** What the head says; by default the truth. */
+  /** The payload length declared in the header (default: the real one). */
   readonly length?: number
 }
 
@@ -37,7 +37,7 @@ export const handshakeOf = (headers: Readonly<Record<string, string>> = {}, path
   return [`GET ${path} HTTP/1.1`, ...lines, '\r\n'].join('\r\n')
 }
 
-/** Whole frames behind the answer to the handshake; `close` is shown by its number. */
+/** The complete frames after the handshake response. A close frame's text is its status code. */
 export function framesIn(received: Buffer): { readonly opcode: number; readonly text: string }[] {
   const frames = []
   let at = received.indexOf('\r\n\r\n') + 4

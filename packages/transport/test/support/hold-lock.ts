@@ -1,4 +1,6 @@
-/** A process of its own that wants a lock: waits for a line, tries, prints `got` or `refused`, and keeps what it got. */
+/**
+ * A child process that waits for a line on stdin, tries to take the lock, prints `got` or `refused`, and keeps running.
+ */
 import { LockedByProcess, lockForProcess } from '@jwp/transport'
 
 process.stdout.write('ready\n')

@@ -1,4 +1,4 @@
-/** What net-ipc says on the wire, built by hand, so that a test can say it wrongly. */
+/** Builds net-ipc frames by hand, so that tests can also send invalid ones. */
 import { pack } from 'msgpackr'
 
 /** Length in groups of seven bits, the last with its high bit set; then the bytes. */
@@ -12,7 +12,7 @@ export function frame(content: Uint8Array, announcedBytes = content.length): Buf
 export const json = (value: unknown): Buffer => frame(Buffer.from(JSON.stringify(value)))
 export const packed = (value: unknown): Buffer => frame(pack(value))
 
-/** What a link of JWP opens with. */
+/** The first bytes that a JWP link sends. */
 export const handshake = Buffer.concat([
   Buffer.from('IPC'),
   json({ t: 0, d: { compress: false, messagepack: true, id: null } }),

@@ -8,7 +8,7 @@ export interface ProxyWords {
   readonly family?: number
   /** Addresses, ports, and what follows them. */
   readonly body?: Buffer
-  /** As the header says it. */
+  /** The body length declared in the header. */
   readonly length?: number
 }
 
@@ -28,6 +28,6 @@ export const ipv4 = (): Buffer => Buffer.from([203, 0, 113, 7, 192, 0, 2, 1, 0x0
 export const ipv6 = (): Buffer =>
   Buffer.from(`20010db8${'0'.repeat(23)}720010db8${'0'.repeat(23)}10fa001bb`, 'hex')
 
-/** Something that proxies say behind the addresses: here, the host that TLS was spoken for. */
+/** An extension that follows the addresses: here, the host name from TLS. */
 export const extra = (bytes = 12): Buffer =>
   Buffer.concat([Buffer.from([0x02, bytes >> 8, bytes & 255]), Buffer.alloc(bytes, 'a')])

@@ -7,14 +7,14 @@ import { localhost } from './test-port.js'
 
 export class RawClient {
   readonly socket: Socket
-  /** Below TLS, if that is spoken; else the same. */
+  /** The TCP socket under TLS, or `socket` itself without TLS. */
   readonly #raw: Socket
   #received = Buffer.alloc(0)
   hasEnded = false
   isClosed = false
   wasReset = false
 
-  /** @param tls with TLS, and whatever certificate the other end shows */
+  /** @param tls use TLS, accepting any server certificate */
   constructor(t: ExecutionContext, port: number, { tls = false } = {}) {
     this.#raw = connect({ host: localhost, port, allowHalfOpen: true, noDelay: true })
     this.socket = tls ? connectTls({ socket: this.#raw, rejectUnauthorized: false }) : this.#raw
@@ -50,7 +50,7 @@ export class RawClient {
       .map((line) => JSON.parse(line) as unknown)
   }
 
-  /** Each piece in a packet of its own, as far as that can be had. */
+  /** Writes the pieces with short pauses, so that each is likely to be its own packet. */
   async write(...pieces: (string | Buffer)[]): Promise<void> {
     for (const piece of pieces) {
       await new Promise((resolve) => this.socket.write(piece, resolve))

@@ -1,4 +1,4 @@
-/** A wire between two processes that a test can stop, let go on, and cut. */
+/** A TCP proxy that a test can pause, resume and reset. */
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import type { EtcdCredentials } from './etcd-gateway.js'
 
-/** What is wrong with them; undefined if nothing is. */
+/** An error message if the credentials are invalid, otherwise undefined. */
 export function credentialsFault(
   { user, password, tls = {} }: EtcdCredentials,
   endpoints: readonly string[],

@@ -22,7 +22,7 @@ export interface EtcdResponse {
 }
 
 interface Login {
-  /** Undefined without a refusal: etcd has authentication turned off. */
+  /** If both `token` and `refusal` are undefined, etcd has authentication turned off. */
   readonly token?: string | undefined
   readonly refusal?: EtcdResponse
   validUntilMs: number

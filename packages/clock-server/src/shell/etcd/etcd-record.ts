@@ -7,7 +7,7 @@ import { MalformedMessage } from '@jwp/protocol'
 import type { EtcdGateway } from './etcd-gateway.js'
 
 export interface EtcdView<Value> {
-  /** 0: there is none. */
+  /** The record's revision, or 0 if it does not exist. */
   readonly revision: number
   readonly record: Value | undefined
 }
@@ -20,13 +20,13 @@ export interface EtcdRecordOptions<Value> {
   /** Base addresses of the members of one etcd, such as `http://127.0.0.1:2379`. At least one. */
   readonly endpoints: readonly string[]
   readonly gateway: EtcdGateway
-  /** One for each network. */
+  /** The etcd key, unique per JWP cluster. */
   readonly key: string
-  /** A call that has not been answered by then is given up; what it was to write may still be written. */
+  /** The timeout per call. A write that times out may still take effect. */
   readonly timeoutMs: number
 }
 
-/** The call did not come to an end that we know of. The message is for people. */
+/** An etcd call has failed, or its outcome is unknown. The message is human-readable. */
 export class EtcdTrouble extends Error {}
 
 interface KeyValue {
@@ -34,7 +34,7 @@ interface KeyValue {
   readonly value?: string
 }
 
-/** In every answer of an etcd. */
+/** The header of every etcd response. */
 interface Header {
   readonly cluster_id?: string
   readonly revision?: string
@@ -53,9 +53,9 @@ interface TxnAnswer {
 export class EtcdRecord<Value> {
   readonly #options: EtcdRecordOptions<Value>
   readonly #key: string
-  /** The member that answered last. */
+  /** The index of the endpoint in use. */
   #at = 0
-  /** Which etcd it is: that of the first answer. */
+  /** The etcd cluster id from the first response. */
   #cluster: string | undefined
 
   constructor(options: EtcdRecordOptions<Value>) {
@@ -112,7 +112,7 @@ export class EtcdRecord<Value> {
       return { revision, record: this.#options.parse(JSON.parse(text)) }
     } catch (error) {
       if (!(error instanceof MalformedMessage) && !(error instanceof SyntaxError)) throw error
-      // Never as if there were none: a clock that began at zero again could repeat what was served.
+      // Never treat a damaged record as missing: restarting from zero could repeat timestamps.
       throw new EtcdTrouble(this.#options.describeDamage(error.message))
     }
   }
@@ -137,7 +137,7 @@ export class EtcdRecord<Value> {
     }
   }
 
-  /** Members of different etcds, or one that was set up anew, do not know what the other has promised. */
+  /** Rejects a changed cluster id: a different or recreated etcd does not have the stored ceiling. */
   #checkCluster(cluster: string | undefined): void {
     if (cluster === undefined) throw this.#isNoEtcd('the response has no cluster ID')
     this.#cluster ??= cluster
@@ -168,7 +168,7 @@ function describeRefusal(status: number, body: string, key: string): string {
     : message
 }
 
-/** What an etcd says of its own trouble (`no leader`, `permission denied`, …). */
+/** The error message in an etcd response, such as `no leader` or `permission denied`. */
 function wordsOf(text: string): string | undefined {
   try {
     const { message, error } = JSON.parse(text) as { message?: unknown; error?: unknown }
@@ -183,6 +183,6 @@ function causeOf(error: unknown): string {
   const alert = /alert (bad certificate|certificate \w+|unknown ca)/.exec(message)?.[1]
   if (alert !== undefined) return `it refused the TLS handshake (${alert}): check --etcd-cert and --etcd-key`
   if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return `${message}: check --etcd-ca`
-  // The reason of several addresses tried in vain has a code only.
+  // When several addresses have failed, the error has a code but no message.
   return [message.trim(), code].find((words) => words !== '') ?? name
 }
