@@ -154,8 +154,8 @@ for (const [what, activity] of Object.entries({
   'too many levels': deep,
   'more than a line may hold': { text: 'x'.repeat(maxLineBytes) },
   'more than a line may hold, in UTF-8': { text: '€'.repeat(maxLineBytes / 2) },
-  'no object': [] as unknown as Record<string, unknown>,
-  'what JSON makes a text of': new Date() as unknown as Record<string, unknown>,
+  'an array as its value': [] as unknown as Record<string, unknown>,
+  'a value that serialises to a string': new Date() as unknown as Record<string, unknown>,
 })) {
   test(`an activity with ${what} is rejected locally, and the connection stays open`, async (t) => {
     const server = await serve(t)

@@ -181,8 +181,8 @@ test('a client whose process was suspended does not time out its server', (t) =>
 })
 
 for (const [what, line] of Object.entries({
-  'no object': 7,
-  nothing: null,
+  'a number': 7,
+  null: null,
   'a list': [],
   'an object without a command': { activity: {} },
   'a broadcast without a log index': { command: 'ACTIVITY_BROADCAST', activity: {} },

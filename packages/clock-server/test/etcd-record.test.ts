@@ -42,15 +42,15 @@ const kvs = (value: unknown, revision = '7'): string =>
 
 const cases: readonly [string, RequestListener, RegExp][] = [
   [
-    'a page that is not there',
+    'a 404 response',
     saying('not found', 404),
     /is not a usable etcd endpoint: .*HTTP 404.*enable-grpc-gateway/,
   ],
-  ['an answer that says nothing', saying('{}'), /has no cluster ID/],
+  ['an empty JSON object', saying('{}'), /has no cluster ID/],
   ['null', saying('null'), /has no cluster ID/],
-  ['a page for people', saying('<html>'), /is not a usable etcd endpoint: invalid JSON/],
+  ['an HTML page', saying('<html>'), /is not a usable etcd endpoint: invalid JSON/],
   [
-    'words of an etcd in trouble',
+    'an etcd error response',
     saying('{"message":"etcdserver: no leader","code":14}', 503),
     /: etcdserver: no leader/,
   ],
@@ -67,11 +67,11 @@ const cases: readonly [string, RequestListener, RegExp][] = [
   ],
   ['a lease of a year', saying(kvs({ ...record, leaseMs: 3e10 })), /does not hold a clock record .*leaseMs/],
   [
-    'a way to somewhere else',
+    'a redirect',
     (_request, response) => response.writeHead(307, { location: 'http://127.0.0.1:1/' }).end(),
     /is unreachable/,
   ],
-  ['a closed line', (request) => request.socket.destroy(), /is unreachable/],
+  ['a closed connection', (request) => request.socket.destroy(), /is unreachable/],
 ]
 
 for (const [what, listener, words] of cases) {

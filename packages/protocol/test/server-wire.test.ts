@@ -66,16 +66,16 @@ function read(raw: unknown): ServerMessage | ForeignMessage | MalformedMessage {
 }
 
 for (const [what, raw] of [
-  ['nothing', undefined],
+  ['undefined', undefined],
   ['null', null],
-  ['a text', 'LOG'],
+  ['a string', 'LOG'],
   ['a list', ['LOG']],
   ['a number', 7],
-  ['no type', {}],
+  ['an object without a type', {}],
   ['an unknown type', { type: 'SHUTDOWN' }],
-  ['a type that is no text', { type: ['ACK'] }],
-  ['a type that every object has', { type: 'toString' }],
-  ['a type that is a prototype', { type: '__proto__' }],
+  ['a type that is not a string', { type: ['ACK'] }],
+  ['the type toString', { type: 'toString' }],
+  ['the type __proto__', { type: '__proto__' }],
 ] as const) {
   test(`fromWire rejects ${what}`, (t) => {
     t.throws(() => fromWire(raw), { instanceOf: MalformedMessage, message: 'not a message between servers' })
@@ -96,22 +96,22 @@ test('a validation error names the message type and the field', (t) => {
 const number = (value: number): number[] => [...new Uint8Array(Float64Array.of(value).buffer)]
 
 for (const [what, raw, message] of [
-  ['no bytes', [], 'not a message between servers'],
-  ['a first byte that stands for nothing', [99, ...number(1)], 'not a message between servers'],
+  ['being empty', [], 'not a message between servers'],
+  ['an unknown type byte', [99, ...number(1)], 'not a message between servers'],
   ['the first byte 0', [0, ...number(1)], 'not a message between servers'],
   ['an index below 0', [3, ...number(-1)], 'ACK: no count'],
   ['an index that is not whole', [3, ...number(0.5)], 'ACK: no count'],
-  ['an index past what is exact', [3, ...number(2 ** 53)], 'ACK: no count'],
-  ['a batch that is no number', [4, ...number(NaN)], 'HELD: no count'],
-  ['a message that ends too early', [4, ...number(1).slice(1)], 'HELD: fewer bytes than declared'],
-  ['a message that goes on', [3, ...number(1), 0], 'ACK: more bytes than declared'],
-  ['a time that never is', [5, 0, ...number(Infinity)], 'HEARTBEAT: not a finite number'],
-  ['an echo in part', [5, 1, ...number(1), 0, 0], 'HEARTBEAT: fewer bytes than declared'],
+  ['an index beyond the safe integers', [3, ...number(2 ** 53)], 'ACK: no count'],
+  ['a batch number of NaN', [4, ...number(NaN)], 'HELD: no count'],
+  ['being truncated', [4, ...number(1).slice(1)], 'HELD: fewer bytes than declared'],
+  ['trailing bytes', [3, ...number(1), 0], 'ACK: more bytes than declared'],
+  ['an infinite time', [5, 0, ...number(Infinity)], 'HEARTBEAT: not a finite number'],
+  ['a truncated echo', [5, 1, ...number(1), 0, 0], 'HEARTBEAT: fewer bytes than declared'],
   ['an echo without its flag', [5, 0, ...number(1), ...number(1)], 'HEARTBEAT: more bytes than declared'],
-  ['an index that no log has', [5, 2, ...number(1), ...number(-1)], 'HEARTBEAT: no count'],
-  ['flags that no HEARTBEAT has', [5, 4, ...number(1)], 'HEARTBEAT: unknown flags'],
-  ['flags that no LOG has', [2, 32, ...number(1), ...number(1)], 'LOG: unknown flags'],
-  ['flags that no UP has', [1, 2, ...number(1)], 'UP: unknown flags'],
+  ['a negative applied index', [5, 2, ...number(1), ...number(-1)], 'HEARTBEAT: no count'],
+  ['unknown HEARTBEAT flags', [5, 4, ...number(1)], 'HEARTBEAT: unknown flags'],
+  ['unknown LOG flags', [2, 32, ...number(1), ...number(1)], 'LOG: unknown flags'],
+  ['unknown UP flags', [1, 2, ...number(1)], 'UP: unknown flags'],
   ['an UP without a block', [1, 0, ...number(1)], 'UP: fewer bytes than declared'],
 ] as const)
   test(`a packed message is rejected for ${what}`, (t) => {

@@ -44,7 +44,10 @@ export class Backlog {
       if (!(await (this.#loading ??= this.#loadPage().finally(() => (this.#loading = undefined))))) return
   }
 
-  /** Undefined unless an entry has this timestamp: retention removes the oldest first, so it vouches for the rest. */
+  /**
+   * The entries after this timestamp, or undefined if no entry has it. Retention removes the oldest first, so that
+   * entry proves that the rest are complete.
+   */
   after(timestamp: number): Entry[] | undefined {
     const index = this.#entries.findLastIndex(({ raw }) => raw.timestamp === timestamp)
     return index < 0 ? undefined : this.#entries.slice(index + 1)

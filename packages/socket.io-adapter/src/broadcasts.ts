@@ -30,7 +30,7 @@ export class Broadcasts {
 
   /**
    * Sends an event of this node when it comes back from the log.
-   * @param publish gets the number by which it is recognised
+   * @param publish is given the sequence number that identifies the event in the log
    */
   own(
     topic: string,

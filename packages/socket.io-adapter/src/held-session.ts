@@ -14,7 +14,7 @@ const [smallRooms, smallData] = [16, 1_000]
 export class HeldSession {
   /** Undefined from the claim until Socket.IO has connected the socket. */
   socket: Socket | undefined
-  /** Until then: its `socket.data`, how far the log has been replayed, and the events that this has found. */
+  /** Until the socket connects: its `socket.data`, the replay's log position, and the missed events found so far. */
   data: unknown
   position: Point = [0]
   missed: unknown[][] = []
@@ -23,7 +23,7 @@ export class HeldSession {
   isEnded = false
   timer: NodeJS.Timeout | undefined
   #isReleased = false
-  /** Undefined: no save is scheduled. */
+  /** Room changes for the scheduled save, or undefined if none is scheduled. */
   #changes: RoomChange[] | undefined
   /** A hash of the saved `socket.data`; undefined: the next save must be whole. */
   #savedData: string | undefined
@@ -116,7 +116,7 @@ export class HeldSession {
       await link.outbox.publish(topicOfSession(link, identity.key), build())
     } catch (error) {
       link.report(`cannot save the session of ${identity.sid}`, error)
-      // An earlier save must not be recovered in its place.
+      // End the session, or an outdated save could be recovered instead.
       await this.end()
     }
   }

@@ -76,8 +76,9 @@ export function writeFrames(socket: Socket, { frames, options }: Encoded): void 
 }
 
 /**
- * @param takesPacket gets the events, acknowledgements and disconnects that bypass the adapter; false: write it now
- * @param onLeave the client has left the namespace
+ * @param takesPacket intercepts the events, acknowledgements and disconnects that bypass the adapter. If it returns
+ * false, the packet is written immediately
+ * @param onLeave called when the client has left the namespace
  */
 export function hookSocket(
   socket: Socket,
@@ -115,8 +116,9 @@ export function hookEngine(engine: Engine, schedule: (close: () => void) => void
 }
 
 /**
- * `restoreSession` is not told who asks.
- * @param onLogin is called just before it, and its result with the new socket, before any middleware
+ * Exposes each login's handshake, which Socket.IO does not pass to `restoreSession`.
+ * @param onLogin is called just before `restoreSession`. The function that it returns is called with the new socket,
+ * before any middleware
  */
 export function hookLogins(
   nsp: Namespace,

@@ -44,7 +44,7 @@ export class Link {
   readonly acks = new Map<string, (node: string, value: unknown) => void>()
   /** By the topic of their namespace. */
   readonly receivers = new Map<string, Receiver>()
-  /** These get every entry, also after their namespace has closed. */
+  /** Observers get every entry, even after their namespace has closed. */
   readonly observers = new Set<(entry: Entry) => void>()
   isOpen = true
   /** Closing has finished, after which `io.close()` accepts no more clients. */
@@ -186,7 +186,7 @@ export class Link {
     for (const receiver of this.receivers.values()) receiver.missedMessages()
   }
 
-  /** The event overtakes buffered messages. The echo comes after all of the replaced log's. */
+  /** The `rewound` event overtakes buffered messages. An echo arrives only after all messages of the replaced log. */
   readonly #onRewound = ({ index }: { index: number }): void => {
     const request = randomUUID()
     const end = this.merges.expect(index)
@@ -213,7 +213,8 @@ export class Link {
       this.outbox.failure = error as Error
       this.report('this server no longer receives messages', error)
       this.#abandon(error as Error)
-      // The others must not wait for its answers. If leaving fails, the connection has ended, which also leaves.
+      // Leave, so that other nodes do not wait for this one's answers. A failure means that the connection has ended,
+      // which has the same effect.
       await this.nodes.leave().catch(() => undefined)
     }
   }

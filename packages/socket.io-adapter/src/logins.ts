@@ -1,10 +1,13 @@
-/** What clients log in with. A client keeps presenting its session after a logout, also with another user's login. */
+/**
+ * Fingerprints of clients' credentials. A client keeps presenting its session after a logout, even with another user's
+ * login.
+ */
 import { randomUUID } from 'node:crypto'
 import type { Namespace, Socket } from 'socket.io'
 import { hookLogins } from './internals.js'
 import { hashOf } from './messages.js'
 
-/** These change with each connection. */
+/** Engine.IO's query parameters, which change with each connection. */
 const engineParameters = ['EIO', 'b64', 'sid', 't', 'transport']
 /** Load balancers and analytics change these without a new login, some of them at every request. */
 const changingCookies = /^(AWS[AE]LB\w*|ARRAffinity\w*|GCLB|INGRESSCOOKIE|SERVERID|route|io|__cf\w*|_ga\w*)=/
@@ -20,7 +23,7 @@ function fingerprintOf(auth: object, request: Socket['request'] | undefined): st
       String(query),
     )
   } catch {
-    // It is nested too deeply, and equals no other.
+    // The credentials are nested too deeply to hash, so give them a fingerprint that matches no other.
     return randomUUID()
   }
 }

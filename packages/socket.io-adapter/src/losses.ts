@@ -8,7 +8,7 @@ const retryMs = 1_000
 const maxRooms = 1_000
 
 export class Losses {
-  /** By the topic of their namespace, until the log has them. */
+  /** Losses that are not in the log yet, by the topic of their namespace. */
   readonly unannounced = new Map<string, Loss>()
 
   constructor(

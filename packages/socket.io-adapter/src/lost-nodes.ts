@@ -10,7 +10,7 @@ export class LostNodes {
   readonly #lost = new Map<string, { readonly member: string; readonly timer: NodeJS.Timeout }>()
   /** By member: the JWP server that has published it. */
   readonly #servers = new Map<string, string>()
-  /** Members and nodes. Presence and the subscription report a leave in either order. */
+  /** The ids of members and nodes that have ended. Presence and the subscription report a leave in either order. */
   readonly #ended = new Set<string>()
 
   constructor(

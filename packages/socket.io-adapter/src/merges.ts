@@ -1,6 +1,6 @@
 /**
- * Finds the place in a node's stream where a merge has replaced its log. What it had applied of the old log is logged
- * again later, with new timestamps. Its connection discards those copies, and a replay must too.
+ * Finds the point in a node's stream where a merge has replaced its log. Messages that it had applied from the old log
+ * are logged again later, with new timestamps. Its connection discards those copies, and a replay must too.
  */
 import type { Broadcast } from '@jwp/client'
 
@@ -19,7 +19,7 @@ export class Merges {
   readonly #rewinds = new Set<{ readonly index: number }>()
   #previous: Place | undefined
 
-  /** The log has been replaced after this index. @returns a function to call once the stream is past that place */
+  /** Records that the log has been replaced after this index. @returns a function to call once the stream is past it */
   expect(index: number): () => void {
     const rewind = { index }
     this.#rewinds.add(rewind)

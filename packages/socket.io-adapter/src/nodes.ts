@@ -54,7 +54,7 @@ export class Nodes {
     await (this.#local.size === 0 ? this.#room.close() : this.#room.set({ nodes: [...this.#local] }))
   }
 
-  /** While this node is no member, the others' requests leave out its sockets. */
+  /** Joins the nodes' room. Until then, other nodes' requests omit this node's sockets. */
   #join(isRetry: boolean): void {
     clearTimeout(this.#retry)
     this.ready = Promise.all([this.#room.ready, this.#room.set({ nodes: [...this.#local] })])
@@ -88,7 +88,7 @@ export class Nodes {
     for (const node of state?.nodes ?? []) this.lost.forget(node)
   }
 
-  /** Otherwise requests would succeed with this node's answer alone. */
+  /** Rejects `ready` when the room closes, or requests would succeed with this node's answer alone. */
   readonly #onClosed = (error = new Error('the connection is closed')): void => {
     this.#stop()
     this.ready = Promise.reject(error)

@@ -36,7 +36,7 @@ export class Outbox {
 
   constructor(private readonly connection: Connection) {}
 
-  /** It stays full until half has gone, so that small messages do not pass between the lost ones. */
+  /** The outbox stays full until half has drained, so that small messages do not slip through between dropped ones. */
   get isFull(): boolean {
     return this.#isFull
   }

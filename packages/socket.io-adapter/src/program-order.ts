@@ -1,6 +1,7 @@
 /**
- * A node's commands on their way through the log. A broadcast chooses its local receivers at the call, but reaches them
- * at its place in the log, like those of other nodes. What the program sends to them meanwhile waits behind it.
+ * Tracks a node's commands until they return from the log. A broadcast chooses its local receivers at the call, but
+ * reaches them in log order, like those of other nodes. Anything that the program sends to them meanwhile waits behind
+ * it.
  */
 import type { Socket } from 'socket.io'
 import type { Command, Entry } from './messages.js'
@@ -34,7 +35,7 @@ export class ProgramOrder {
     return this.#pending.get(this.#lastSeq)
   }
 
-  /** Whether a client of this node waits for one of them. */
+  /** Whether a client of this node is waiting for a pending command. */
   get isAwaited(): boolean {
     for (const { receivers } of this.#pending.values()) if (receivers.length > 0) return true
     return false

@@ -41,7 +41,7 @@ export class Recovery {
   observe(entry: Entry): void {
     const { message } = entry
     if (message?.kind !== 'session') return this.#backlog.add(entry)
-    // The client has returned at a node that took this one for dead.
+    // The client has reconnected to a node that considered this one dead.
     const held = 'sid' in message ? this.#held.get(message.sid) : undefined
     if (held === undefined || held.identity.generation >= message.generation) return
     this.#release(held)
@@ -135,7 +135,8 @@ export class Recovery {
       this.#held.set(sid, held)
       // A middleware that never answers must not keep the backlog for ever.
       held.timer = setTimeout(() => this.release(sid), 60_000).unref()
-      // Socket.IO would send them at once. A client that then is not connected buffers them, and gets them again.
+      // Socket.IO would send missed packets immediately. A client that is not yet connected would buffer them, and then
+      // get them again.
       return { sid, pid, rooms: [...rooms.joined.keys()], data, missedPackets: [] }
     } finally {
       this.#backlog.release()
@@ -177,7 +178,7 @@ export class Recovery {
     )
   }
 
-  /** @returns false if it has left room presence instead of answering */
+  /** @returns false if the session's holder has left room presence instead of answering */
   #askHolder({ node, sid }: Found, client: Omit<Handover, 'sid'>): Promise<boolean> {
     const { link, topic } = this
     const nobody = { rooms: [sid], except: [sid] }

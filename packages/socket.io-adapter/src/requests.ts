@@ -3,9 +3,9 @@ import { randomUUID } from 'node:crypto'
 
 interface Request {
   readonly answers: Map<string, unknown[]>
-  /** The nodes at the request's place in the log; unknown until it has come back. */
+  /** The nodes that were running when the request was logged; undefined until it returns from the log. */
   expected?: string[]
-  /** The nodes that have started after it, and may never see it; undefined until it has come back. */
+  /** The nodes that started after the request and may never see it; undefined until it returns from the log. */
   latecomers?: Set<string>
   /** The only node that is awaited. */
   readonly only: string | undefined

@@ -14,7 +14,7 @@ import {
 const maxLeft = 64
 const maxSeen = 128
 
-/** Whether a command, at its own point, has chosen its receivers after that point. */
+/** Whether a command at the first point chose its receivers after the second point. */
 const isAfter = ([timestamp, sent]: Point, [then, sentThen]: Point): boolean =>
   sent && sent[0] === sentThen?.[0] ? sent[1] > sentThen[1] : timestamp > then
 
@@ -81,7 +81,7 @@ export class Rooms {
     return n <= (this.#seen?.get(publisher) ?? 0)
   }
 
-  /** By default, of the current rooms. */
+  /** Whether the target selects this socket at the given point (default: now). */
   matches({ rooms, except }: Target, at: Point = [Infinity]): boolean {
     const wasIn = (room: string): boolean =>
       isAfter(at, this.joined.get(room) ?? [Infinity]) ||

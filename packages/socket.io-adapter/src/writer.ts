@@ -7,7 +7,7 @@ import type { Settings } from './settings.js'
 
 /** A client's connection, which its sockets in several namespaces share. */
 interface Line {
-  /** The last command of this node that it is a receiver of. */
+  /** The sequence number of this node's last command that the connection is to receive. */
   awaitedSeq: number
   /** The last turn in which its transport was idle. */
   idleTurn: number

@@ -84,7 +84,7 @@ test('binary, large and awkward payloads arrive intact', async (t) => {
   t.deepEqual(cluster.errors, [])
 })
 
-test('what cannot be sent or read is reported, and the rest goes on', async (t) => {
+test('a message that cannot be sent or read is reported, and later ones still arrive', async (t) => {
   const cluster = new Cluster(t)
   const node = await cluster.node()
   const client = await cluster.client(node)

@@ -14,7 +14,7 @@
 import type { Socket } from 'node:net'
 import * as msgpackr from 'msgpackr'
 import netIpc from 'net-ipc'
-// @ts-expect-error: a file that net-ipc's own types do not tell of
+// @ts-expect-error: net-ipc has no type declarations for this file
 import netIpcConnection from 'net-ipc/src/connection.js'
 import { longestTagBytes, packets } from './frame.js'
 import { checkMessagePack } from './message-pack-guard.js'

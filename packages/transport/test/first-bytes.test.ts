@@ -42,7 +42,7 @@ const told: readonly (readonly [string, Dialect | undefined])[] = [
 ]
 
 for (const [first, dialect] of told) {
-  test(`the prefix ${JSON.stringify(first)} ${dialect === undefined ? 'does not tell yet' : `is ${dialect}`}`, (t) => {
+  test(`the prefix ${JSON.stringify(first)} ${dialect === undefined ? 'needs more bytes' : `is ${dialect}`}`, (t) => {
     t.is(dialectOf(Buffer.from(first, 'latin1')), dialect)
   })
 }

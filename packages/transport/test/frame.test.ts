@@ -136,18 +136,18 @@ test('a valid frame before an invalid one is still returned', (t) => {
 
 const opening = [0x82, 0xa1, 0x74, 1, 0xa1, 0x64]
 for (const [what, content] of [
-  ['nothing', []],
-  ['no list', [...opening, 0xa1, 0x61]],
+  ['an empty frame', []],
+  ['a payload that is not a list', [...opening, 0xa1, 0x61]],
   ['a list that announces more than there is', [...opening, 0xdd, 0xff, 0xff, 0xff, 0xff]],
   ['bytes that announce more than there is', [...opening, 0x91, 0xc6, 0xff, 0xff, 0xff, 0xff]],
   ['bytes that end too early', [...opening, 0x91, 0xc4, 0x05, 1, 2]],
   ['a list that ends too early', [...opening, 0x92, 0x01]],
-  ['a list that goes on', [...opening, 0x91, 0x01, 0x01]],
+  ['bytes after the list', [...opening, 0x91, 0x01, 0x01]],
   ['a length that ends too early', [...opening, 0xdc, 0x00]],
-  ['a list for a key', [...opening, 0x91, 0x81, 0x90, 0x01]],
-  ['a list for a key, where net-ipc would have a list', [...opening, 0x81, 0x90, 0x01]],
+  ['a list as a map key', [...opening, 0x91, 0x81, 0x90, 0x01]],
+  ['a payload that is a map with a list as its key', [...opening, 0x81, 0x90, 0x01]],
   ['a regular expression', [...opening, 0x91, 0xc7, 0x05, 0x78, 0x92, 0xa1, 0x61, 0xa0, 0x00]],
-  ['another packet', [0x82, 0xa1, 0x74, 4, 0xa1, 0x64, 0x90]],
+  ['another net-ipc packet type', [0x82, 0xa1, 0x74, 4, 0xa1, 0x64, 0x90]],
 ] as const)
   test(`unpackFrame rejects ${what}`, (t) => {
     t.throws(() => unpackFrame(Uint8Array.from(content)), { instanceOf: MalformedFrame })

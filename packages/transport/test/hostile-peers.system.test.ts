@@ -44,10 +44,10 @@ const nested = (depth: number): Buffer => {
 /** Invalid input after the `IPC` prefix, in place of a handshake. */
 const badHandshakes: readonly (readonly [string, Buffer])[] = [
   ['a message before the handshake', json({ t: 1, d: ['hello'] })],
-  ['a handshake that is no JSON', frame(Buffer.from('{{{{'))],
+  ['a handshake that is not JSON', frame(Buffer.from('{{{{'))],
   ['a handshake without MessagePack', json({ t: 0, d: { messagepack: false } })],
   ['a handshake without content', json({ t: 0, d: null })],
-  ['a handshake that is a text', json('hello')],
+  ['a handshake that is a string', json('hello')],
   ['a handshake that is null', json(null)],
   ['a handshake of a gigabyte', frame(Buffer.from('{'), 2 ** 30)],
   ['a length that never ends', Buffer.alloc(64, 0x01)],
@@ -77,7 +77,7 @@ const badFrames: readonly (readonly [string, Buffer, RegExp])[] = [
   ['a frame of a terabyte', frame(Buffer.alloc(1), 2 ** 40), /longer than/],
   ['a length that never ends', Buffer.alloc(64, 0x01), /not a net-ipc frame/],
   ['arrays that announce gigabytes', frame(nested(1_000)), /shorter than its declared length/],
-  ['bytes that are no MessagePack', frame(Buffer.from([0xc1, 0xc1])), /frame/],
+  ['invalid MessagePack', frame(Buffer.from([0xc1, 0xc1])), /frame/],
   [
     'a regular expression',
     frame(Buffer.from([0xc7, 0x05, 0x78, 0x92, 0xa1, 0x61, 0xa0, 0x00])),
@@ -85,7 +85,7 @@ const badFrames: readonly (readonly [string, Buffer, RegExp])[] = [
   ],
   ['two values in one frame', frame(Buffer.from([0x01, 0x02])), /trailing bytes/],
   [
-    'a list for a key',
+    'a list as a map key',
     frame(Buffer.from([0x82, 0xa1, 0x74, 1, 0xa1, 0x64, 0x91, 0x81, 0x90, 1])),
     /cannot be unpacked/,
   ],
@@ -94,8 +94,8 @@ const badFrames: readonly (readonly [string, Buffer, RegExp])[] = [
   ['a RESPONSE to nothing', packed({ t: 3, d: 1, n: '__proto__' }), /not a message/],
   ['a second handshake', packed({ t: 0, d: { id: 'x', messagepack: true } }), /not a message/],
   ['a packet without a type', packed({ d: ['x'] }), /not a message/],
-  ['a packet that is nothing', packed(null), /not a message/],
-  ['a message that is no list', packed({ t: 1, d: 'x' }), /not a list/],
+  ['a null packet', packed(null), /not a message/],
+  ['a payload that is not a list', packed({ t: 1, d: 'x' }), /not a list/],
 ]
 
 for (const [what, bytes, info] of badFrames) {

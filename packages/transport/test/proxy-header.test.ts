@@ -10,10 +10,14 @@ const whole: readonly (readonly [what: string, header: Buffer, from: string | un
   ['TCP4', line('PROXY TCP4 203.0.113.7 192.0.2.1 4000 443\r\n'), '203.0.113.7'],
   ['TCP6', line('PROXY TCP6 2001:db8::7 2001:db8::1 4000 443\r\n'), '2001:db8::7'],
   ['UNKNOWN', line('PROXY UNKNOWN\r\n'), undefined],
-  ['UNKNOWN with whatever', line('PROXY UNKNOWN ffff::1 nonsense 1 2 3\r\n'), undefined],
+  ['UNKNOWN with trailing text', line('PROXY UNKNOWN ffff::1 nonsense 1 2 3\r\n'), undefined],
   ['version 2, IPv4', proxyWords(), '203.0.113.7'],
   ['version 2, IPv6', proxyWords({ family: 0x21, body: ipv6() }), '2001:db8::7'],
-  ['version 2 with more', proxyWords({ body: Buffer.concat([ipv4(), extra(), extra(300)]) }), '203.0.113.7'],
+  [
+    'version 2 with extensions',
+    proxyWords({ body: Buffer.concat([ipv4(), extra(), extra(300)]) }),
+    '203.0.113.7',
+  ],
   ['version 2, LOCAL', proxyWords({ command: 0x20, family: 0, body: Buffer.alloc(0) }), undefined],
   ['version 2, LOCAL with an address', proxyWords({ command: 0x20 }), undefined],
   ['version 2, a Unix socket', proxyWords({ family: 0x31, body: Buffer.alloc(216) }), undefined],
@@ -32,18 +36,22 @@ for (const [what, header, from] of whole)
   })
 
 const broken: readonly (readonly [what: string, header: Buffer, info: RegExp])[] = [
-  ['a line without end', line(`PROXY TCP4 ${'1'.repeat(200)}`), /not terminated/],
-  ['a name for an address', line('PROXY TCP4 localhost 192.0.2.1 1 2\r\n'), /no addresses of TCP4/],
+  ['an unterminated line', line(`PROXY TCP4 ${'1'.repeat(200)}`), /not terminated/],
+  [
+    'a host name instead of an address',
+    line('PROXY TCP4 localhost 192.0.2.1 1 2\r\n'),
+    /no addresses of TCP4/,
+  ],
   [
     'an address of the other family',
     line('PROXY TCP6 203.0.113.7 192.0.2.1 1 2\r\n'),
     /no addresses of TCP6/,
   ],
   ['a port too high', line('PROXY TCP4 203.0.113.7 192.0.2.1 65536 2\r\n'), /two ports/],
-  ['a port too few', line('PROXY TCP4 203.0.113.7 192.0.2.1 1\r\n'), /two ports/],
+  ['a missing port', line('PROXY TCP4 203.0.113.7 192.0.2.1 1\r\n'), /two ports/],
   ['another family', line('PROXY UDP4 203.0.113.7 192.0.2.1 1 2\r\n'), /neither TCP4 nor TCP6/],
-  ['a length that cuts the addresses', proxyWords({ length: 11 }), /too short/],
-  ['a length beyond all bounds', proxyWords({ length: 65_535 }), /65551 bytes, over the limit of 4096/],
+  ['a length too short for the addresses', proxyWords({ length: 11 }), /too short/],
+  ['an excessive length', proxyWords({ length: 65_535 }), /65551 bytes, over the limit of 4096/],
   ['another version', proxyWords({ command: 0x31 }), /neither LOCAL nor PROXY/],
   ['another command', proxyWords({ command: 0x22 }), /neither LOCAL nor PROXY/],
 ]

@@ -76,7 +76,7 @@ test('the text Hello is treated as an invalid JSON line, not as HTTP', async (t)
 
 for (const [what, text, answer] of [
   ['an unterminated line', '{"a":1}', '{"echo":{"a":1}}\n'],
-  ['half a word of HTTP', 'GET', '{"garbled":"JSON parse error while parsing message"}\n'],
+  ['a bare HTTP method', 'GET', '{"garbled":"JSON parse error while parsing message"}\n'],
   ['several lines', '1\n2\r\n3\r4', '{"echo":1}\n{"echo":2}\n{"echo":3}\n{"echo":4}\n'],
   ['nothing', '', ''],
   ['a blank line', '\n', ''],

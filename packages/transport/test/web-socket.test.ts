@@ -96,7 +96,12 @@ test('pings work in both directions, and a ping flood from a client that does no
 
 const tooLong = 1_000
 const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, code: string])[] = [
-  ['a frame without an end', [clientFrame('x', { length: 2 ** 40 })], /longer than 1000 bytes/, '1009'],
+  [
+    'a frame with a huge declared length',
+    [clientFrame('x', { length: 2 ** 40 })],
+    /longer than 1000 bytes/,
+    '1009',
+  ],
   ['a line that is too long', [clientFrame('x'.repeat(tooLong + 3))], /longer than 1000 bytes/, '1009'],
   [
     'fragments that are too long together',
@@ -105,7 +110,7 @@ const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, co
     '1009',
   ],
   [
-    'fragments without end',
+    'too many fragments',
     [
       clientFrame('', { isLast: false }),
       ...Array<Buffer>(300).fill(clientFrame('', { opcode: 0, isLast: false })),
@@ -116,9 +121,14 @@ const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, co
   ['a frame without a mask', [clientFrame('1', { isMasked: false })], /MASK must be set/, '1002'],
   ['a binary frame', [clientFrame('1', { opcode: 2 })], /text frames/, '1003'],
   ['a frame that is deflated', [clientFrame('1', { reservedBits: 0x40 })], /RSV1/, '1002'],
-  ['a frame of no kind', [clientFrame('1', { opcode: 5 })], /opcode/, '1002'],
-  ['a fragment of nothing', [clientFrame('1', { opcode: 0 } satisfies FrameFlaws)], /opcode/, '1002'],
-  ['no JSON', [clientFrame('hello')], /JSON parse error/, '1000'],
+  ['an unknown opcode', [clientFrame('1', { opcode: 5 })], /opcode/, '1002'],
+  [
+    'a continuation without a first frame',
+    [clientFrame('1', { opcode: 0 } satisfies FrameFlaws)],
+    /opcode/,
+    '1002',
+  ],
+  ['invalid JSON', [clientFrame('hello')], /JSON parse error/, '1000'],
 ]
 
 for (const [story, frames, info, code] of bad) {
@@ -154,9 +164,9 @@ test('a long message sent byte by byte is either echoed or rejected as too fragm
 const refused: readonly (readonly [string, Record<string, string>, string, RegExp])[] = [
   ['another path', {}, '/chat', /^HTTP\/1\.1 404 .*endpoint is at the path \//s],
   ['an old version', { 'Sec-WebSocket-Version': '8' }, '/', /^HTTP\/1\.1 426 .*version 13/s],
-  ['no key', { 'Sec-WebSocket-Key': 'x' }, '/', /^HTTP\/1\.1 400 .*16 bytes/s],
+  ['an invalid key', { 'Sec-WebSocket-Key': 'x' }, '/', /^HTTP\/1\.1 400 .*16 bytes/s],
   ['another subprotocol', { 'Sec-WebSocket-Protocol': 'mqtt, x' }, '/', /^HTTP\/1\.1 400 .*jwp\.v1/s],
-  ['what the server does not like', { Origin: 'null' }, '/', /^HTTP\/1\.1 403 .*not from there/s],
+  ['a forbidden origin', { Origin: 'null' }, '/', /^HTTP\/1\.1 403 .*not from there/s],
 ]
 for (const [story, headers, path, answer] of refused) {
   test(`a WebSocket handshake with ${story} is refused with a reason`, async (t) => {

@@ -58,7 +58,7 @@ export interface Auth {
 export class Cluster {
   readonly prefix = randomUUID()
   readonly errors: Error[] = []
-  /** For the nodes that start from now on. */
+  /** The libraries used by nodes that start from now on. */
   libraries = { Server, createAdapter }
   readonly #nodes: Node[] = []
   readonly #sockets: ClientSocket[] = []

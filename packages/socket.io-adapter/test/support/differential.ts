@@ -21,7 +21,7 @@ const patientMs = 60_000
 const dataOf = ({ data }: { data: unknown }) => data as { client: number; user: string; rooms: Set<string> }
 
 class Run {
-  /** By observer. */
+  /** The observed events, by observer. */
   readonly seen: Record<string, unknown[]> = {}
   readonly #sockets = new Map<number, Socket>()
   readonly #clients = Array.from({ length: clientCount }, (_, k) => this.#client(k))
@@ -47,7 +47,10 @@ class Run {
     }
   }
 
-  /** The peers close at once, and their sessions can be recovered again after a logout. JWP is held to more. */
+  /**
+   * Patches the reference adapters to match JWP's stricter behaviour. Unpatched, they close immediately, and let a
+   * session be recovered after a logout.
+   */
   correctPeer(): this {
     for (const {
       sockets: { adapter },

@@ -30,14 +30,14 @@ export interface Step {
 export interface Setup {
   readonly servers: number
   readonly recovery: boolean
-  /** In memory, one server plays them all. */
+  /** The reference adapter. With `memory`, one server stands in for all. */
   readonly peer: 'memory' | 'redis'
 }
 
 export const clientCount = 4
 const rooms = ['red', 'green', 'blue']
 
-/** It leaves out only what the peer does not define, or cannot do. */
+/** Generates a random program, omitting only calls that the reference adapter leaves undefined or cannot perform. */
 export function drawProgram(seed: number, setup: Setup): Step[] {
   const { servers, recovery, peer } = setup
   const random = new Random(seed)
