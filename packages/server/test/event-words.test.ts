@@ -1,7 +1,7 @@
 import test from 'ava'
 import { asPublisherId, asServerId } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
-import { wordsFor } from '#dist/shell/event-words.js'
+import { describeEvent } from '#dist/shell/describe-event.js'
 
 const server = asServerId('beta.lan:3781#mwzs5e5j625264')
 
@@ -64,7 +64,7 @@ const examples: { readonly [Event in ServerEvent as Event['event']]: Omit<Event,
 
 test('every event has a text that shows its fields, with servers by name only', (t) => {
   for (const [event, fields] of Object.entries(examples)) {
-    const text = wordsFor({ event, ...fields } as ServerEvent)
+    const text = describeEvent({ event, ...fields } as ServerEvent)
     t.regex(text, /\w \w/, event)
     t.notRegex(text, /undefined|NaN|#/, event)
     if (event === 'child-joined') t.regex(text, /beta\.lan:3781/)
@@ -75,12 +75,12 @@ test('every event has a text that shows its fields, with servers by name only', 
 })
 
 test('durations are rounded to a readable unit, and skew has a direction', (t) => {
-  t.regex(wordsFor({ event: 'time-differs', aheadMs: -90_000 }), / 90 s behind /)
-  t.regex(wordsFor({ event: 'time-differs', aheadMs: 3_600_000 }), / 60 min ahead /)
-  t.regex(wordsFor({ event: 'calendar-jumped', byMs: -10_800_000 }), / back by 3 h/)
+  t.regex(describeEvent({ event: 'time-differs', aheadMs: -90_000 }), / 90 s behind /)
+  t.regex(describeEvent({ event: 'time-differs', aheadMs: 3_600_000 }), / 60 min ahead /)
+  t.regex(describeEvent({ event: 'calendar-jumped', byMs: -10_800_000 }), / back by 3 h/)
 })
 
 test('known join rejections are explained', (t) => {
   for (const why of ['cycle', 'orphan', 'busy', 'full', 'taken', 'senior'])
-    t.false(wordsFor({ event: 'refused', by: 'beta', why }).endsWith(`: ${why}`))
+    t.false(describeEvent({ event: 'refused', by: 'beta', why }).endsWith(`: ${why}`))
 })

@@ -2,14 +2,14 @@
 import test from 'ava'
 import type { ServerEvent } from '@jwp/server/core'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
-import { wordsFor } from '#dist/shell/event-words.js'
+import { describeEvent } from '#dist/shell/describe-event.js'
 
 function setUp() {
   const time = { nowMs: 1_000 }
   const logged: string[] = []
   const ledger = new LossLedger({
     time,
-    outbox: { report: (event: ServerEvent) => void logged.push(wordsFor(event)) },
+    outbox: { report: (event: ServerEvent) => void logged.push(describeEvent(event)) },
   })
   return { time, logged, ledger }
 }

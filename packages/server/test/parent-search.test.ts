@@ -1,7 +1,7 @@
 /** The search for a parent alone: whom an orphan asks, whom it takes, and when it founds a tree itself. */
 import test from 'ava'
 import { notAnHeir, type Address, type LinkId, type Position, type ServerMessageOf } from '@jwp/protocol'
-import { JoinQuestion } from '#dist/core/replication/tree/join-question.js'
+import { JoinRequestBuilder } from '#dist/core/replication/tree/join-request-builder.js'
 import { NamedParent } from '#dist/core/replication/tree/named-parent.js'
 import { ParentSearch } from '#dist/core/replication/tree/parent-search.js'
 import { PollWindows } from '#dist/core/replication/tree/poll-windows.js'
@@ -70,7 +70,7 @@ class Bench extends Ground {
         retry: this.retry,
         links: this.links,
       }),
-      question: new JoinQuestion(
+      question: new JoinRequestBuilder(
         partial({
           options: {},
           origins: { own: () => undefined },

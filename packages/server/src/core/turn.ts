@@ -30,8 +30,8 @@ export interface TurnNeeds extends Parts {
 export class Turn {
   /** Work remains beyond one turn's limits, so another turn is needed at once. */
   #wantsAnother = false
-  readonly #timedByNews: readonly Timed[]
-  /** The earliest deadline in `#timedByNews`, as of the last full turn. */
+  readonly #timedByHousekeeping: readonly Timed[]
+  /** The earliest deadline in `#timedByHousekeeping`, as of the last full turn. */
   #housekeepingDueMs = Infinity
   /** The earliest deadline in `timedByTraffic`, as of the last non-idle turn. */
   #trafficDueMs = Infinity
@@ -39,7 +39,7 @@ export class Turn {
   #isAtRest = false
 
   constructor(private readonly needs: TurnNeeds) {
-    this.#timedByNews = needs.timed.filter((component) => !needs.timedByTraffic.includes(component))
+    this.#timedByHousekeeping = needs.timed.filter((component) => !needs.timedByTraffic.includes(component))
   }
 
   /** The components with timers, for the simulator's checkers. */
@@ -98,14 +98,14 @@ export class Turn {
     }
     if (!isFull && !turnChanges.hasTraffic && !this.#wantsAnother) {
       // An orphan's timeouts depend on the latencies that heartbeats measure.
-      if (!this.#isAtRest) this.#housekeepingDueMs = earliestOf(this.#timedByNews)
+      if (!this.#isAtRest) this.#housekeepingDueMs = earliestOf(this.#timedByHousekeeping)
       return
     }
     isFull ||= !this.#isAtRest || time.nowMs >= this.#housekeepingDueMs
     turnChanges.clear()
     if (isFull) housekeeping.beforeTraffic()
-    const hasAppliedNews = this.#carryTraffic()
-    isFull ||= hasAppliedNews || turnChanges.has
+    const hasAppliedControl = this.#carryTraffic()
+    isFull ||= hasAppliedControl || turnChanges.has
     if (isFull) {
       // Admits clients that were waiting for the log to catch up.
       catchingUp.advance()
@@ -122,7 +122,7 @@ export class Turn {
       // Last, so that a shutdown completes only when everything is safe.
       leaving.advance()
       this.#isAtRest = housekeeping.areAtRest && !catchingUp.isWaiting
-      this.#housekeepingDueMs = earliestOf(this.#timedByNews)
+      this.#housekeepingDueMs = earliestOf(this.#timedByHousekeeping)
     }
     this.#trafficDueMs = earliestOf(timedByTraffic)
     this.#wantsAnother = this.#hasMoreTraffic() || (isFull && housekeeping.hasMore)
@@ -143,7 +143,7 @@ export class Turn {
     // After this turn's ACKs have been handled and its new entries appended.
     commit.advance()
     this.needs.strict?.review()
-    const hasAppliedNews = this.#applyCommitted()
+    const hasAppliedControl = this.#applyCommitted()
     // Carries this turn's commit index, so that children deliver as early as we do.
     downlink.flush()
     // Clients get deliveries first, then the acknowledgements of their own messages.
@@ -156,7 +156,7 @@ export class Turn {
     tracing.look()
     // Paused clients may continue now that entries have left the queue.
     backpressure.flush()
-    return hasAppliedNews
+    return hasAppliedControl
   }
 
   #hasMoreTraffic(): boolean {
@@ -182,16 +182,16 @@ export class Turn {
     const to = commit.advanceApplied(this.#countToApply())
     if (to < from) return false
     log.compact(from - 1)
-    let isNews = false
+    let hasControlEntry = false
     let index = from
     for (const run of log.mixedRunsBetween(from, to)) {
       projections.applyRun(run, index)
       index += run.count
-      isNews ||= run.kind !== 'activity'
+      hasControlEntry ||= run.kind !== 'activity'
     }
     projections.endApply()
     membership.applied()
-    return isNews
+    return hasControlEntry
   }
 
   #countToApply(): number {
@@ -199,10 +199,10 @@ export class Turn {
     const { applied } = commit
     const to = Math.min(commit.index, applied + maxAppliedPerTurn)
     if (to - applied < 2 || to - applied - log.activitiesBetween(applied, to) < 2) return maxAppliedPerTurn
-    let [count, room] = [0, maxSessionBytesPerTurn]
+    let [count, bytesLeft] = [0, maxSessionBytesPerTurn]
     for (const run of log.mixedRunsBetween(applied + 1, to)) {
-      if (run.kind === 'session' && run.byteLength >= room) return count + run.endWithin(0, room)
-      if (run.kind === 'session') room -= run.byteLength
+      if (run.kind === 'session' && run.byteLength >= bytesLeft) return count + run.endWithin(0, bytesLeft)
+      if (run.kind === 'session') bytesLeft -= run.byteLength
       count += run.count
     }
     return count

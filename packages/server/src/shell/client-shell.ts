@@ -72,14 +72,14 @@ export class ClientShell {
       connection.onCommand = (command) => {
         this.counters.linesIn++
         this.handle({ type: 'client-command', client, command })
-        reader.took()
+        reader.countMessage()
       }
     else if (connection.dialect !== 'mqtt') {
       connection.onClientLine = ({ value, activity }) => {
         this.counters.linesIn++
         this.buffers.completed(connection)
         this.handle({ type: 'client-line', client, value, activity })
-        reader.took()
+        reader.countMessage()
       }
       // Batch messages only without a rate limit, which has to count them one by one.
       if (this.#maxRate === undefined)
@@ -128,9 +128,9 @@ export class ClientShell {
   }
 
   /** An adapter has passed one of this client's messages to the core. */
-  took(client: ClientId): void {
+  countMessage(client: ClientId): void {
     this.counters.linesIn++
-    if (this.#maxRate !== undefined) this.#readers.get(client)?.took()
+    if (this.#maxRate !== undefined) this.#readers.get(client)?.countMessage()
   }
 
   /** The client's IP address, or undefined if it has disconnected. */
@@ -147,7 +147,7 @@ export class ClientShell {
     return { address: connection?.remoteHost ?? '', protocol, certificate }
   }
 
-  tell({ client, command }: ServerEffectOf<'send-to-client'>): void {
+  send({ client, command }: ServerEffectOf<'send-to-client'>): void {
     const connection = this.#connections.get(client)
     if (connection === undefined) return
     const { unsentBytes } = connection

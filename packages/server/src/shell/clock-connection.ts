@@ -3,32 +3,32 @@ import type { DialAttempt, DialIdentity } from '@jwp/lines'
 import { ForeignVersion, MalformedMessage, type ClockAddress } from '@jwp/protocol'
 import { dialLink, type Link } from '@jwp/transport'
 
-export abstract class ClockConnection<Question> {
+export abstract class ClockConnection<Request> {
   /** The pending request; undefined once it is answered. */
-  protected question: Question | undefined
+  protected request: Request | undefined
   #address: ClockAddress | undefined
   #link: Link | undefined
   #dialling: DialAttempt | undefined
   /** The link was already open when the last request was sent, so the clock had the full timeout to answer. */
-  #hasCarried = false
+  #wasOpenAtLastRequest = false
 
   constructor(private readonly identity: DialIdentity) {}
 
   /** @param isFirst this is the first request on the link */
-  protected abstract encode(question: Question, isFirst: boolean): Parameters<Link['send']>[0]
+  protected abstract encode(request: Request, isFirst: boolean): Parameters<Link['send']>[0]
   /** @throws MalformedMessage */
   protected abstract received(raw: unknown): void
-  protected abstract failed(question: Question, info: string): void
+  protected abstract failed(request: Request, info: string): void
 
   /** @param anew reconnect if the last request timed out on an open link, which may be dead */
-  protected send(clock: ClockAddress, question: Question, anew: boolean): void {
+  protected send(clock: ClockAddress, request: Request, anew: boolean): void {
     const isElsewhere = clock.host !== this.#address?.host || clock.port !== this.#address.port
     // A link that opened while the last request was pending gets a full timeout for one more, or a distant clock would
     // never answer.
-    if (isElsewhere || (anew && this.#hasCarried)) this.close()
-    this.#hasCarried = this.#link !== undefined
+    if (isElsewhere || (anew && this.#wasOpenAtLastRequest)) this.close()
+    this.#wasOpenAtLastRequest = this.#link !== undefined
     this.#address = clock
-    this.question = question
+    this.request = request
     if (this.#link === undefined) this.#dial(clock)
     else this.#write(this.#link, false)
   }
@@ -41,8 +41,8 @@ export abstract class ClockConnection<Question> {
   }
 
   #write(link: Link, isFirst: boolean): void {
-    if (this.question === undefined) return
-    link.send(this.encode(this.question, isFirst))
+    if (this.request === undefined) return
+    link.send(this.encode(this.request, isFirst))
     link.flush()
   }
 
@@ -89,8 +89,8 @@ export abstract class ClockConnection<Question> {
   }
 
   #refuse(info: string): void {
-    const { question } = this
-    this.question = undefined
-    if (question !== undefined) this.failed(question, info)
+    const { request } = this
+    this.request = undefined
+    if (request !== undefined) this.failed(request, info)
   }
 }

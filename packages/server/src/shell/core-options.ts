@@ -10,14 +10,14 @@ import { sharedSettings } from './shared-settings.js'
 /** Known only once the port is open and the folders are read. */
 export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote' | 'contacts' | 'disk'>
 
-export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): ServerOptions {
-  const { autoscale, balance, clock, minInSync = serverOptions.minInSync.default } = told
-  const timing = coreSection(serverOptions, 'timing', told)
+export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart): ServerOptions {
+  const { autoscale, balance, clock, minInSync = serverOptions.minInSync.default } = options
+  const timing = coreSection(serverOptions, 'timing', options)
   return {
     ...found,
-    peers: peersOf(told, found),
+    peers: peersOf(options, found),
     startedAtMs,
-    settings: sharedSettings(serverOptions, told),
+    settings: sharedSettings(serverOptions, options),
     clock: {
       host: clock?.host ?? defaultHost,
       port: clock?.port ?? defaultClockPort,
@@ -25,12 +25,14 @@ export function coreOptionsOf(told: ServerProcessOptions, found: FoundAtStart): 
     },
     seed: randomBytes(4).readUInt32LE(),
     balance,
-    strict: told.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
-    outsideAccounts: [told.authCommand, told.authUrl, told.authJwtKey].some((given) => given !== undefined),
+    strict: options.strict === true ? { minInSync, freshKey: randomBytes(32).toString('hex') } : undefined,
+    outsideAccounts: [options.authCommand, options.authUrl, options.authJwtKey].some(
+      (given) => given !== undefined,
+    ),
     timing: { ...defaultTiming, ...timing, reportEveryMs: reportEveryMsFor(timing.syncEveryMs) },
-    limits: { ...defaultLimits, ...coreSection(serverOptions, 'limits', told) },
+    limits: { ...defaultLimits, ...coreSection(serverOptions, 'limits', options) },
     growth: {
-      ...coreSection(serverOptions, 'growth', told),
+      ...coreSection(serverOptions, 'growth', options),
       maxServers: autoscale && (autoscale.maxServers ?? autoscaleOptions.maxServers.default),
     },
   }

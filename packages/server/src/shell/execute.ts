@@ -2,14 +2,14 @@
 import type { ServerEffect, ServerEffectOf } from '@jwp/server/core'
 import type { ExternalAccounts } from './accounts/external-accounts.js'
 import type { ClientShell } from './client-shell.js'
-import type { ClockLine } from './clock-line.js'
+import type { TimestampConnection } from './timestamp-connection.js'
 import type { DataStores } from './disk/data-stores.js'
 import type { ServerStarter } from './growth/server-starter.js'
 import type { LinkShell } from './link-shell.js'
 import type { OperatorRequests } from './operator/operator-requests.js'
 import type { TraceRoute } from './operator/trace-route.js'
 import type { MqttClients } from './protocols/mqtt/mqtt-clients.js'
-import type { RecordLine } from './record-line.js'
+import type { RecordConnection } from './record-connection.js'
 import type { RefusalLog } from './refusal-log.js'
 import type { SecretHashing } from './secret-hashing.js'
 
@@ -19,8 +19,8 @@ export interface EffectHandlers {
   readonly clients: ClientShell
   readonly mqtt: MqttClients
   readonly refusals: Pick<RefusalLog, 'add'>
-  readonly clock: ClockLine
-  readonly record: RecordLine
+  readonly clock: TimestampConnection
+  readonly record: RecordConnection
   readonly hashing: SecretHashing
   readonly accounts: ExternalAccounts
   readonly operators: OperatorRequests
@@ -34,59 +34,59 @@ export interface EffectHandlers {
   readonly end: (effect: ServerEffectOf<'stop'>) => void
 }
 
-export function execute(effect: ServerEffect, by: EffectHandlers): void {
+export function execute(effect: ServerEffect, handlers: EffectHandlers): void {
   switch (effect.type) {
     case 'dial':
-      return by.links.dial(effect)
+      return handlers.links.dial(effect)
     case 'send':
-      return by.links.send(effect)
+      return handlers.links.send(effect)
     case 'close':
-      return by.links.close(effect)
+      return handlers.links.close(effect)
     case 'ask-clock':
-      return by.clock.ask(effect)
+      return handlers.clock.ask(effect)
     case 'ask-record':
-      return by.record.ask(effect)
+      return handlers.record.ask(effect)
     case 'send-to-client':
-      return by.clients.tell(effect)
+      return handlers.clients.send(effect)
     case 'close-client':
-      return by.clients.close(effect)
+      return handlers.clients.close(effect)
     case 'client-refused':
-      return by.refusals.add({ ...effect, ...by.clients.sourceOf(effect.client) })
+      return handlers.refusals.add({ ...effect, ...handlers.clients.sourceOf(effect.client) })
     case 'deliver':
-      return by.clients.deliver(effect)
+      return handlers.clients.deliver(effect)
     case 'mqtt-send':
-      return by.mqtt.send(effect)
+      return handlers.mqtt.send(effect)
     case 'mqtt-deliver':
-      return by.mqtt.deliver(effect)
+      return handlers.mqtt.deliver(effect)
     case 'mqtt-sample':
-      return by.mqtt.sample(effect)
+      return handlers.mqtt.sample(effect)
     case 'pause-client':
-      return by.clients.pause(effect)
+      return handlers.clients.pause(effect)
     case 'resume-client':
-      return by.clients.resume(effect)
+      return handlers.clients.resume(effect)
     case 'hash-secret':
-      return by.hashing.hash(effect)
+      return handlers.hashing.hash(effect)
     case 'check-secret':
-      return by.hashing.check(effect)
+      return handlers.hashing.check(effect)
     case 'ask-accounts':
-      return by.accounts.ask(effect)
+      return handlers.accounts.ask(effect)
     case 'answer-operator':
-      return by.operators.answered(effect)
+      return handlers.operators.answered(effect)
     case 'traced':
-      return by.traces.traced(effect)
+      return handlers.traces.traced(effect)
     case 'start-server':
-      return by.starter!.start(effect)
+      return handlers.starter!.start(effect)
     case 'abandon-start':
-      return by.starter!.abandon(effect)
+      return handlers.starter!.abandon(effect)
     case 'remember-contacts':
-      return by.rememberContacts(effect.contacts)
+      return handlers.rememberContacts(effect.contacts)
     case 'store':
-      return by.disk!.log.store(effect.change)
+      return handlers.disk!.log.store(effect.change)
     case 'store-history':
-      return by.disk!.storeHistory(effect.write)
+      return handlers.disk!.storeHistory(effect.write)
     case 'report':
-      return by.report(effect)
+      return handlers.report(effect)
     case 'stop':
-      return by.end(effect)
+      return handlers.end(effect)
   }
 }

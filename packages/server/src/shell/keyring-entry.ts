@@ -6,7 +6,7 @@ import { access } from 'node:fs/promises'
 import { enterKeyring, fileKeyOf, keyringFileOf, leaveKeyring, type LocalServer } from './keyring.js'
 
 /** How often the entry is checked, in milliseconds. Raise: less to do. Lower: a removed entry is back sooner. */
-const lookEveryMs = 5_000
+const checkEveryMs = 5_000
 
 export interface KeyringEvents {
   /** The entry cannot be written. Called after each attempt. */
@@ -18,7 +18,7 @@ export interface KeyringEvents {
 export class KeyringEntry {
   /** The entry's file, or undefined if the runtime folder has not been usable so far. */
   #path: string | undefined
-  #isLooking = false
+  #isChecking = false
   #hasLeft = false
   readonly #timer: NodeJS.Timeout
 
@@ -27,7 +27,7 @@ export class KeyringEntry {
     private readonly events: KeyringEvents,
   ) {
     this.#enter()
-    this.#timer = setInterval(() => void this.#look(), lookEveryMs).unref()
+    this.#timer = setInterval(() => void this.#check(), checkEveryMs).unref()
   }
 
   leave(): void {
@@ -37,11 +37,11 @@ export class KeyringEntry {
   }
 
   /** Checks without blocking the event loop: a disk that hangs must not make the server hang. */
-  async #look(): Promise<void> {
-    if (this.#isLooking) return
-    this.#isLooking = true
+  async #check(): Promise<void> {
+    if (this.#isChecking) return
+    this.#isChecking = true
     const isThere = this.#path !== undefined && (await exists(this.#path))
-    this.#isLooking = false
+    this.#isChecking = false
     if (!isThere && !this.#hasLeft && this.#enter()) this.events.onReturn()
   }
 

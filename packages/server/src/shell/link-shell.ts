@@ -30,7 +30,7 @@ export class LinkShell {
   readonly #unflushed = new Set<Link>()
   readonly #progress = new WeakMap<Link, number>()
   /** The negotiated protocol version of each link whose peer has announced its versions. */
-  readonly #spoken = new WeakMap<Link, number>()
+  readonly #versions = new WeakMap<Link, number>()
   /** Links that have asked for the status with the right secret, and so may send queries. */
   readonly #mayQuery = new WeakSet<Link>()
   /** Accepted links are even, dialled ones odd (the core numbers those). */
@@ -84,7 +84,7 @@ export class LinkShell {
     const packed = packMessage(message)
     if (packed !== undefined) link.send(packed, packed.byteLength)
     else if (message.type === 'STATUS_RESULT') this.#sendStatus(link, message)
-    else link.send(toWire(message, this.#spoken.get(link)), approximateBytes(message))
+    else link.send(toWire(message, this.#versions.get(link)), approximateBytes(message))
     if (admits !== true) this.#unflushed.add(link)
     else {
       link.trust()
@@ -127,7 +127,7 @@ export class LinkShell {
 
   /** Adds the machine's facts to the status, since the core knows nothing of disks and certificates. */
   #sendStatus(link: Link, { type, status }: ServerMessageOf<'STATUS_RESULT'>): void {
-    const result = toWire({ type, status: { ...status, machine: this.machine() } }, this.#spoken.get(link))
+    const result = toWire({ type, status: { ...status, machine: this.machine() } }, this.#versions.get(link))
     link.send({ ...result, ...takesQueries })
     link.trust()
     this.#mayQuery.add(link)
@@ -172,8 +172,8 @@ export class LinkShell {
     try {
       message = raw instanceof Uint8Array ? unpackMessage(raw, true) : fromWire(raw, serverProtocolVersions)
       // A packed message is never the first on a link, so it carries no version.
-      const spoken = raw instanceof Uint8Array ? undefined : versionSpoken(raw)
-      if (spoken !== undefined) this.#spoken.set(link, spoken)
+      const version = raw instanceof Uint8Array ? undefined : versionSpoken(raw)
+      if (version !== undefined) this.#versions.set(link, version)
     } catch (error) {
       if (!(error instanceof MalformedMessage)) throw error
       link.close()

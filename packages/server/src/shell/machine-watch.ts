@@ -15,23 +15,23 @@ const rememberedMs = 600_000
 export class MachineWatch {
   readonly #openFiles = unauthenticatedLimit()?.openFiles
   #certificateEndsMs: number | undefined
-  #standstills: { readonly atMs: number; readonly forMs: number }[] = []
-  #hasFarClients = false
+  #stalls: { readonly atMs: number; readonly forMs: number }[] = []
+  #hasRemoteClients = false
 
   constructor(private readonly dataFolder: string | undefined) {}
 
-  shows({ cert }: TlsIdentity): void {
+  setCertificate({ cert }: TlsIdentity): void {
     this.#certificateEndsMs = Date.parse(new X509Certificate(cert).validTo)
   }
 
-  stoodStill(forMs: number): void {
+  recordStall(forMs: number): void {
     this.#forgetOld()
-    this.#standstills.push({ atMs: performance.now(), forMs })
+    this.#stalls.push({ atMs: performance.now(), forMs })
   }
 
-  clientCame(host: string): void {
+  clientConnected(host: string): void {
     // A socket that is closed already has no address.
-    this.#hasFarClients ||= isIP(host) !== 0 && !isLoopbackHost(host)
+    this.#hasRemoteClients ||= isIP(host) !== 0 && !isLoopbackHost(host)
   }
 
   facts(): MachineFacts {
@@ -40,13 +40,13 @@ export class MachineWatch {
       certificateEndsMs: this.#certificateEndsMs,
       disk: this.dataFolder === undefined ? undefined : diskUnder(this.dataFolder),
       openFiles: this.#openFiles,
-      stoodStillMs: this.#standstills.reduce((sum, { forMs }) => sum + forMs, 0),
-      hasFarClients: this.#hasFarClients,
+      stoodStillMs: this.#stalls.reduce((sum, { forMs }) => sum + forMs, 0),
+      hasFarClients: this.#hasRemoteClients,
     }
   }
 
   #forgetOld(): void {
-    this.#standstills = this.#standstills.filter(({ atMs }) => performance.now() - atMs < rememberedMs)
+    this.#stalls = this.#stalls.filter(({ atMs }) => performance.now() - atMs < rememberedMs)
   }
 }
 

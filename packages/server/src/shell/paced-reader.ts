@@ -11,7 +11,7 @@ export type Pausable = Pick<ClientConnection, 'pause' | 'resume'> & {
 export class PacedReader {
   readonly #pace: Pace | undefined
   #isPaused = false
-  #rests = false
+  #isThrottled = false
 
   /**
    * @param perSecond the message rate limit; undefined: unlimited
@@ -33,7 +33,7 @@ export class PacedReader {
 
   resume(): void {
     this.#isPaused = false
-    if (!this.#rests) this.connection.resume()
+    if (!this.#isThrottled) this.connection.resume()
   }
 
   discard(): void {
@@ -41,16 +41,16 @@ export class PacedReader {
   }
 
   /** A message was handed to the core. */
-  took(): void {
-    const restMs = this.#pace?.took(performance.now()) ?? 0
-    if (restMs === 0 || this.#rests) return
-    this.#rests = true
+  countMessage(): void {
+    const pauseMs = this.#pace?.took(performance.now()) ?? 0
+    if (pauseMs === 0 || this.#isThrottled) return
+    this.#isThrottled = true
     this.connection.pause()
     this.onThrottled(true)
     setTimeout(() => {
-      this.#rests = false
+      this.#isThrottled = false
       this.onThrottled(false)
       if (!this.#isPaused) this.connection.resume()
-    }, restMs).unref()
+    }, pauseMs).unref()
   }
 }

@@ -29,7 +29,7 @@ export class SecretHashing {
   /** The cache holds HMACs of verifier and password. Their key is local to this process. */
   readonly #key = randomBytes(32)
   /** The HMACs of correct passwords by verifier, least recently used first. */
-  readonly #right = new Map<string, string>()
+  readonly #correctMacs = new Map<string, string>()
   /** Concurrent checks of the right password share a hash. */
   readonly #pending = new Map<string, Promise<boolean>>()
   #computed = 0
@@ -61,7 +61,7 @@ export class SecretHashing {
 
   check(check: Check): void {
     const { job } = check
-    const checked = this.#isRight(check).then((ok): ServerInput => ({
+    const checked = this.#isCorrect(check).then((ok): ServerInput => ({
       type: 'secret-checked',
       job,
       ok,
@@ -71,23 +71,24 @@ export class SecretHashing {
   }
 
   /** A cached result resolves before the next socket is read, so it does not count against concurrent logins. */
-  async #isRight(check: Check): Promise<boolean> {
+  async #isCorrect(check: Check): Promise<boolean> {
     const { secret, verifier, ticket, isProven = false } = check
     const mac = this.#macOf(verifier, secret)
     const isKnown =
-      isProven || this.#right.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
+      isProven || this.#correctMacs.get(verifier) === mac || isReleasedTicket(ticket, secret, verifier)
     // Evict on a miss, or an attacker could test guesses by response time without waiting for a hash.
-    if (!isKnown) this.#right.delete(verifier)
-    const isRight = isKnown || (await this.#hashOrJoin(check, mac))
-    if (isRight) this.#keep(verifier, mac)
-    return isRight
+    if (!isKnown) this.#correctMacs.delete(verifier)
+    const isCorrect = isKnown || (await this.#hashOrJoin(check, mac))
+    if (isCorrect) this.#keep(verifier, mac)
+    return isCorrect
   }
 
   async #hashOrJoin({ secret, salt, verifier }: Check, mac: string): Promise<boolean> {
     const hash = (): Promise<boolean> =>
       this.#enqueue(
         async () =>
-          this.#right.get(verifier) === mac || isSameVerifier(await this.#compute(secret, salt), verifier),
+          this.#correctMacs.get(verifier) === mac ||
+          isSameVerifier(await this.#compute(secret, salt), verifier),
       )
     const pending = this.#pending.get(mac)
     if (pending !== undefined) return (await pending) || hash()
@@ -97,10 +98,10 @@ export class SecretHashing {
   }
 
   #keep(verifier: string, mac: string): void {
-    this.#right.delete(verifier)
-    this.#right.set(verifier, mac)
-    const [oldest] = this.#right.keys()
-    if (this.#right.size > maxCached) this.#right.delete(oldest!)
+    this.#correctMacs.delete(verifier)
+    this.#correctMacs.set(verifier, mac)
+    const [oldest] = this.#correctMacs.keys()
+    if (this.#correctMacs.size > maxCached) this.#correctMacs.delete(oldest!)
   }
 
   #compute(password: string, salt: string): Promise<Buffer> {

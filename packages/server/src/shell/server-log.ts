@@ -2,7 +2,7 @@
 import { visibleText } from '@jwp/protocol'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
 import { ProcessLog, type LogSettings } from '@jwp/transport/internal'
-import { wordsFor } from './event-words.js'
+import { describeEvent } from './describe-event.js'
 
 export type ServerLogSettings = LogSettings
 
@@ -16,7 +16,7 @@ export class ServerLog extends ProcessLog {
   }
 
   event(event: ServerEvent): void {
-    this[alarming.has(event.event) ? 'warn' : 'info'](wordsFor(event), event)
+    this[alarming.has(event.event) ? 'warn' : 'info'](describeEvent(event), event)
   }
 }
 

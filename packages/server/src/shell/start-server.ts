@@ -13,7 +13,7 @@ import { execute, type EffectHandlers } from './execute.js'
 import { checkOptions } from './check-options.js'
 import { ClientEventLimit } from './client-event-limit.js'
 import { ClientShell } from './client-shell.js'
-import { ClockLine } from './clock-line.js'
+import { TimestampConnection } from './timestamp-connection.js'
 import { ContactsFile, rememberedAt, type ContactsKeeper } from './contacts-file.js'
 import { CoreDriver } from './core-driver.js'
 import { coreOptionsOf } from './core-options.js'
@@ -32,7 +32,7 @@ import { listen, rangesFrom } from './listen.js'
 import { MachineWatch } from './machine-watch.js'
 import { openData } from './open-data.js'
 import { MqttClients } from './protocols/mqtt/mqtt-clients.js'
-import { RecordLine } from './record-line.js'
+import { RecordConnection } from './record-connection.js'
 import { RefusalLog } from './refusal-log.js'
 import { addressOfRemote } from './remote-address.js'
 import { sharedSettings } from './shared-settings.js'
@@ -107,8 +107,8 @@ class ServerShell implements RunningServer {
   readonly #clients: ClientShell
   readonly #mqtt: MqttClients
   readonly #links: LinkShell
-  readonly #clock: ClockLine
-  readonly #record: RecordLine
+  readonly #clock: TimestampConnection
+  readonly #record: RecordConnection
   readonly #hashing: SecretHashing
   readonly #accounts: ExternalAccounts
   readonly #machine: MachineWatch
@@ -132,7 +132,7 @@ class ServerShell implements RunningServer {
   #knownServers: readonly Address[] = []
   #self!: Address
   #keyringEntry: KeyringEntry | undefined
-  #missesRuntimeFolder = false
+  #hasWarnedOfRuntimeFolder = false
   #stop!: (reason: StopReason) => void
   readonly stopped = new Promise<StopReason>((resolve) => {
     this.#stop = resolve
@@ -160,8 +160,8 @@ class ServerShell implements RunningServer {
       () => this.#machine.facts(),
       (query) => this.#http.cluster.answer(query),
     )
-    this.#clock = new ClockLine(handle, identity)
-    this.#record = new RecordLine(handle, identity)
+    this.#clock = new TimestampConnection(handle, identity)
+    this.#record = new RecordConnection(handle, identity)
     this.#hashing = new SecretHashing(handle)
     this.#accounts = openAccounts(options, handle, this.warn)
     this.#dialTls = identity.tls
@@ -208,11 +208,11 @@ class ServerShell implements RunningServer {
             this.#links.refused(link, info)
           },
           onLines: (connection, isProxied) => {
-            this.#machine.clientCame(connection.remoteHost)
+            this.#machine.clientConnected(connection.remoteHost)
             this.#clients.opened(connection, { isPinned: isProxied })
           },
           onMqtt: (connection) => {
-            this.#machine.clientCame(connection.remoteHost)
+            this.#machine.clientConnected(connection.remoteHost)
             this.#mqtt.opened(connection)
           },
           onFull: this.warn,
@@ -265,12 +265,12 @@ class ServerShell implements RunningServer {
         randomBytes(16).toString('hex'),
     }
     this.#log = new ServerLog(this.#self.name, this.#options.log)
-    this.#contacts = this.#disk?.log ?? new ContactsFile(fileKey, this.#missRuntimeFolder)
+    this.#contacts = this.#disk?.log ?? new ContactsFile(fileKey, this.#warnOfRuntimeFolder)
     const time = Math.floor(steadyUnixMs()).toString(36)
     const { retentionMs } = settingsFrom(serverOptions, this.#options)
     const starts = this.#disk?.log.begin(this.#self, this.#handle, retentionMs)
-    const told = { ...this.#options, quotaMemoryBytes: quotaMemoryOf(this.#options) }
-    const coreOptions = coreOptionsOf(told, {
+    const options = { ...this.#options, quotaMemoryBytes: quotaMemoryOf(this.#options) }
+    const coreOptions = coreOptionsOf(options, {
       self: this.#self,
       // The start counter keeps the incarnation unique even if the wall clock was set back.
       incarnation: `${starts === undefined ? '' : `${starts}-`}${time}${randomBytes(3).toString('hex')}`,
@@ -294,7 +294,7 @@ class ServerShell implements RunningServer {
         clock,
       },
       {
-        onTrouble: this.#missRuntimeFolder,
+        onTrouble: this.#warnOfRuntimeFolder,
         onReturn: () => {
           this.#log.info("recreated this server's missing entry in the runtime directory")
           this.#contacts.rememberAgain?.()
@@ -318,9 +318,9 @@ class ServerShell implements RunningServer {
   }
 
   /** Warns once that the runtime folder is unusable. The server works without the keyring and stored contacts. */
-  readonly #missRuntimeFolder = (error: unknown): void => {
-    if (this.#missesRuntimeFolder) return
-    this.#missesRuntimeFolder = true
+  readonly #warnOfRuntimeFolder = (error: unknown): void => {
+    if (this.#hasWarnedOfRuntimeFolder) return
+    this.#hasWarnedOfRuntimeFolder = true
     this.#log.warn(
       `cannot use the runtime directory (${describeTrouble(error)}): "jwp tree" and joins without -s will not find this server, and known peers will not be saved for the next start`,
     )
@@ -438,9 +438,9 @@ class ServerShell implements RunningServer {
 
   #checkCertificate(tls: TlsIdentity | undefined): void {
     if (tls === undefined) return
-    this.#machine.shows(tls)
-    const worry = certificateWarning(tls, Date.now())
-    if (worry !== undefined) this.#log.warn(worry)
+    this.#machine.setCertificate(tls)
+    const warning = certificateWarning(tls, Date.now())
+    if (warning !== undefined) this.#log.warn(warning)
   }
 
   leave(): Promise<StopReason> {
@@ -488,7 +488,7 @@ class ServerShell implements RunningServer {
     // Non-MQTT logins bypass the rate limit, because released programs may rely on seeing each in `jwp events`.
     if (event.event === 'login' && event.protocol !== 'mqtt') this.#http.record(event)
     else this.#fedEvents.add(event)
-    if (event.event === 'late-timers') this.#machine.stoodStill(event.lateMs)
+    if (event.event === 'late-timers') this.#machine.recordStall(event.lateMs)
     this.#loggedEvents.add(event)
   }
 }

@@ -38,7 +38,7 @@ import { Deadpool } from './tree/deadpool.js'
 import { ForeignServers } from './tree/foreign-servers.js'
 import { Founding } from './tree/founding.js'
 import { ChildHandover } from './tree/child-handover.js'
-import { JoinQuestion } from './tree/join-question.js'
+import { JoinRequestBuilder } from './tree/join-request-builder.js'
 import { JoinRequests } from './tree/join-requests.js'
 import { LastSearch } from './tree/last-search.js'
 import { Leaving } from './tree/leaving.js'
@@ -203,7 +203,7 @@ export function createReplication(
       },
       stepDown: () => childHandover.stepDown(),
       moveTo: (address, why) => attachment.moveTo(address, why),
-      pollRequest: (address) => question.to(address, { dry: true, root: false }),
+      pollRequest: (address) => requestBuilder.to(address, { dry: true, root: false }),
       announce: () => topology.announce(),
     })
   const ofStrictMode = strict === undefined ? [] : [strict]
@@ -246,7 +246,7 @@ export function createReplication(
   const diskWatch = new DiskWatch({ ...base, onChanged: () => membership.changed() })
   const leaving = new Leaving({ ...base, sequencer, uplink, downlink })
 
-  const question: JoinQuestion = new JoinQuestion(base)
+  const requestBuilder: JoinRequestBuilder = new JoinRequestBuilder(base)
   const founding = new Founding(base)
   const named = new NamedParent(base)
   const windows = new PollWindows(base)
@@ -257,7 +257,7 @@ export function createReplication(
     named,
     peers: new Peers(base),
     quarantine,
-    question,
+    question: requestBuilder,
     founding,
     onAccepted: (link, answer) => attachment.accepted(link, answer),
   })
@@ -265,7 +265,7 @@ export function createReplication(
     ...base,
     foreign,
     otherClusters,
-    question,
+    question: requestBuilder,
     onAccepted: (link, answer) => attachment.accepted(link, answer),
   })
   const joinRequests: JoinRequests = new JoinRequests({

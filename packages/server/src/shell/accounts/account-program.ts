@@ -7,7 +7,7 @@ import { spawn, type ChildProcessByStdio } from 'node:child_process'
 import type { Readable, Writable } from 'node:stream'
 import { LineSplitter } from '@jwp/lines'
 import { signalGroup } from '../signal-group.js'
-import { longestAnswer, type AccountSource } from './account-source.js'
+import { maxResponseBytes, type AccountSource } from './account-source.js'
 
 type Check = Parameters<AccountSource['ask']>[2]
 
@@ -19,11 +19,11 @@ export class AccountProgram implements AccountSource {
   /** @param command a shell command line */
   constructor(private readonly command: string) {}
 
-  async ask(question: string, withinMs: number, check?: Check): Promise<string> {
+  async ask(request: string, withinMs: number, check?: Check): Promise<string> {
     const untilMs = performance.now() + withinMs
     for (let known = this.#idle.pop(); known !== undefined; known = this.#idle.pop()) {
       // An idle process may exit just as it gets the request; then try the next.
-      const answer = await this.#askOne(known, question, untilMs, check)
+      const answer = await this.#askOne(known, request, untilMs, check)
       if (answer !== undefined) return answer
     }
     const started = new ProgramProcess(this.command, () => {
@@ -32,8 +32,8 @@ export class AccountProgram implements AccountSource {
       if (at !== -1) this.#idle.splice(at, 1)
     })
     this.#running.add(started)
-    const answer = await this.#askOne(started, question, untilMs, check)
-    if (answer === undefined) throw new Error(`it exited without a response (${started.fate})`)
+    const answer = await this.#askOne(started, request, untilMs, check)
+    if (answer === undefined) throw new Error(`it exited without a response (${started.exitReason})`)
     return answer
   }
 
@@ -43,11 +43,11 @@ export class AccountProgram implements AccountSource {
 
   async #askOne(
     program: ProgramProcess,
-    question: string,
+    request: string,
     untilMs: number,
     check: Check,
   ): Promise<string | undefined> {
-    const answer = await program.ask(question, untilMs - performance.now())
+    const answer = await program.ask(request, untilMs - performance.now())
     if (answer === undefined) return undefined
     try {
       check?.(answer)
@@ -63,11 +63,11 @@ export class AccountProgram implements AccountSource {
 
 class ProgramProcess {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>
-  readonly #lines = new LineSplitter(longestAnswer)
+  readonly #lines = new LineSplitter(maxResponseBytes)
   #settle: ((answer: string | Error | undefined) => void) | undefined
   isGone = false
   /** How the process ended, for error messages. */
-  fate = 'it has just begun'
+  exitReason = 'it has just begun'
 
   constructor(command: string, onGone: () => void) {
     // Use a separate process group, so that the shell's children are killed with it. Its stderr goes to the operator.
@@ -78,10 +78,10 @@ class ProgramProcess {
       windowsHide: true,
       stdio: ['pipe', 'pipe', 'inherit'],
     })
-    const gone = (fate: string): void => {
+    const gone = (exitReason: string): void => {
       if (this.isGone) return
       this.isGone = true
-      this.fate = fate
+      this.exitReason = exitReason
       onGone()
       this.#settle?.(undefined)
     }
@@ -107,7 +107,7 @@ class ProgramProcess {
   /**
    * Resolves to undefined if the process has exited. On a timeout or malformed output, kills the process and rejects.
    */
-  ask(question: string, withinMs: number): Promise<string | undefined> {
+  ask(request: string, withinMs: number): Promise<string | undefined> {
     return new Promise((resolve, reject) => {
       if (this.isGone) return resolve(undefined)
       const timer = setTimeout(() => {
@@ -119,7 +119,7 @@ class ProgramProcess {
         if (answer instanceof Error) reject(answer)
         else resolve(answer)
       }
-      this.#child.stdin.write(`${question}\n`)
+      this.#child.stdin.write(`${request}\n`)
     })
   }
 

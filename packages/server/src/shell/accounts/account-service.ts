@@ -1,21 +1,21 @@
 /** Authenticates through a web service (`--auth-url`): POSTs the request, and expects the answer with status 200. */
 import { readBody } from '../read-body.js'
-import { longestAnswer, type AccountSource } from './account-source.js'
+import { maxResponseBytes, type AccountSource } from './account-source.js'
 
 export class AccountService implements AccountSource {
   constructor(private readonly url: string) {}
 
-  async ask(question: string, withinMs: number): Promise<string> {
+  async ask(request: string, withinMs: number): Promise<string> {
     try {
       const response = await fetch(this.url, {
         method: 'POST',
         headers: { 'content-type': 'application/json', accept: 'application/json' },
-        body: question,
+        body: request,
         // A redirect would send the secret to another URL.
         redirect: 'error',
         signal: AbortSignal.timeout(Math.max(1, Math.round(withinMs))),
       })
-      if (response.status === 200) return await readBody(response.body!, longestAnswer, 'its response')
+      if (response.status === 200) return await readBody(response.body!, maxResponseBytes, 'its response')
       await response.body?.cancel()
       throw new Error(`HTTP status ${response.status}`)
     } catch (error) {

@@ -5,7 +5,7 @@
 import { createHmac, randomBytes } from 'node:crypto'
 import type { AccountAnswer } from './read-account.js'
 
-const mostAnswers = 10_000
+const maxAnswers = 10_000
 
 export class AnswerCache {
   /** The HMAC key is random in each process, so a digest is useless elsewhere. */
@@ -15,16 +15,16 @@ export class AnswerCache {
 
   constructor(private readonly lifetimeMs: number) {}
 
-  traceOf(question: string): string {
-    return createHmac('sha256', this.#key).update(question).digest('base64')
+  digestOf(request: string): string {
+    return createHmac('sha256', this.#key).update(request).digest('base64')
   }
 
-  find(trace: string, nowMs: number, afterMs = -Infinity): AccountAnswer | undefined {
-    const found = this.#answers.get(trace)
+  find(digest: string, nowMs: number, afterMs = -Infinity): AccountAnswer | undefined {
+    const found = this.#answers.get(digest)
     if (found === undefined || found.sinceMs <= afterMs) return undefined
     const ageMs = nowMs - found.sinceMs
     const { answer } = found
-    if (ageMs >= this.lifetimeMs) this.#answers.delete(trace)
+    if (ageMs >= this.lifetimeMs) this.#answers.delete(digest)
     else if (!answer.ok || answer.validMs === undefined) return answer
     // An answer's validity counts from when it was given, so subtract its age.
     else if (answer.validMs > ageMs) return { ...answer, validMs: answer.validMs - ageMs }
@@ -32,11 +32,11 @@ export class AnswerCache {
   }
 
   /** Refusals are not cached: the account may have just been created. */
-  keep(trace: string, answer: AccountAnswer, nowMs: number): void {
-    this.#answers.delete(trace)
+  keep(digest: string, answer: AccountAnswer, nowMs: number): void {
+    this.#answers.delete(digest)
     if (!answer.ok || this.lifetimeMs === 0) return
-    this.#answers.set(trace, { answer, sinceMs: nowMs })
+    this.#answers.set(digest, { answer, sinceMs: nowMs })
     const [oldest] = this.#answers.keys()
-    if (this.#answers.size > mostAnswers) this.#answers.delete(oldest!)
+    if (this.#answers.size > maxAnswers) this.#answers.delete(oldest!)
   }
 }

@@ -6,7 +6,7 @@ import { AnswerCache } from './answer-cache.js'
 import { readAccount, type AccountAnswer } from './read-account.js'
 import type { TokenReader } from './token-reader.js'
 
-export interface OutsideAccountsOptions {
+export interface ExternalAccountsOptions {
   /** The authentication backend, or undefined if users log in only with tokens. */
   readonly source: AccountSource | undefined
   /** Verifies tokens locally. If undefined, the backend checks them too. */
@@ -21,16 +21,16 @@ export interface OutsideAccountsOptions {
 type Question = ServerEffectOf<'ask-accounts'>['question']
 
 /** The maximum number of concurrent requests, and so of `--auth-command` processes. */
-const mostAtOnce = 4
+const maxConcurrent = 4
 /** The queue's limit. Further requests could not be answered before their clients time out. */
 const maxWaiting = 256
 
 export class ExternalAccounts {
-  readonly #queue = new PQueue({ concurrency: mostAtOnce })
+  readonly #queue = new PQueue({ concurrency: maxConcurrent })
   readonly #cache: AnswerCache
   #isFailing = false
 
-  constructor(private readonly options: OutsideAccountsOptions) {
+  constructor(private readonly options: ExternalAccountsOptions) {
     this.#cache = new AnswerCache(options.cacheMs)
   }
 
@@ -79,8 +79,8 @@ export class ExternalAccounts {
 
   async #askSource(source: AccountSource, question: Question, afterMs: number): Promise<AccountAnswer> {
     // The cache key includes the client's address, since the answer may depend on it.
-    const trace = this.#cache.traceOf(JSON.stringify(question))
-    const cached = (): AccountAnswer | undefined => this.#cache.find(trace, performance.now(), afterMs)
+    const digest = this.#cache.digestOf(JSON.stringify(question))
+    const cached = (): AccountAnswer | undefined => this.#cache.find(digest, performance.now(), afterMs)
     const known = cached()
     if (known !== undefined) return known
     if (this.#queue.size >= maxWaiting) throw new Error('too many logins at once')
@@ -91,11 +91,11 @@ export class ExternalAccounts {
       // Skip expired requests, or a slow backend would serve only clients that have given up, and no login would
       // succeed.
       if (performance.now() > untilMs) throw new Error('the authentication backend timed out')
-      return this.#askNow(source, question, trace)
+      return this.#askNow(source, question, digest)
     })
   }
 
-  async #askNow(source: AccountSource, question: Question, trace: string): Promise<AccountAnswer> {
+  async #askNow(source: AccountSource, question: Question, digest: string): Promise<AccountAnswer> {
     // For a token, the response must name the user. A backend that ignores tokens might otherwise accept a missing
     // secret.
     const asked = question.token === undefined ? question.username : undefined
@@ -103,7 +103,7 @@ export class ExternalAccounts {
     try {
       const answer = read(await source.ask(JSON.stringify(question), this.options.withinMs, read))
       this.#succeeded()
-      this.#cache.keep(trace, answer, performance.now())
+      this.#cache.keep(digest, answer, performance.now())
       return answer
     } catch (error) {
       this.#failed((error as Error).message)

@@ -17,7 +17,7 @@ import { NoBackup, openBackup, type AboutBackup } from './backup-file.js'
 import { countHistory, restoreHistory, type HistoryCounts } from './history-section.js'
 
 /** Names that the operating system creates in an otherwise empty folder. */
-const ofFileSystem = new Set(['lost+found', '.DS_Store'])
+const systemFiles = new Set(['lost+found', '.DS_Store'])
 
 export interface BackupContents {
   readonly about: AboutBackup
@@ -34,11 +34,11 @@ export interface BackupContents {
 export async function checkBackup(path: string): Promise<BackupContents> {
   const { about, messages, history } = await openBackup(path)
   let entries = 0
-  await understood(path, async () => {
+  await readOrReject(path, async () => {
     for await (const message of messages()) if (message.type === 'LOG') entries += countOf(message.runs)
   })
   if (history === undefined) return { about, entries }
-  const counts = await understood(path, () => countHistory(history()))
+  const counts = await readOrReject(path, () => countHistory(history()))
   return { about, entries, ...(counts.messages > 0 && { history: counts }) }
 }
 
@@ -54,7 +54,7 @@ export async function restoreBackup(
 ): Promise<AboutBackup> {
   refuseUsed(folder)
   const { about, messages, history } = await openBackup(path)
-  const state = await understood(path, () =>
+  const state = await readOrReject(path, () =>
     restoredState(messages(), {
       platform: nodePlatform,
       made: about.made,
@@ -109,7 +109,7 @@ function refuseUsed(folder: string): void {
 
 function namesIn(folder: string): string[] {
   try {
-    return readdirSync(folder).filter((name) => !ofFileSystem.has(name))
+    return readdirSync(folder).filter((name) => !systemFiles.has(name))
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw new CannotStart('data', `cannot use ${folder}: ${describeTrouble(error)}`)
@@ -117,7 +117,7 @@ function namesIn(folder: string): string[] {
 }
 
 /** Reports a read error as an invalid backup. The checksum has matched, so the file was written that way. */
-async function understood<Result>(path: string, read: () => Promise<Result>): Promise<Result> {
+async function readOrReject<Result>(path: string, read: () => Promise<Result>): Promise<Result> {
   try {
     return await read()
   } catch (error) {

@@ -7,7 +7,7 @@ import { autoscaleOptions, ownServerOptions, remoteOptions } from '@jwp/server/o
 import type { AutoscaleOptions } from '../server-process-options.js'
 import { freePort } from '@jwp/transport'
 import { environmentOf, type NewServer } from './new-server.js'
-import { startProcess, type StartedProcess, type StartOrder } from './start-process.js'
+import { startProcess, type StartedProcess, type ProcessSpec } from './start-process.js'
 
 export interface StarterSettings {
   readonly autoscale: AutoscaleOptions
@@ -50,7 +50,7 @@ export class ServerStarter {
   async #begin(attempt: number): Promise<void> {
     const port = await freePort(this.settings.bindHost)
     if (attempt !== this.#attempt) return
-    const started = startProcess(this.#orderFor(port))
+    const started = startProcess(this.#specFor(port))
     this.#process = started
     const failure = await started.ended
     const { command } = this.settings.autoscale
@@ -62,7 +62,7 @@ export class ServerStarter {
     this.#failed(attempt, `${what}: ${failure ?? 'it ended'}`)
   }
 
-  #orderFor(port: number): StartOrder {
+  #specFor(port: number): ProcessSpec {
     const { autoscale, self, nearHost, clock, maxClients } = this.settings
     const { command, maxServers, idleMs } = settingsFrom(autoscaleOptions, autoscale)
     const server: NewServer = {
@@ -94,7 +94,7 @@ export class ServerStarter {
   }
 
   #reportOutput(): void {
-    const output = this.#process?.lastWords() ?? ''
+    const output = this.#process?.lastOutputLine() ?? ''
     if (output !== '') this.settings.warn(`output of the new server: ${output}`)
   }
 

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { runtimeFolder } from '../runtime-folder.js'
 import { signalGroup } from '../signal-group.js'
 
-export interface StartOrder {
+export interface ProcessSpec {
   readonly file: string
   readonly args: readonly string[]
   /** Whether `file` is a shell command line. */
@@ -23,15 +23,15 @@ export interface StartedProcess {
   /** Resolves with why the process failed, or with undefined for exit code 0. Never rejects. */
   readonly ended: Promise<string | undefined>
   /** The last line of the process's output. */
-  lastWords(): string
+  lastOutputLine(): string
   /** Sends SIGTERM to the process group, unless the process has already exited. */
   end(): void
 }
 
 /** The reported output line is truncated to this many characters. */
-const maxWords = 500
+const maxLineLength = 500
 
-export function startProcess({ file, args, shell, environment, port }: StartOrder): StartedProcess {
+export function startProcess({ file, args, shell, environment, port }: ProcessSpec): StartedProcess {
   const { path, output } = openOutput(port)
   let child: ChildProcess
   try {
@@ -59,7 +59,7 @@ export function startProcess({ file, args, shell, environment, port }: StartOrde
   })
   return {
     ended,
-    lastWords: () => lastLineOf(path),
+    lastOutputLine: () => lastLineOf(path),
     end() {
       if (isGone || child.pid === undefined) return
       signalGroup(child.pid, 'SIGTERM')
@@ -79,7 +79,7 @@ function openOutput(port: number): { path: string; output: number } {
 
 function lastLineOf(path: string): string {
   try {
-    return readFileSync(path, 'utf8').trimEnd().split('\n').at(-1)!.slice(0, maxWords)
+    return readFileSync(path, 'utf8').trimEnd().split('\n').at(-1)!.slice(0, maxLineLength)
   } catch {
     return ''
   }

@@ -5,7 +5,7 @@ import type { ClusterAnswer } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
 import type { Job } from '../../core/broker/monitoring/job.js'
 import type { ServerAnswers, ServerQuery } from '../../core/broker/monitoring/queries.js'
-import { absentFrom } from '../watch/absent-servers.js'
+import { absentFrom } from '../watch/network-view.js'
 import { StatusLines } from '../watch/status-lines.js'
 import { walkNetwork, type StatusTarget, type WalkResult } from '../watch/walk-network.js'
 import { jobLimitMs, JobRunner } from './job-runner.js'
@@ -26,11 +26,11 @@ const idleMs = 30_000
 
 export class ClusterQueries {
   readonly #jobs = new JobRunner()
-  readonly #lines: StatusLines
+  readonly #connections: StatusLines
   #idle: NodeJS.Timeout | undefined
 
   constructor(private readonly needs: ClusterQueriesNeeds) {
-    this.#lines = new StatusLines(needs.tls)
+    this.#connections = new StatusLines(needs.tls)
   }
 
   /** Runs a job on this server. @throws Busy */
@@ -46,11 +46,11 @@ export class ClusterQueries {
   walk(visit?: (status: ServerStatus, target: StatusTarget, isSelf: boolean) => void): Promise<WalkResult> {
     const { core, self } = this.needs
     clearTimeout(this.#idle)
-    this.#idle = setTimeout(() => this.#lines.close(), idleMs).unref()
+    this.#idle = setTimeout(() => this.#connections.close(), idleMs).unref()
     return walkNetwork([self()], async (target) => {
       const isSelf =
         target.port === self().port && target.secret === self().secret && target.host === self().host
-      const status = isSelf ? core().status() : await this.#lines.ask(target)
+      const status = isSelf ? core().status() : await this.#connections.ask(target)
       visit?.(status, target, isSelf)
       return status
     })
@@ -64,7 +64,7 @@ export class ClusterQueries {
     const walk = await this.walk((status, target, isSelf) => {
       // A server can be known under several addresses.
       if (asked.has(status.id)) return
-      const answer = isSelf ? this.answer(text) : this.#lines.query(target, text, jobLimitMs + 2_000)
+      const answer = isSelf ? this.answer(text) : this.#connections.query(target, text, jobLimitMs + 2_000)
       asked.set(
         status.id,
         answer
@@ -82,6 +82,6 @@ export class ClusterQueries {
   close(): void {
     clearTimeout(this.#idle)
     this.#jobs.close()
-    this.#lines.close()
+    this.#connections.close()
   }
 }

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { besideOwnFields, type ServerEvent } from '@jwp/server/core'
 import { isAboutClient } from '../client-event-limit.js'
-import { wordsFor } from '../event-words.js'
+import { describeEvent } from '../describe-event.js'
 
 /** The number of events kept per category, at about 200 bytes each. */
 const maxKept = 1_000
@@ -23,8 +23,8 @@ export class EventFeed {
 
   record(event: ServerEvent): void {
     const kept = isAboutClient(event) ? this.#kept.clients : this.#kept.others
-    const line = this.lineOf({ ...besideOwnFields(event), message: wordsFor(event) })
-    kept.push({ place: this.#count, line })
+    const line = this.lineOf({ ...besideOwnFields(event), message: describeEvent(event) })
+    kept.push({ sequence: this.#count, line })
     if (kept.length > maxKept) kept.shift()
     for (const listener of this.#listeners) listener(line)
   }
@@ -38,7 +38,7 @@ export class EventFeed {
   /** The last `count` events, oldest first. */
   last(count: number): readonly string[] {
     const { clients, others } = this.#kept
-    const all = [...clients, ...others].sort((a, b) => a.place - b.place)
+    const all = [...clients, ...others].sort((a, b) => a.sequence - b.sequence)
     return all.slice(Math.max(0, all.length - count)).map(({ line }) => line)
   }
 
@@ -58,6 +58,6 @@ export class EventFeed {
 
 interface Kept {
   /** The event's sequence number. */
-  readonly place: number
+  readonly sequence: number
   readonly line: string
 }

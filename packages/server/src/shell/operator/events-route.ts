@@ -8,7 +8,7 @@ import type { EventFeed } from './event-feed.js'
 import { refuse, type OperatorRoute } from './operator-api.js'
 
 /** A reader with more unread bytes than this misses events, and is later told how many. */
-const mostUnreadBytes = 262_144
+const maxUnreadBytes = 262_144
 /** The interval of heartbeats (empty lines), by which a reader detects a hung server or a broken connection. */
 const beatEveryMs = 5_000
 
@@ -36,7 +36,7 @@ function follow(feed: Pick<EventFeed, 'follow' | 'lineOf'>, response: ServerResp
   let missed = 0
   const unfollow = feed.follow((line) => {
     if (line === undefined) response.end()
-    else if (missed > 0 || response.writableLength > mostUnreadBytes) missed++
+    else if (missed > 0 || response.writableLength > maxUnreadBytes) missed++
     else response.write(line)
   })
   response.on('drain', () => {

@@ -18,10 +18,10 @@ export class OperatorRequests {
   ask(input: WithoutRequest<ServerInput>): Promise<OperatorAnswer> {
     const request = ++this.#count
     return new Promise((resolve) => {
-      const answer = (said: OperatorAnswer): void => {
+      const answer = (result: OperatorAnswer): void => {
         clearTimeout(timer)
         this.#waiting.delete(request)
-        resolve(said)
+        resolve(result)
       }
       const timer = setTimeout(
         () => answer([503, { error: 'the change is not committed yet: it may still take effect' }]),

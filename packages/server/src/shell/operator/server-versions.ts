@@ -1,7 +1,6 @@
 /** Derives the version of each server, and which servers need an upgrade, from their statuses. */
 import type { ClusterAnswer } from '@jwp/protocol/internal'
-import { absentFrom } from '../watch/absent-servers.js'
-import type { NetworkView } from '../watch/network-view.js'
+import { absentFrom, type NetworkView } from '../watch/network-view.js'
 
 export interface ServerVersion {
   readonly name: string

@@ -30,7 +30,7 @@ export interface LocalPage {
 const codeLifeMs = 600_000
 /** A short poll interval, so that a kill shows at once. That is cheap, since the servers are few and local. */
 const everyMs = 200
-const mostPages = 50
+const maxPages = 50
 
 export async function openLocalPage({
   site,
@@ -45,7 +45,7 @@ export async function openLocalPage({
     ...{ watch, passes, act, whyForeign: whyForeignHere },
     whyNoAccess: closed,
     whyNoCode: closed,
-    whyFull: () => (watch.count < mostPages ? undefined : `${mostPages} pages are open already`),
+    whyFull: () => (watch.count < maxPages ? undefined : `${maxPages} pages are open already`),
   })
   const relay = new OperatorRelay(
     askOperatorApi ?? (() => Promise.reject(new Error('this page shows only the servers'))),

@@ -1,5 +1,5 @@
 /** The result of a walk over the cluster: the servers that answered, and those that did not. */
-import type { Endpoint, ServerId, ServerStatus } from '@jwp/protocol'
+import { serverNameOf, type Endpoint, type ServerId, type ServerStatus } from '@jwp/protocol'
 
 export interface NetworkView {
   readonly servers: readonly ServerStatus[]
@@ -93,3 +93,20 @@ const byPort = (a: ServerStatus, b: ServerStatus) => a.port - b.port || (a.name 
 
 const rootsFirst = (a: ServerStatus, b: ServerStatus) =>
   Number(b.role === 'root') - Number(a.role === 'root') || byPort(a, b)
+
+/** The servers that may have clients although the walk has not reached them, each with the reason. */
+export function* absentFrom({ servers, silent }: NetworkView): Generator<readonly [string, string]> {
+  for (const { lost = [] } of servers)
+    for (const { name } of lost) yield [name, 'it has crashed or is partitioned']
+  const addresses = servers.flatMap(({ ancestry, peers = [] }) => [
+    ...ancestry.map(({ address }) => address),
+    ...peers,
+  ])
+  for (const { id, endpoint, reason } of silent) {
+    const named = addresses.find(({ host, port }) => host === endpoint.hostname && port === endpoint.port)
+    yield [
+      id === undefined ? (named?.name ?? `${endpoint.hostname}:${endpoint.port}`) : serverNameOf(id),
+      reason,
+    ]
+  }
+}

@@ -17,12 +17,12 @@ export interface ServerWatchNeeds {
 }
 
 export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
-  const lines = new StatusLines(tls)
+  const connections = new StatusLines(tls)
   const ask: AskStatus = (target) => {
     const { port, secret } = self()
     return target.port === port && target.secret === secret
       ? Promise.resolve(core().status())
-      : lines.ask(target)
+      : connections.ask(target)
   }
   /**
    * The servers that answered the last poll. They are polled again, since no server lists one that has just lost its
@@ -33,7 +33,7 @@ export function watchFrom({ self, core, tls }: ServerWatchNeeds): TreeWatch {
     everyMs,
     rest: () => {
       known = []
-      lines.close()
+      connections.close()
     },
     look: async () => {
       const atMs = Date.now()

@@ -4,11 +4,11 @@
  */
 import type { ServerStatus } from '@jwp/protocol'
 import type { DialTls } from '@jwp/lines'
-import { StatusLine } from './status-line.js'
+import { StatusConnection } from './status-connection.js'
 import type { AskStatus, StatusTarget } from './walk-network.js'
 
 export class StatusLines {
-  #lines = new Map<string, StatusLine>()
+  #connections = new Map<string, StatusConnection>()
 
   /** @param tls TLS settings, or undefined for plain TCP */
   constructor(private readonly tls?: DialTls) {}
@@ -16,24 +16,24 @@ export class StatusLines {
   /** Fetches a server's status, and reconnects first if its connection has failed. */
   readonly ask: AskStatus = (target): Promise<ServerStatus> => {
     const key = keyOf(target)
-    let line = this.#lines.get(key)
-    if (!line || line.hasFailed) {
-      line = new StatusLine(target, this.tls)
-      this.#lines.set(key, line)
+    let connection = this.#connections.get(key)
+    if (!connection || connection.hasFailed) {
+      connection = new StatusConnection(target, this.tls)
+      this.#connections.set(key, connection)
     }
-    return line.ask()
+    return connection.ask()
   }
 
   /** @internal An operator's query to a server that has just answered `ask`. */
   async query(target: StatusTarget, query: string, limitMs: number): Promise<string> {
-    const line = this.#lines.get(keyOf(target))
-    if (line === undefined) throw new Error('the request was cancelled')
-    return line.query(query, limitMs)
+    const connection = this.#connections.get(keyOf(target))
+    if (connection === undefined) throw new Error('the request was cancelled')
+    return connection.query(query, limitMs)
   }
 
   close(): void {
-    for (const line of this.#lines.values()) line.close()
-    this.#lines.clear()
+    for (const connection of this.#connections.values()) connection.close()
+    this.#connections.clear()
   }
 }
 

@@ -16,7 +16,7 @@ export class TreeWatch {
   readonly #watchers = new Set<Watcher>()
   #last: TreeSample | undefined
   #timer: NodeJS.Timeout | undefined
-  #isLooking = false
+  #isSampling = false
 
   constructor(private readonly needs: TreeWatchNeeds) {}
 
@@ -31,7 +31,7 @@ export class TreeWatch {
   follow(watcher: Watcher): () => void {
     this.#watchers.add(watcher)
     if (this.#last !== undefined) watcher(JSON.stringify(treeChange(undefined, this.#last)))
-    if (this.#timer === undefined && !this.#isLooking) void this.#look()
+    if (this.#timer === undefined && !this.#isSampling) void this.#sample()
     return () => {
       this.#watchers.delete(watcher)
     }
@@ -43,21 +43,21 @@ export class TreeWatch {
     this.needs.rest?.()
   }
 
-  async #look(): Promise<void> {
+  async #sample(): Promise<void> {
     this.#timer = undefined
     if (this.#watchers.size === 0) {
       this.#last = undefined
       this.needs.rest?.()
       return
     }
-    this.#isLooking = true
+    this.#isSampling = true
     const begunMs = performance.now()
     const sample = await this.needs.look()
-    this.#isLooking = false
+    this.#isSampling = false
     const change = JSON.stringify(treeChange(this.#last, sample))
     this.#last = sample
     for (const watcher of this.#watchers) watcher(change)
     const restMs = this.needs.everyMs - (performance.now() - begunMs)
-    this.#timer = setTimeout(() => void this.#look(), Math.max(0, restMs)).unref()
+    this.#timer = setTimeout(() => void this.#sample(), Math.max(0, restMs)).unref()
   }
 }

@@ -23,7 +23,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     title: 'a merge discards acknowledged messages within the retention, and logs a skip',
     file: 'server/dist/core/replication/log/truncation.js',
     from: 'return this.#requeue(this.#withOutcomes(removed, isAnyCommitted));',
-    to: `const messages = cutApplied.filter(({ kind }) => kind === 'activity');
+    to: `const messages = removedApplied.filter(({ kind }) => kind === 'activity');
       const lost = new Map(messages.map(({ publisher, lastN }) => [publisher, lastN]));
       this.needs.ownEntries.skip([...lost]);
       return this.#requeue(removed.filter(({ publisher }) => !lost.has(publisher)));`,

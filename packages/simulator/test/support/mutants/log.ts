@@ -54,14 +54,14 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'history that only one side had is not accounted for',
     file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'this.#skipWhatOnlyWeHad(onlyOurs, living, origin);',
+    from: 'this.#skipLostEntries(onlyOurs, active, origin);',
     to: '',
     in: 'both-sides-dropped-history.json',
   },
   {
     title: 'what a snapshot brings stays in the queue',
     file: 'server/dist/core/replication/log/snapshot-install.js',
-    from: 'this.#unqueueWhatIsIn(snapshot.index);',
+    from: 'this.#dequeueCovered(snapshot.index);',
     to: '',
     in: 'what-a-snapshot-brings-stays-in-the-queue.json',
   },

@@ -127,7 +127,7 @@ export class EventSession {
       case 'SUBSCRIBED':
         return this.#subscribed(command)
       case 'REPLAYED':
-        this.#tellIncomplete(command)
+        this.#reportIncomplete(command)
         return this.#pastEnded()
       case 'GAP':
         return this.#gap(command)
@@ -178,7 +178,7 @@ export class EventSession {
     if (answer.replay !== true) this.#pastEnded()
     this.#open()
     const { missed, index: to } = answer
-    if (missed === undefined || this.request.resume === undefined) return this.#tellIncomplete(answer)
+    if (missed === undefined || this.request.resume === undefined) return this.#reportIncomplete(answer)
     // The missed messages were published after the subscriber's position: report a gap, and resend all retained
     // messages.
     const { index, pending } = this.#cursor
@@ -194,7 +194,7 @@ export class EventSession {
     this.#cursor = { epoch, index, pending: { replayedUpTo, retainedUpTo: 0 } }
   }
 
-  #tellIncomplete({ missed, info }: { readonly missed?: number; readonly info?: string }): void {
+  #reportIncomplete({ missed, info }: { readonly missed?: number; readonly info?: string }): void {
     if (missed !== undefined || info !== undefined)
       this.output.write(sse.incomplete({ missed, info }, this.#cursor))
   }

@@ -7,7 +7,7 @@ import type { Rejection } from './refusals.js'
 /** Memory for packets that arrive before CONNACK. It is shared out by address, since there may be no user yet. */
 const beforeConnackBytes = 8_388_608
 /** Each connection's first bytes are exempt from the limits, so that an ordinary client is never refused. */
-const firstBytes = 4_096
+const exemptBytes = 4_096
 
 export class ConnectionMemory {
   /** The heap that the client's topic aliases take, as reported by the shell. */
@@ -24,18 +24,18 @@ export class ConnectionMemory {
 
   /** Reserves memory for CONNECT, or for a packet that waits for CONNACK. */
   hold(packet: ClientPacket): Rejection | undefined {
-    return this.#take(bytesOf(packet))
+    return this.#reserve(bytesOf(packet))
   }
 
   /** Reserves memory for a connection that stays after its socket has closed. Socket limits do not count it. */
   linger(): boolean {
-    return this.#take(firstBytes + heapCosts.connection + heapCosts.mqttConnection) === undefined
+    return this.#reserve(exemptBytes + heapCosts.connection + heapCosts.mqttConnection) === undefined
   }
 
-  #take(bytes: number): Rejection | undefined {
+  #reserve(bytes: number): Rejection | undefined {
     const { beforeConnack, client } = this
     const address = client.addressGroup ?? ''
-    const more = beyondFirst(this.#earlyBytes + bytes) - beyondFirst(this.#earlyBytes)
+    const more = chargedBytes(this.#earlyBytes + bytes) - chargedBytes(this.#earlyBytes)
     if (more > fairRoom(beforeConnackBytes - beforeConnack.total, beforeConnack.of(address)))
       return { reason: reasons.unavailable, info: 'too much input is waiting for a login, try again' }
     beforeConnack.add(address, more)
@@ -45,7 +45,7 @@ export class ConnectionMemory {
 
   /** Releases the reserved memory, at CONNACK or when the connection ends. */
   release(): void {
-    this.beforeConnack.add(this.client.addressGroup ?? '', -beyondFirst(this.#earlyBytes))
+    this.beforeConnack.add(this.client.addressGroup ?? '', -chargedBytes(this.#earlyBytes))
     this.#earlyBytes = 0
   }
 
@@ -58,7 +58,7 @@ export class ConnectionMemory {
     const { quotas, connectionUsage } = this.needs
     const { id, member } = this.client
     const info =
-      this.aliasBytes > firstBytes ? quotas.connectionMemory.whyNot(member!.username, more) : undefined
+      this.aliasBytes > exemptBytes ? quotas.connectionMemory.whyNot(member!.username, more) : undefined
     if (info !== undefined)
       return { reason: reasons.quotaExceeded, info: `no room for topic aliases: ${info}` }
     connectionUsage.add(id, more)
@@ -67,7 +67,7 @@ export class ConnectionMemory {
   }
 }
 
-const beyondFirst = (bytes: number): number => Math.max(0, bytes - firstBytes)
+const chargedBytes = (bytes: number): number => Math.max(0, bytes - exemptBytes)
 
 /** The heap that a decoded packet takes, without its payload. */
 export function bytesOf(packet: ClientPacket): number {

@@ -24,11 +24,11 @@ import {
 } from './packets.js'
 import { isBridgeState, Receiving } from './receiving.js'
 import { causeOfRejection, classify, reasonFor, type Rejection } from './refusals.js'
-import { leastWindow } from './sending.js'
+import { minWindow } from './sending.js'
 import { Session } from './session.js'
 import { viewOfSession } from './session-view.js'
 import type { Statistics } from './statistics.js'
-import { Tenure } from './tenure.js'
+import { SessionOwnership } from './session-ownership.js'
 import { appended } from '../../base/appended.js'
 
 /**
@@ -48,7 +48,7 @@ type Request = Acknowledgement | Extract<ClientPacket, { type: 'publish' | 'subs
 export class Connection {
   #connect: Connect | undefined
   connecting: Connecting | undefined
-  tenure: Tenure | undefined
+  ownership: SessionOwnership | undefined
   session: Session | undefined
   #receiving: Receiving | undefined
   /** Packets that followed CONNECT before it was answered. */
@@ -67,7 +67,7 @@ export class Connection {
   #keepAliveSeconds = 0
   #expiryMs: number | undefined
   #keepsWill = true
-  #isTold = false
+  #hasSentRejection = false
   #isOver = false
   /** Packets written since the socket became full. */
   #unread = 0
@@ -175,8 +175,8 @@ export class Connection {
     this.checkName()
     if (this.#isOver) return
     if (this.session !== undefined) return this.#run(packet, this.session)
-    const noRoom = this.memory.hold(packet)
-    if (noRoom !== undefined) this.close(noRoom)
+    const overLimit = this.memory.hold(packet)
+    if (overLimit !== undefined) this.close(overLimit)
     else if (this.#connect !== undefined) (this.#early ??= []).push(packet)
     else if (packet.type === 'connect') this.#logIn(packet)
     else if (packet.type === 'violation') this.close(packet)
@@ -198,13 +198,13 @@ export class Connection {
       this.needs.topicReaders.add(this.client.id, event.filters)
     else if (event.type === 'jobs-missed' || (event.type === 'gap' && this.session?.misses(event) === true))
       this.#endForLoss()
-    else if (event.type === 'redirected') this.#tellUnavailable('use another server')
+    else if (event.type === 'redirected') this.#sendUnavailable('use another server')
     else if (event.type === 'refused') {
       const { code, info } = event
       // Drop the will, because its user may no longer publish.
       if (code === 'banned' || code === 'account-deleted' || code === 'name-taken') this.#keepsWill = false
       const isBadLogin = code === 'malformed' && this.session === undefined
-      this.#tell({ reason: isBadLogin ? reasons.badCredentials : reasonFor(code), info }, code)
+      this.#sendRejection({ reason: isBadLogin ? reasons.badCredentials : reasonFor(code), info }, code)
     }
   }
 
@@ -225,7 +225,7 @@ export class Connection {
       packets = takeCommitted(session.outgoing, committed, undefined)
       // Packets stay in memory until the turn ends, so they count against the quota until the next one, unless they are
       // few.
-      const leaving = packets !== undefined && packets.length > leastWindow ? packets.length : 0
+      const leaving = packets !== undefined && packets.length > minWindow ? packets.length : 0
       session.queueing.account(leaving)
       this.isSessionDue = isWaiting || session.outgoing.length + leaving > 0
     }
@@ -251,14 +251,14 @@ export class Connection {
    */
   checkHolder(isAfterSnapshot: boolean): boolean {
     if (this.#isOver || this.connecting?.isLogged !== true) return false
-    const verdict = this.tenure!.check(this.session, isAfterSnapshot)
+    const verdict = this.ownership!.check(this.session, isAfterSnapshot)
     if (typeof verdict === 'object') this.close(verdict)
     return verdict === 'open'
   }
 
   close(why?: Rejection, cause: Cause = why === undefined ? {} : causeOfRejection(why)): void {
-    if (why !== undefined) this.#tell(why)
-    this.#isTold = true
+    if (why !== undefined) this.#sendRejection(why)
+    this.#hasSentRejection = true
     this.needs.sessions.close(this.client, cause)
   }
 
@@ -276,7 +276,7 @@ export class Connection {
   /** The connection has been closed by either side. Its stream still exists. */
   left(departure: Departure): void {
     const { sessionOperations } = this.needs
-    if (departure.isEnding === true) this.#tellUnavailable('the server is shutting down')
+    if (departure.isEnding === true) this.#sendUnavailable('the server is shutting down')
     this.#isOver = true
     this.memory.release()
     this.#leaveQueue()
@@ -299,18 +299,18 @@ export class Connection {
       this.#accept(this.connecting)
     const { session } = this
     if (this.#isOver || session === undefined) return
-    const noRoom = this.#hasAliases ? this.memory.countAliases() : undefined
-    if (noRoom !== undefined) this.close(noRoom)
+    const overLimit = this.#hasAliases ? this.memory.countAliases() : undefined
+    if (overLimit !== undefined) this.close(overLimit)
     this.#runDeferred(session)
   }
 
-  #tellUnavailable(info: string): void {
-    this.#tell({ reason: this.session ? reasons.shuttingDown : reasons.unavailable, info })
+  #sendUnavailable(info: string): void {
+    this.#sendRejection({ reason: this.session ? reasons.shuttingDown : reasons.unavailable, info })
   }
 
-  #tell({ reason, info }: Rejection, code?: RefusalCode): void {
-    if (this.#isTold) return
-    this.#isTold = true
+  #sendRejection({ reason, info }: Rejection, code?: RefusalCode): void {
+    if (this.#hasSentRejection) return
+    this.#hasSentRejection = true
     this.#report({ reason, info }, code)
     this.#send({ type: this.session === undefined ? 'connack' : 'disconnect', reason, info })
   }
@@ -319,8 +319,11 @@ export class Connection {
     const refusal = classify(reason, this.session !== undefined, code)
     if (refusal === undefined) return
     const { id: client, member } = this.client
-    const who = { username: member?.username ?? this.#connect?.username, clientId: this.#connect?.clientId }
-    this.needs.outbox.push({ type: 'client-refused', client, ...refusal, info, ...who })
+    const identity = {
+      username: member?.username ?? this.#connect?.username,
+      clientId: this.#connect?.clientId,
+    }
+    this.needs.outbox.push({ type: 'client-refused', client, ...refusal, info, ...identity })
   }
 
   #send(packet: ServerPacket): void {
@@ -383,7 +386,7 @@ export class Connection {
     const { username = '' } = this.#connect!
     if (client.member!.username === anonymous && username !== '' && username !== anonymous)
       this.#unknownName = username
-    this.tenure = new Tenure(this.needs, client, this.connecting)
+    this.ownership = new SessionOwnership(this.needs, client, this.connecting)
     this.#begin(this.connecting)
   }
 
@@ -424,7 +427,7 @@ export class Connection {
     this.client.heardMs = this.needs.time.nowMs
     this.client.holds = connecting
     this.needs.connectionLog.accepted(this.client)
-    this.tenure!.accepted()
+    this.ownership!.accepted()
     this.#receiving = new Receiving(this.needs, connecting, this.client, packet.version)
     this.session = new Session(this.needs, this.client, connecting, packet)
     this.statistics.accepted(this.client.id, this.session, packet.maximumPacketSize)

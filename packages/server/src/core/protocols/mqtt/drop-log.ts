@@ -35,14 +35,14 @@ export class DropLog {
       if (logged.has(kind)) return
       this.#logged.set(from, logged.add(kind))
     }
-    const who = JSON.stringify(from.clientId.slice(0, 64))
-    outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${who}: ${why.info}` })
+    const quotedId = JSON.stringify(from.clientId.slice(0, 64))
+    outbox.report({ event: 'warning', info: `${kind} of the MQTT client ${quotedId}: ${why.info}` })
   }
 
   addUnread(clientId: string, count: number): void {
     this.dropped += count
-    const who = JSON.stringify(clientId.slice(0, 64))
-    const info = `dropped ${count} waiting messages of the MQTT client ${who}: its connection was closed before their turn`
+    const quotedId = JSON.stringify(clientId.slice(0, 64))
+    const info = `dropped ${count} waiting messages of the MQTT client ${quotedId}: its connection was closed before their turn`
     this.needs.outbox.report({ event: 'warning', info })
   }
 }

@@ -6,7 +6,7 @@ import type { ClientState } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
 
 /** A throttled client is read in bursts, so its input counts as exhausted only this long after the last pause. */
-const calmMs = 500
+const quietPeriodMs = 500
 /** How long a close waits for pending input: if the client has closed its socket, and if it is still connected. */
 const [maxWaitMs, maxLiveWaitMs] = [60_000, 5_000]
 
@@ -32,7 +32,7 @@ export class InputBacklog {
   delaysClose(): boolean {
     const { nowMs } = this.needs.time
     this.checkPause()
-    if (!this.isEnding && nowMs >= this.#pausedMs + calmMs) {
+    if (!this.isEnding && nowMs >= this.#pausedMs + quietPeriodMs) {
       this.#awaitedSinceMs = undefined
       return false
     }

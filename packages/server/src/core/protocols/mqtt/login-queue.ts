@@ -21,7 +21,7 @@ export class LoginQueue {
 
   add(login: QueuedLogin): void {
     const { address } = login
-    if (this.#waiting.size === 0 && this.#hasRoomFor(address)) this.#start(login)
+    if (this.#waiting.size === 0 && this.#hasCapacityFor(address)) this.#start(login)
     else this.#waiting.set(address, (this.#waiting.get(address) ?? new Set<QueuedLogin>()).add(login))
   }
 
@@ -37,7 +37,7 @@ export class LoginQueue {
     // An address that is set again moves to the end, and is visited again.
     for (const [address, logins] of this.#waiting) {
       if (this.#running.size >= maxRunning) return
-      if (!this.#hasRoomFor(address)) continue
+      if (!this.#hasCapacityFor(address)) continue
       const [login] = logins
       logins.delete(login!)
       this.#waiting.delete(address)
@@ -46,7 +46,7 @@ export class LoginQueue {
     }
   }
 
-  #hasRoomFor(address: string): boolean {
+  #hasCapacityFor(address: string): boolean {
     let count = 0
     for (const login of this.#running) if (login.address === address) count++
     return count < maxRunningPerAddress && this.#running.size < maxRunning

@@ -87,12 +87,12 @@ export class Mqtt implements Adapter {
       } else if (this.#byKey.has(key)) this.#changedKeys.add(key)
     }
     needs.persistent.onDeleted = (key, stamp) => {
-      for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
-        if (connecting!.stamp === stamp) tenure!.isDeleted = true
+      for (const { connecting, ownership } of this.#byKey.get(key) ?? [])
+        if (connecting!.stamp === stamp) ownership!.isDeleted = true
     }
     needs.persistent.onLost = (key, stamp) => {
-      for (const { connecting, tenure } of this.#byKey.get(key) ?? [])
-        if (connecting!.stamp === stamp) tenure!.isLost = true
+      for (const { connecting, ownership } of this.#byKey.get(key) ?? [])
+        if (connecting!.stamp === stamp) ownership!.isLost = true
     }
   }
 

@@ -69,9 +69,9 @@ export class ProgressLog {
     for (const [session, { connecting }] of this.#unsettled) {
       if (isPeriodOver && session.checkStall())
         this.#stalls.add(connecting!.identity.username, connecting!.clientId)
-      const lack = session.lackAt(mark)
-      if (lack === 'urgent') session.logProgress()
-      else if (lack === 'recent') {
+      const unlogged = session.unloggedProgressAt(mark)
+      if (unlogged === 'urgent') session.logProgress()
+      else if (unlogged === 'recent') {
         session.awaited = session.sending.newestAcknowledged
         this.#sweepSoon()
       } else if (idleMarks > 0 && session.isMarkStale) {

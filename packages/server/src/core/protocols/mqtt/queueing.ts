@@ -10,7 +10,7 @@ import { Fifo } from './fifo.js'
 import { isLiveOnly, storedMessageAt, storedMessagesOf, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import type { QoS } from './packets.js'
-import { leastWindow, type Sending } from './sending.js'
+import { minWindow, type Sending } from './sending.js'
 import type { Match } from './subscriptions.js'
 import type { RetainedRequest, UnsentRetained } from './unsent-retained.js'
 
@@ -37,7 +37,7 @@ export class Queueing {
   /** Queueing stopped at this index although the stream delivered more, so the stream must be rewound to it. */
   #stoppedAt: LogIndex | undefined
   /** The bytes left of the user's quota: read at the start of each step, and reduced as messages are queued. */
-  #room = 0
+  #bytesLeft = 0
   #isHeld = false
   /** The bytes last charged to the quota. */
   #countedBytes = 0
@@ -69,7 +69,7 @@ export class Queueing {
   }
 
   /** How many more retained messages may wait for this client. */
-  get roomForRetained(): number {
+  get retainedCapacity(): number {
     return maxRetained - this.#retainedCount
   }
 
@@ -80,8 +80,8 @@ export class Queueing {
     // Ignore the quota for a single message to an idle client, and while the stream deduplicates after a truncation,
     // since rewinding would repeat the messages that it left out.
     const isSingle = batches.length === 1 && batches[0]!.run.count === 1 && this.isIdle
-    this.#room = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaRoom
-    const most = this.#room === Infinity ? Infinity : holdAt
+    this.#bytesLeft = isSingle || streams.isDeduplicating(this.client.id) ? Infinity : this.#quotaLeft
+    const most = this.#bytesLeft === Infinity ? Infinity : holdAt
     batches: for (const batch of batches)
       for (const message of storedMessagesOf(batch, platform)) {
         const match = matchOf(message)
@@ -119,7 +119,7 @@ export class Queueing {
         const row = this.#retainedAt(filter, index)
         if (row === undefined) this.sending.abandon(id)
         else this.expectRetained(request, [row], id)
-      } else if (this.roomForRetained >= 0) {
+      } else if (this.retainedCapacity >= 0) {
         // The stream brings the values that were retained after the subscription.
         const rows = matching(filter).filter((row) => index <= row.index && row.index <= own)
         this.expectRetained(request, rows, id)
@@ -140,7 +140,7 @@ export class Queueing {
   /** Queues the retained messages that are due, as far as the quota allows. */
   fill(): void {
     if (this.#retained.length === 0) return
-    this.#room = this.#quotaRoom
+    this.#bytesLeft = this.#quotaLeft
     this.#queueRetainedUpTo(this.position ?? 0, holdAt)
   }
 
@@ -168,9 +168,9 @@ export class Queueing {
     const { queued, queuedBytes } = this.sending
     const isRetainedDue =
       this.#retained.length > 0 && this.#retained.first!.request.after <= (this.position ?? 0)
-    const hasRoom = this.#quotaRoom > 0
-    const isShort = this.#isShorterThan(hasRoom ? holdAtBytes : leastBytes)
-    const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && !hasRoom)
+    const hasQuota = this.#quotaLeft > 0
+    const isShort = this.#isShorterThan(hasQuota ? holdAtBytes : leastBytes)
+    const isFull = queued >= holdAt || queuedBytes >= holdAtBytes || (!isShort && !hasQuota)
     const isHeld = isFull || isRetainedDue
     const wasStopped = this.#isHeld || this.#stoppedAt !== undefined
     if (this.#stoppedAt !== undefined) streams.rewind(id, this.#stoppedAt)
@@ -186,20 +186,20 @@ export class Queueing {
   }
 
   #isShorterThan(bytes: number): boolean {
-    return this.#waiting < leastWindow && this.sending.queuedBytes < bytes
+    return this.#waiting < minWindow && this.sending.queuedBytes < bytes
   }
 
   get #canQueue(): boolean {
-    return this.#room > 0 || this.#isShorterThan(leastBytes)
+    return this.#bytesLeft > 0 || this.#isShorterThan(leastBytes)
   }
 
   /** The bytes left of the user's queue quota, rounded down. */
-  get #quotaRoom(): number {
+  get #quotaLeft(): number {
     return Math.floor(this.needs.quotas.mqttQueues.roomOf(this.client.member!.username))
   }
 
   #queue(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {
-    this.#room -= heapCosts.waitingMessage + message.payload.length
+    this.#bytesLeft -= heapCosts.waitingMessage + message.payload.length
     this.sending.add(message, match, request, id)
   }
 

@@ -63,7 +63,7 @@ const maxSpan = 4_096
 /** Limits out-of-order acknowledgements, which accumulate across connections and must fit in a progress entry. */
 const maxAcknowledged = 32_768
 /** The limit on queued and on tracked messages while the user's quota is exhausted. */
-export const leastWindow = 8
+export const minWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
@@ -132,7 +132,7 @@ export class Sending {
   }
 
   get isWindowFull(): boolean {
-    return this.inFlight >= this.window || this.#exactlyOnce >= maxExactlyOnce || !this.#hasRoom(maxSpan)
+    return this.inFlight >= this.window || this.#exactlyOnce >= maxExactlyOnce || !this.#hasCapacity(maxSpan)
   }
 
   /** The number of sent messages from the oldest unacknowledged one on. */
@@ -247,7 +247,7 @@ export class Sending {
       const isFull =
         this.#inFlight.size >= Math.min(receiveMaximum, maxInFlight) ||
         (qos === 2 && this.#exactlyOnce >= maxExactlyOnce)
-      if (qos > 0 && (isFull || (!dup && !this.#makeRoom(span)))) return
+      if (qos > 0 && (isFull || (!dup && !this.#ensureCapacity(span)))) return
       const id = qos === 0 || dup ? next.id : this.#freeId()
       if (id === undefined) return
       this.#queue.shift()
@@ -413,16 +413,16 @@ export class Sending {
   }
 
   /** @returns whether another message can be tracked */
-  #makeRoom(span: number): boolean {
-    if (this.#hasRoom(span)) return true
+  #ensureCapacity(span: number): boolean {
+    if (this.#hasCapacity(span)) return true
     this.compact(this.#position)
     // Compaction fails below feature level 6, or behind a truncated message. Then forget QoS 1 acknowledgements: those
     // messages may repeat on the next connection, but QoS 2 messages must not.
     if (this.#sent.length >= maxSpan) this.#sent.retain(({ qos, state }) => state !== 'done' || qos === 2)
-    return this.#hasRoom(span)
+    return this.#hasCapacity(span)
   }
 
-  #hasRoom(span: number): boolean {
+  #hasCapacity(span: number): boolean {
     return this.#sent.length < span && this.#acknowledged.size < maxAcknowledged
   }
 

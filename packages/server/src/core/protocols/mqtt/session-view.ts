@@ -18,7 +18,7 @@ export function viewOfSession(session: Session, applied: LogIndex, unixMs: numbe
     inFlight: sending.inFlight,
     window: sending.window,
     isWindowFull: sending.isWindowFull,
-    isOverQuota: session.isTight,
+    isOverQuota: session.isOverQuota,
   }
 }
 

@@ -24,8 +24,8 @@ export class SessionWarnings {
     const { outbox, time } = this.needs
     if (time.nowMs >= this.#periodEndMs) [this.#periodEndMs, this.#count] = [time.nowMs + periodMs, 0]
     if (++this.#count > maxPerPeriod) return
-    const who = `${JSON.stringify(clientId.slice(0, 64))} of ${JSON.stringify(username)}`
+    const label = `${JSON.stringify(clientId.slice(0, 64))} of ${JSON.stringify(username)}`
     const more = this.#count === maxPerPeriod ? '; no more are logged for up to a minute' : ''
-    outbox.report({ event: 'warning', info: `${this.textOf(who)}${more}` })
+    outbox.report({ event: 'warning', info: `${this.textOf(label)}${more}` })
   }
 }

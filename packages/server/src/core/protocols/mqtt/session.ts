@@ -23,7 +23,7 @@ import { isLiveOnly, type Stored } from './messages.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket, type Connect, type ServerPacket } from './packets.js'
 import { Queueing } from './queueing.js'
-import { leastWindow, Sending, type SendingNeeds } from './sending.js'
+import { minWindow, Sending, type SendingNeeds } from './sending.js'
 import { Shares } from './shares.js'
 import { haveSameOptions, isSpecial, Subscriptions } from './subscriptions.js'
 import { UnsentRetained } from './unsent-retained.js'
@@ -38,7 +38,7 @@ const maxFormer = 64
  */
 const maxUnsent = 1_024
 /** With more messages in flight than this, a progress entry lists only those that an acknowledgement has overtaken. */
-const maxSingled = 64
+const maxListedInFlight = 64
 
 const subscribeRefusals = [
   [reasons.notAuthorized, 'acl'],
@@ -174,11 +174,11 @@ export class Session implements SendingNeeds {
       if (isPersistent)
         pending = sessionOperations.add({ does: 'subscribe', key, stamp, filter, ...options, at })
     }
-    const hasRoom = (filter: string, retainedCount: number): boolean =>
+    const reserveQuota = (filter: string, retainedCount: number): boolean =>
       this.needs.admission.takeSubscription(this.client, this.holder, filter, retainedCount) === undefined
     const granted = asked.map(({ filter, retainHandling, ...options }): number => {
       if (isShared(filter)) {
-        if (!hasRoom(filter, 0)) return reasons.quotaExceeded
+        if (!reserveQuota(filter, 0)) return reasons.quotaExceeded
         const [reason, joined] = this.shares.subscribe(filter, options)
         if (joined.n > pending.n) pending = joined
         if (reason < reasons.unspecified) store(filter, options)
@@ -194,13 +194,13 @@ export class Session implements SendingNeeds {
       if (isMemberTopic(filter)) options.qos = 0
       const before = this.subscriptions.all.get(filter)
       const wantsRetained = retainHandling === 0 || (retainHandling === 1 && before === undefined)
-      isFull ||= this.queueing.roomForRetained < 0
+      isFull ||= this.queueing.retainedCapacity < 0
       if (
         before === undefined ? isFull || this.subscriptions.all.size >= maxFilters : isFull && wantsRetained
       )
         return reasons.quotaExceeded
       const rows = wantsRetained ? this.#retainedFor(filter, options) : []
-      if (!hasRoom(filter, rows.length)) {
+      if (!reserveQuota(filter, rows.length)) {
         // Refuse the remaining filters too, since each retained lookup could be just as expensive.
         isFull ||= rows.length > 0
         return reasons.quotaExceeded
@@ -251,8 +251,8 @@ export class Session implements SendingNeeds {
     queueing.fill()
     sending.reached(position)
     if (sending.queued > 0 && !streams.isBlocked(client.id)) {
-      const isTight = sending.queued + sending.tracked > leastWindow && this.isTight
-      sending.pump(wallClock.hybridMs, isTight ? leastWindow : undefined)
+      const isOverQuota = sending.queued + sending.tracked > minWindow && this.isOverQuota
+      sending.pump(wallClock.hybridMs, isOverQuota ? minWindow : undefined)
     }
     const hasFormer = this.subscriptions.hasFormer
     const over = hasFormer ? this.subscriptions.reached(this.#markAt(position)) : undefined
@@ -302,7 +302,7 @@ export class Session implements SendingNeeds {
    *   before the last sweep.
    * - `recent`: only acknowledgements since that sweep, which the next watermark may cover.
    */
-  lackAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
+  unloggedProgressAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
     const { awaited } = this
     if (this.#mustRenew) return 'urgent'
     if (!this.#follows) return !this.isProgressDue ? 'nothing' : awaited === undefined ? 'recent' : 'urgent'
@@ -376,7 +376,7 @@ export class Session implements SendingNeeds {
   }
 
   /** Whether the user's quotas allow no more messages in flight, which are logged when the connection ends. */
-  get isTight(): boolean {
+  get isOverQuota(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
     return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
   }
@@ -439,7 +439,7 @@ export class Session implements SendingNeeds {
     const mark = sending.markAt(position)
     const sentUpTo = Math.max(
       sending.settledUpTo,
-      sending.tracked <= maxSingled ? sending.sentUpTo(position) : 0,
+      sending.tracked <= maxListedInFlight ? sending.sentUpTo(position) : 0,
     )
     if (sending.settledUpTo > mark) return sentUpTo
     const isOfUse = sentUpTo > mark && subscriptions.former.size + subscriptions.noLocal > 0
@@ -459,9 +459,9 @@ export class Session implements SendingNeeds {
 
   #unsentRetained(isFinal: boolean): readonly Assignment[] {
     if (this.queueing.isIdle) return []
-    const most = this.isTight ? leastWindow : maxUnsent
+    const most = this.isOverQuota ? minWindow : maxUnsent
     // Progress may be logged in every turn, so only the last entry lists many topics.
-    const unsent = new UnsentRetained(isFinal ? most : leastWindow, most)
+    const unsent = new UnsentRetained(isFinal ? most : minWindow, most)
     this.queueing.listRetained(unsent)
     return unsent.assignments
   }

@@ -77,14 +77,14 @@ export class Shares {
     const capacity = Math.min(this.receiveMaximum, maxCapacity)
     const { after = this.needs.commit.applied } = asked
     const { groups, commit } = this.needs
-    const wasDeserted = groups.all.get(groups.idOf({ name, filter }))?.members.size === 0
-    const desertedUpTo = wasDeserted ? commit.applied : 0
+    const hadNoMembers = groups.all.get(groups.idOf({ name, filter }))?.members.size === 0
+    const noMembersUpTo = hadNoMembers ? commit.applied : 0
     const membership = this.needs.members.join(
       this.client,
       { name, filter, lifetime: 'shared', capacity },
       {
         joined: () => undefined,
-        take: (slices, first) => this.#send(shared, slices, first, desertedUpTo),
+        take: (slices, first) => this.#send(shared, slices, first, noMembersUpTo),
         missed: ({ missed: total, missedUpTo = Infinity }, before) => {
           const known = before?.missed ?? 0
           if (total > known && missedUpTo > after && this.#all.get(shared)!.options.qos > 0)
@@ -125,8 +125,8 @@ export class Shares {
     return this.needs.members.leave(membership, { isLost: false })
   }
 
-  /** @param desertedUpTo the group had no connected member at this index */
-  #send(shared: string, slices: readonly Slice[], first: number, desertedUpTo: LogIndex): void {
+  /** @param noMembersUpTo the group had no connected member at this index */
+  #send(shared: string, slices: readonly Slice[], first: number, noMembersUpTo: LogIndex): void {
     const { platform, groups, outbox, retained } = this.needs
     const { options, membership } = this.#all.get(shared)!
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
@@ -135,7 +135,7 @@ export class Shares {
     const hasAttempts = maxAttempts > 0
     for (const [k, { run, index }] of slices.entries()) {
       const message = storedMessageAt(run, 0, index, platform)
-      if (index <= desertedUpTo && lifetime === 'shared' && isLiveOnly(message)) {
+      if (index <= noMembersUpTo && lifetime === 'shared' && isLiveOnly(message)) {
         membership.settle(first + k, 'done')
         continue
       }

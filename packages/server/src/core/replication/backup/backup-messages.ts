@@ -12,8 +12,7 @@ import {
   type ServerMessageOf,
   type TableRecord,
 } from '@jwp/protocol'
-import { SnapshotParts } from '../log/snapshot-parts.js'
-import { baseSnapshot, type BaseSnapshotNeeds } from '../log/base-snapshot.js'
+import { baseSnapshot, SnapshotParts, type BaseSnapshotNeeds } from '../log/snapshot-parts.js'
 import type { TreeParts } from '../parts.js'
 
 export type BackupMessage = ServerMessageOf<'SNAPSHOT_PART' | 'SNAPSHOT' | 'LOG'>

@@ -37,13 +37,13 @@ export interface BatchReceiptsNeeds extends Pick<TreeParts, 'links' | 'time'> {
 }
 
 export class BatchReceipts implements TreeListener {
-  readonly #ofChildren = new Map<LinkId, Receipts>()
+  readonly #byChild = new Map<LinkId, Receipts>()
 
   constructor(private readonly needs: BatchReceiptsNeeds) {}
 
   /** A batch from this child has entered our queue. */
   received(link: LinkId, { batch, confirm }: ServerMessageOf<'UP'>): void {
-    let receipts = this.#ofChildren.get(link)
+    let receipts = this.#byChild.get(link)
     if (receipts === undefined) {
       receipts = {
         received: 0,
@@ -54,19 +54,19 @@ export class BatchReceipts implements TreeListener {
         dueMs: undefined,
         isLate: false,
       }
-      this.#ofChildren.set(link, receipts)
+      this.#byChild.set(link, receipts)
     }
     receipts.received = batch
     if (confirm === true) receipts.isAwaited = true
   }
 
   childLost({ link }: Child): void {
-    this.#ofChildren.delete(link)
+    this.#byChild.delete(link)
   }
 
   /** Called at the end of a turn, before its writes may be confirmed. */
   flush(): void {
-    for (const [link, receipts] of this.#ofChildren) {
+    for (const [link, receipts] of this.#byChild) {
       if (receipts.received !== receipts.storing) this.#store(link, receipts)
       if (receipts.dueMs === undefined || receipts.dueMs > this.needs.time.nowMs) continue
       receipts.dueMs = undefined
@@ -77,7 +77,7 @@ export class BatchReceipts implements TreeListener {
 
   /** @returns the receipt to piggyback on the next LOG to this child, if any */
   take(link: LinkId): number | undefined {
-    const receipts = this.#ofChildren.get(link)
+    const receipts = this.#byChild.get(link)
     if (receipts === undefined || receipts.stored === receipts.confirmed) return undefined
     receipts.confirmed = receipts.stored
     receipts.isLate = false
@@ -87,7 +87,7 @@ export class BatchReceipts implements TreeListener {
 
   nextDeadlineMs(): number | undefined {
     let next: number | undefined
-    for (const { dueMs } of this.#ofChildren.values()) next = earliest(next, dueMs)
+    for (const { dueMs } of this.#byChild.values()) next = earliest(next, dueMs)
     return next
   }
 
@@ -97,7 +97,7 @@ export class BatchReceipts implements TreeListener {
     receipts.storing = received
     receipts.isAwaited = false
     const stored = (): void => {
-      if (this.#ofChildren.get(link) !== receipts) return
+      if (this.#byChild.get(link) !== receipts) return
       receipts.stored = received
       if (isAwaited || receipts.isLate) this.#sendReceipt(link)
     }

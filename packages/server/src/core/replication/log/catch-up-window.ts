@@ -12,7 +12,7 @@ const windowFrames = 64
  * A full window is abandoned after this long, so that a hung disk cannot hold up the log of all servers. Without the
  * window, the child soon gives up.
  */
-const patienceMs = 30_000
+const ackTimeoutMs = 30_000
 
 export class CatchUpWindow {
   /** The unacknowledged frames, oldest first. */
@@ -23,7 +23,7 @@ export class CatchUpWindow {
     const frames = this.#frames
     const isFull =
       frames.length >= windowFrames || frames.reduce((sum, { bytes }) => sum + bytes, 0) >= windowBytes
-    return isFull ? frames[0]!.sentMs + patienceMs : undefined
+    return isFull ? frames[0]!.sentMs + ackTimeoutMs : undefined
   }
 
   sent(runs: readonly LogRun[], last: LogIndex, sentMs: number): void {

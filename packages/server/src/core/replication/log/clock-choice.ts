@@ -12,12 +12,12 @@ const longestTimeoutMs = 4_000
 const silentAfter = 2
 
 /** Cap on clocks whose latency is tracked. */
-const maxDistances = 32
+const maxTrackedClocks = 32
 
-interface Distance {
+interface ClockLatency {
   readonly latencies: LatencySamples
   /** Consecutive timeouts. */
-  ranOut: number
+  timeouts: number
 }
 
 export class ClockChoice {
@@ -25,9 +25,9 @@ export class ClockChoice {
   #current: ClockAddress
   /** Clocks tried since the last grant, or since the last full round. */
   readonly #tried = new Set<string>()
-  readonly #distances = new Map<string, Distance>()
+  readonly #latencies = new Map<string, ClockLatency>()
   /** Caches the latest lookup, since each request makes several. */
-  #measured: { readonly clock: ClockAddress; readonly distance: Distance } | undefined
+  #measured: { readonly clock: ClockAddress; readonly latency: ClockLatency } | undefined
 
   constructor(clocks: ClockAddresses) {
     this.#known = clocks
@@ -56,31 +56,31 @@ export class ClockChoice {
   /** The current clock granted a request after `afterMs`. */
   served(afterMs: number): void {
     this.#tried.clear()
-    this.#distance.latencies.add(afterMs)
-    this.#distance.ranOut = 0
+    this.#latency.latencies.add(afterMs)
+    this.#latency.timeouts = 0
   }
 
   /** The current clock timed out: its timeout doubles until it answers. */
   ranOut(): void {
-    this.#distance.ranOut++
+    this.#latency.timeouts++
   }
 
   /** The connection may be half-open, for example after a cable or machine failure. */
   get isSilent(): boolean {
-    return this.#distance.ranOut >= silentAfter
+    return this.#latency.timeouts >= silentAfter
   }
 
   /** How long the current clock may take. `unknownMs` applies until its latency has been measured. */
   expectedMs(leastMs: number, unknownMs = leastMs): number {
-    const oneWayMs = this.#distance.latencies.medianMs()
+    const oneWayMs = this.#latency.latencies.medianMs()
     return oneWayMs === undefined ? unknownMs : Math.max(leastMs, Math.ceil(8 * oneWayMs))
   }
 
   /** `expectedMs`, backed off after timeouts. */
   timeoutMs(leastMs: number, unknownMs = leastMs): number {
     const expectedMs = this.expectedMs(leastMs, unknownMs)
-    const { ranOut } = this.#distance
-    return Math.max(expectedMs, Math.min(longestTimeoutMs, expectedMs * 2 ** Math.min(16, ranOut)))
+    const { timeouts } = this.#latency
+    return Math.max(expectedMs, Math.min(longestTimeoutMs, expectedMs * 2 ** Math.min(16, timeouts)))
   }
 
   /**
@@ -90,7 +90,7 @@ export class ClockChoice {
    */
   pass(leader?: ClockAddress): boolean {
     const all = allOf(this.#known)
-    const hint = leader && asSeenBeside(this.#current, leader)
+    const hint = leader && resolveLoopback(this.#current, leader)
     this.#tried.add(keyOf(this.#current))
     const at = all.findIndex((clock) => isSame(clock, this.#current))
     const others = [...all.slice(at + 1), ...all.slice(0, at + 1)]
@@ -108,17 +108,17 @@ export class ClockChoice {
     return false
   }
 
-  get #distance(): Distance {
-    if (this.#measured?.clock === this.#current) return this.#measured.distance
+  get #latency(): ClockLatency {
+    if (this.#measured?.clock === this.#current) return this.#measured.latency
     const key = keyOf(this.#current)
-    let distance = this.#distances.get(key)
-    if (distance === undefined) {
+    let latency = this.#latencies.get(key)
+    if (latency === undefined) {
       // Bounds memory if a standby keeps naming new clocks.
-      if (this.#distances.size >= maxDistances) this.#distances.clear()
-      this.#distances.set(key, (distance = { latencies: new LatencySamples(), ranOut: 0 }))
+      if (this.#latencies.size >= maxTrackedClocks) this.#latencies.clear()
+      this.#latencies.set(key, (latency = { latencies: new LatencySamples(), timeouts: 0 }))
     }
-    this.#measured = { clock: this.#current, distance }
-    return distance
+    this.#measured = { clock: this.#current, latency }
+    return latency
   }
 }
 
@@ -128,7 +128,7 @@ const keyOf = ({ host, port }: ClockAddress): string => `${host}:${port}`
 const isSame = (one: ClockAddress, other: ClockAddress): boolean => keyOf(one) === keyOf(other)
 
 /** `localhost` from a clock on another machine means that machine. */
-function asSeenBeside(sender: ClockAddress, leader: ClockAddress): ClockAddress {
+function resolveLoopback(sender: ClockAddress, leader: ClockAddress): ClockAddress {
   const isLocalToSender = isLoopbackHost(leader.host) && !isLoopbackHost(sender.host)
   return isLocalToSender ? { ...leader, host: sender.host } : leader
 }

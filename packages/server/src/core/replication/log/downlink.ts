@@ -23,8 +23,7 @@ import type { InSyncChildren } from './in-sync-children.js'
 import type { LevelGuard } from './level-guard.js'
 import type { LiveTraffic } from './live-traffic.js'
 import type { LogFollower } from './log-follower.js'
-import { SnapshotParts } from './snapshot-parts.js'
-import { baseSnapshot } from './base-snapshot.js'
+import { baseSnapshot, SnapshotParts } from './snapshot-parts.js'
 import type { TreeParts } from '../parts.js'
 
 /** LOG messages per child and turn, so that a lagging child does not starve the others. */

@@ -25,7 +25,7 @@ export class EntryAges {
   #awakeMs = 0
 
   /** Call about once a second. @param last the log's last index */
-  look(last: LogIndex, nowMs: number): void {
+  sample(last: LogIndex, nowMs: number): void {
     this.#awakeMs += Math.min(longestGapMs, Math.max(0, nowMs - (this.#seenMs ?? nowMs)))
     this.#seenMs = nowMs
     const newest = this.#marks.at(-1)

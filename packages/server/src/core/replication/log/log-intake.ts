@@ -56,7 +56,7 @@ export class LogIntake implements TreeListener, LogFollower {
     const truncated: EntryRun[] = []
     let index = message.from
     for (const run of message.runs) {
-      this.#take(index, run, truncated)
+      this.#reconcile(index, run, truncated)
       index += run.count
     }
     // Entries of another epoch truncate a stale tail implicitly; an idle cluster needs this explicit flag.
@@ -98,7 +98,7 @@ export class LogIntake implements TreeListener, LogFollower {
     this.#replaced = 0
   }
 
-  #take(first: LogIndex, run: LogRun, truncated: EntryRun[]): void {
+  #reconcile(first: LogIndex, run: LogRun, truncated: EntryRun[]): void {
     const { log, truncation } = this.needs
     let index = first
     const end = first + run.count

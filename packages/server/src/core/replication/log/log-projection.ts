@@ -29,7 +29,7 @@ export interface LogProjection {
   /** Called after a batch of entries has been applied, when the projection may notify other components. */
   endApply?(): void
   /** The log was truncated after `end`. The runs are the removed entries that had been applied, oldest first. */
-  truncateTo?(end: LogIndex, cut: readonly LogRun[]): void
+  truncateTo?(end: LogIndex, removed: readonly LogRun[]): void
   /** No entry up to `index` can be truncated any more, so their undo records can be discarded. */
   settle?(index: LogIndex): void
   /** Replaces the projection's state with the new base. The log itself has not restarted yet. */
@@ -40,8 +40,8 @@ export interface LogProjection {
 
 export class LogProjections implements LogProjection {
   #list: readonly LogProjection[] | undefined
-  #ofActivities: readonly LogProjection[] | undefined
-  #ofEnds: readonly LogProjection[] | undefined
+  #withApplyActivities: readonly LogProjection[] | undefined
+  #withEndApply: readonly LogProjection[] | undefined
 
   /** @param ordered evaluated once, on first use, so that the projections can be constructed after this object */
   constructor(private readonly ordered: () => readonly LogProjection[]) {}
@@ -57,8 +57,8 @@ export class LogProjections implements LogProjection {
   }
 
   applyActivities(run: LogRun, first: LogIndex): void {
-    this.#ofActivities ??= this.#all.filter((projection) => projection.applyActivities !== undefined)
-    for (const projection of this.#ofActivities) projection.applyActivities!(run, first)
+    this.#withApplyActivities ??= this.#all.filter((projection) => projection.applyActivities !== undefined)
+    for (const projection of this.#withApplyActivities) projection.applyActivities!(run, first)
   }
 
   apply(entry: LogEntry, index: LogIndex): void {
@@ -66,12 +66,12 @@ export class LogProjections implements LogProjection {
   }
 
   endApply(): void {
-    this.#ofEnds ??= this.#all.filter((projection) => projection.endApply !== undefined)
-    for (const projection of this.#ofEnds) projection.endApply!()
+    this.#withEndApply ??= this.#all.filter((projection) => projection.endApply !== undefined)
+    for (const projection of this.#withEndApply) projection.endApply!()
   }
 
-  truncateTo(end: LogIndex, cut: readonly LogRun[]): void {
-    for (const projection of this.#all) projection.truncateTo?.(end, cut)
+  truncateTo(end: LogIndex, removed: readonly LogRun[]): void {
+    for (const projection of this.#all) projection.truncateTo?.(end, removed)
   }
 
   settle(index: LogIndex): void {

@@ -87,7 +87,7 @@ export class Retention implements LogFollower {
       log.bytes > options.limits.retentionBytes + (options.disk === undefined ? 0 : stepBytes) ||
       host.logMemory.excessUpTo > log.base
     this.#nextDropMs = time.nowMs + (isFull ? dropOftenMs : dropEveryMs)
-    this.#ages.look(log.last, time.nowMs)
+    this.#ages.sample(log.last, time.nowMs)
     const { retentionMs, backlogMs } = options.limits
     const old = {
       oldUpTo: this.#ages.lastOlderThan(retentionMs),

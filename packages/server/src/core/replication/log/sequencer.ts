@@ -171,9 +171,9 @@ export class Sequencer implements TreeListener {
     if (asked > 0 && this.#request === undefined) this.#ask(asked)
   }
 
-  granted(fact: AnswerOf<'clock-granted'>): void {
-    if (this.#request === undefined || fact.nonce !== this.#request.nonce) return
-    const fault = this.#faultOf(fact)
+  granted(answer: AnswerOf<'clock-granted'>): void {
+    if (this.#request === undefined || answer.nonce !== this.#request.nonce) return
+    const fault = this.#faultOf(answer)
     if (fault !== undefined) {
       this.#noteRefusal(fault)
       this.#fallBackToHybrid(fault)
@@ -181,16 +181,16 @@ export class Sequencer implements TreeListener {
     }
     const { askedMs } = this.#request
     this.#request = this.#refusal = undefined
-    this.needs.wallClock.granted(fact.start)
+    this.needs.wallClock.granted(answer.start)
     this.needs.clocks.served(this.needs.time.nowMs - askedMs)
     if (!this.#clockAnswers) {
       this.#clockAnswers = true
       this.#lossesReported.clear()
       this.needs.outbox.report({ event: 'clock-back' })
     }
-    const count = Math.min(fact.count, this.#readyCount)
-    this.#append(count, fact.start)
-    this.#reserve.put(fact.start + count, fact.count - count, this.needs.time.nowMs)
+    const count = Math.min(answer.count, this.#readyCount)
+    this.#append(count, answer.start)
+    this.#reserve.put(answer.start + count, answer.count - count, this.needs.time.nowMs)
   }
 
   /** After a suspend, reserved timestamps are older than the monotonic clock shows. */
@@ -198,19 +198,19 @@ export class Sequencer implements TreeListener {
     this.#reserve.clear()
   }
 
-  refused(fact: AnswerOf<'clock-refused'>): void {
-    if (fact.nonce !== this.#request?.nonce) return
-    this.#noteRefusal(fact.isAnswer === true ? fact.info : undefined)
-    this.#askAnother(fact.info, undefined)
+  refused(answer: AnswerOf<'clock-refused'>): void {
+    if (answer.nonce !== this.#request?.nonce) return
+    this.#noteRefusal(answer.isAnswer === true ? answer.info : undefined)
+    this.#askAnother(answer.info, undefined)
   }
 
   /** The clock that we asked is a standby. */
-  elsewhere(fact: AnswerOf<'clock-elsewhere'>): void {
-    if (fact.nonce !== this.#request?.nonce) return
+  elsewhere(answer: AnswerOf<'clock-elsewhere'>): void {
+    if (answer.nonce !== this.#request?.nonce) return
     const { host, port } = this.needs.clocks.current
     const info = `the clock at ${host}:${port} is on standby, and no leader is reachable`
     this.#noteRefusal(info)
-    this.#askAnother(info, fact.leader)
+    this.#askAnother(info, answer.leader)
   }
 
   /** @param info undefined if the current clock did not answer */

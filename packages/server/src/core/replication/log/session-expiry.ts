@@ -58,13 +58,13 @@ export class SessionExpiry implements LogFollower, TreeListener {
   /** Until when our last `expire` entry counts as in flight. */
   #busyUntilMs = 0
   /** Publishers whose entries went to a new parent before we had the root's log, and that log's end at the time. */
-  #sentBlind: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
+  #sentBeforeCatchUp: { readonly publishers: ReadonlySet<PublisherId>; readonly logEnd: number } | undefined
 
   constructor(private readonly needs: SessionExpiryNeeds) {}
 
   parentFound({ answer }: ParentFound): void {
     const publishers = new Set(this.needs.queue.publishers())
-    this.#sentBlind = { publishers, logEnd: lineageEnd(answer.rootLineage) }
+    this.#sentBeforeCatchUp = { publishers, logEnd: lineageEnd(answer.rootLineage) }
   }
 
   appended(run: LogRun): void {
@@ -74,7 +74,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
     }
     if (makesNumbersJump(run)) this.needs.restoration.appended(run)
     if (run.kind !== 'keep' && run.kind !== 'expire') return
-    if (this.needs.log.last - run.count >= (this.#sentBlind?.logEnd ?? 0)) this.#sentBlind = undefined
+    if (this.needs.log.last - run.count >= (this.#sentBeforeCatchUp?.logEnd ?? 0))
+      this.#sentBeforeCatchUp = undefined
     for (let k = 0; k < run.count; k++) {
       const entry = run.entryAt(k)
       if (run.kind === 'keep')
@@ -205,7 +206,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
       publisher === self.publisher ||
       host.publishers.isLocal(publisher) ||
       queue.lowest(publisher) !== undefined ||
-      this.#sentBlind?.publishers.has(publisher) === true
+      this.#sentBeforeCatchUp?.publishers.has(publisher) === true
     )
   }
 }

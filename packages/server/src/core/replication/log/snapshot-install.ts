@@ -33,7 +33,7 @@ export class SnapshotInstall implements TreeListener {
   /** Our retained log begins after its common prefix with the root's log, so the parent must send a snapshot. */
   #isDue = false
   /** The parent has begun to send its log, so it may no longer send a snapshot. */
-  #isLate = false
+  #hasLogBegun = false
   #common: LogIndex = 0
 
   constructor(private readonly needs: SnapshotInstallNeeds) {
@@ -59,7 +59,7 @@ export class SnapshotInstall implements TreeListener {
   parentFound({ common }: Pick<ParentFound, 'common'>): void {
     this.parentLost()
     this.#isDue = common < this.needs.log.base
-    this.#isLate = false
+    this.#hasLogBegun = false
     this.#common = common
   }
 
@@ -72,28 +72,28 @@ export class SnapshotInstall implements TreeListener {
   /** @throws RangeError when a snapshot has to come first */
   logBegins(): void {
     if (this.isWaiting) throw new RangeError('LOG comes where a SNAPSHOT is due')
-    this.#isLate = true
+    this.#hasLogBegun = true
   }
 
   /** @throws RangeError if the part is unexpected */
   partReceived(message: ServerMessageOf<'SNAPSHOT_PART'>): void {
-    this.#mayCome()
+    this.#assertExpected()
     this.#intake.add(message)
   }
 
   /** @throws RangeError if the snapshot is unexpected or incomplete */
   snapshotReceived(message: ServerMessageOf<'SNAPSHOT'>): void {
-    this.#mayCome()
+    this.#assertExpected()
     if (lineageEnd(message.lineage) !== message.index)
       throw new RangeError('SNAPSHOT ends elsewhere than its lineage')
     const snapshot = this.needs.host.tables.checked(this.#intake.complete(message))
     this.#isDue = false
-    this.#isLate = true
+    this.#hasLogBegun = true
     this.#install(snapshot)
   }
 
-  #mayCome(): void {
-    if (this.#isLate) throw new RangeError('SNAPSHOT comes after the log has begun')
+  #assertExpected(): void {
+    if (this.#hasLogBegun) throw new RangeError('SNAPSHOT comes after the log has begun')
   }
 
   #install(snapshot: Snapshot): void {
@@ -102,7 +102,7 @@ export class SnapshotInstall implements TreeListener {
     const common = log.commonWith(snapshot.lineage)
     const truncated = truncation.truncateTo(common)
     const droppedBefore = log.baseline().marks
-    const living = this.#numbersOfTheLiving()
+    const active = this.#activePublisherNumbers()
     // Entries that we dropped from the common prefix are not lost, even if their publisher has expired since.
     const onlyOurs = new Map(common < log.base ? droppedBefore : [])
     const lineage = log.lineageUpTo(log.base).filter(([, last]) => last > common)
@@ -120,9 +120,9 @@ export class SnapshotInstall implements TreeListener {
     // The children follow the replaced log. They reattach at once and get a snapshot of their own.
     for (const child of [...children.all()])
       children.drop(child, 'this server replaces its log by a snapshot')
-    this.#unqueueWhatIsIn(snapshot.index)
+    this.#dequeueCovered(snapshot.index)
     projections.endRestart(snapshot.index)
-    this.#skipWhatOnlyWeHad(onlyOurs, living, origin)
+    this.#skipLostEntries(onlyOurs, active, origin)
     republish()
     uplink.again(truncated)
   }
@@ -131,14 +131,14 @@ export class SnapshotInstall implements TreeListener {
    * The last numbers of the publishers that are local or have queued entries. If the new log expired them while this
    * server was away and could not publish `keep`, they continue from these numbers.
    */
-  #numbersOfTheLiving(): Map<PublisherId, number> {
+  #activePublisherNumbers(): Map<PublisherId, number> {
     const { self, log, host, queue } = this.needs
-    const living = new Set([self.publisher, ...host.publishers.all(), ...queue.publishers()])
-    return new Map([...living].map((publisher) => [publisher, log.lastNumber(publisher)]))
+    const active = new Set([self.publisher, ...host.publishers.all(), ...queue.publishers()])
+    return new Map([...active].map((publisher) => [publisher, log.lastNumber(publisher)]))
   }
 
   /** Removes the queued entries that the snapshot covers, since they will never arrive as log entries. */
-  #unqueueWhatIsIn(index: LogIndex): void {
+  #dequeueCovered(index: LogIndex): void {
     const { log, queue, host } = this.needs
     for (const publisher of [...queue.publishers()]) {
       const gone = queue.take(publisher, 1, log.lastNumber(publisher))
@@ -151,9 +151,9 @@ export class SnapshotInstall implements TreeListener {
    * Publishes a `skip` entry for the numbers that this server has dropped and the new log never had, after a partition
    * longer than the retention. The gap cannot be filled. The skip notifies subscribers, and unblocks the later entries.
    */
-  #skipWhatOnlyWeHad(
+  #skipLostEntries(
     dropped: ReadonlyMap<PublisherId, number>,
-    living: ReadonlyMap<PublisherId, number>,
+    active: ReadonlyMap<PublisherId, number>,
     origin: DroppedBranch | typeof restoring | undefined,
   ): void {
     const { log, ownEntries, outbox } = this.needs
@@ -162,7 +162,7 @@ export class SnapshotInstall implements TreeListener {
       log.lastNumber(publisher) || this.needs.host.expiredPublishers.duplicatesUpTo(publisher)
     const lost = [...dropped].filter(([publisher, last]) => last > loggedOf(publisher))
     // An active publisher's last number is at least that of its dropped entries, so it takes precedence.
-    ownEntries.skip([...new Map([...dropped, ...living])].filter(isAhead), origin)
+    ownEntries.skip([...new Map([...dropped, ...active])].filter(isAhead), origin)
     if (lost.length === 0) return
     const count = lost.reduce((sum, [publisher, last]) => sum + last - loggedOf(publisher), 0)
     outbox.report({ event: 'history-lost', count, publishers: lost.length })

@@ -1,8 +1,10 @@
 /**
- * Splits a snapshot into parts for one child. Rows are immutable, so the snapshot stays consistent while the tables
- * change.
+ * Takes a snapshot and splits it into parts for one child. Rows are immutable, so the snapshot stays consistent while
+ * the tables change.
  */
 import { splitRows, type ServerMessageOf, type SnapshotRows } from '@jwp/protocol'
+import type { ReplicationHost } from '../host.js'
+import type { TreeParts } from '../parts.js'
 
 /** A complete snapshot, as if it fitted in one message. */
 export type Snapshot = Omit<ServerMessageOf<'SNAPSHOT'>, 'type' | 'parts'>
@@ -32,3 +34,14 @@ export class SnapshotParts {
     return { type: 'SNAPSHOT', index, lineage, lastTimestamp, level, parts: this.#parts, ...rows }
   }
 }
+
+export interface BaseSnapshotNeeds extends Pick<TreeParts, 'log' | 'clusterLevel'> {
+  readonly host: { readonly tables: Pick<ReplicationHost['tables'], 'at'> }
+}
+
+/** The state at the start of the retained log. With the log, it is all that a server knows. */
+export const baseSnapshot = ({ log, clusterLevel, host }: BaseSnapshotNeeds): Snapshot => ({
+  ...log.baseline(),
+  ...host.tables.at(log.base),
+  level: clusterLevel.at(log.base),
+})

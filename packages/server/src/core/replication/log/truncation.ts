@@ -26,10 +26,10 @@ export class Truncation implements TreeListener {
     const removed = log.truncateTo(end)
     if (removed.length === 0) return []
     const newEnd = log.last
-    const cutApplied = firstOf(removed, commit.applied - newEnd)
+    const removedApplied = firstOf(removed, commit.applied - newEnd)
     const isAnyCommitted = commit.index > newEnd
     followers.truncateTo(newEnd)
-    if (cutApplied.length > 0) projections.truncateTo(newEnd, cutApplied)
+    if (removedApplied.length > 0) projections.truncateTo(newEnd, removedApplied)
     outbox.report({ event: 'entries-cut', from: newEnd + 1, count: countOf(removed) })
     return this.#requeue(this.#withOutcomes(removed, isAnyCommitted))
   }

@@ -13,7 +13,7 @@ import type { ReplicationShared } from '../shared.js'
 /** A skew between the wall clock and log time above this is reported. */
 const skewThresholdMs = 60_000
 /** A skew is reported again only after it has fallen below this. */
-const agreesMs = 30_000
+const skewResetMs = 30_000
 /** Smaller wall clock jumps are not logged. */
 const jumpThresholdMs = 10_000
 
@@ -84,7 +84,7 @@ export class WallClock {
     const { self, time } = this.needs
     if (publisher !== self.publisher) return
     // A probe this old is too imprecise to use.
-    const isLate = this.#probe !== undefined && time.nowMs - this.#probe.sentMs > agreesMs
+    const isLate = this.#probe !== undefined && time.nowMs - this.#probe.sentMs > skewResetMs
     if (this.#probe === undefined || isLate) this.#probe = { n, sentMs: time.nowMs }
   }
 
@@ -125,7 +125,7 @@ export class WallClock {
 
   #compare(): void {
     const aheadMs = this.#machineMs - this.#logMs!
-    if (Math.abs(aheadMs) < agreesMs) this.#isSkewReported = false
+    if (Math.abs(aheadMs) < skewResetMs) this.#isSkewReported = false
     if (Math.abs(aheadMs) <= skewThresholdMs || this.#isSkewReported) return
     this.#isSkewReported = true
     this.needs.outbox.report({ event: 'time-differs', aheadMs })

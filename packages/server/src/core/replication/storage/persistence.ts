@@ -28,14 +28,14 @@ const failAtBytes = 536_870_912
  * How long a change that is not awaited stays unwritten, in milliseconds. Raise: fewer writes. Lower: less is lost of what was
  * not acknowledged when all servers are killed.
  */
-const laziestMs = 50
+const maxWriteDelayMs = 50
 /**
  * The write delay while a child's receipt is pending, in milliseconds. Less than the time that a receipt waits for a
  * LOG.
  */
 const receiptMs = 10
 /** How long a new commit index waits to be written together with another change, in milliseconds. */
-const markAloneMs = 500
+const commitWriteDelayMs = 500
 
 interface ChangeInFlight {
   readonly number: number
@@ -65,7 +65,7 @@ export class Persistence implements LogFollower {
   readonly #logStore: LogStore | undefined
   /** Stored changes that the log store does not reflect yet. */
   readonly #awaitingCheckpoint: ChangeInFlight[] = []
-  #waiting: { number: number; readonly go: () => void }[] = []
+  #waiting: { number: number; readonly callback: () => void }[] = []
   /** When the pending changes are due to be written, or undefined if there are none. */
   #dueMs: number | undefined
   #lastChangeMs = 0
@@ -169,18 +169,18 @@ export class Persistence implements LogFollower {
    * call order. They never run after a failure, even if no write is outstanding, as when the history or a read has
    * failed.
    */
-  onceStored(go: () => void): void {
+  onceStored(callback: () => void): void {
     if (this.#failure !== undefined) return
     if (this.isOn) this.#store()
-    if (this.#waiting.length === 0 && this.#number === this.#storedNumber) go()
-    else this.#waiting.push({ number: this.#number, go })
+    if (this.#waiting.length === 0 && this.#number === this.#storedNumber) callback()
+    else this.#waiting.push({ number: this.#number, callback })
   }
 
   /** Like `onceStored`, but delays the write by up to `receiptMs`, to batch it with others. */
-  whenStored(go: () => void): void {
-    if (!this.isOn || !this.#hasChanged()) return this.onceStored(go)
+  whenStored(callback: () => void): void {
+    if (!this.isOn || !this.#hasChanged()) return this.onceStored(callback)
     this.#dueMs = earliest(this.#dueMs, this.needs.time.nowMs + receiptMs)
-    this.#waiting.push({ number: this.#number + 1, go })
+    this.#waiting.push({ number: this.#number + 1, callback })
   }
 
   /** The log was truncated, so the stored entries after `end` are invalid. */
@@ -239,7 +239,7 @@ export class Persistence implements LogFollower {
     // A root commits no entry before its own disk has it. A leaving server cannot defer the write.
     const isAwaited = role.isLeaving || (role.isRoot && log.last > this.#end)
     if (isAwaited || time.nowMs >= (this.#dueMs ?? Infinity)) this.#store()
-    else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + laziestMs
+    else if (this.#dueMs === undefined && this.#hasChanged()) this.#dueMs = time.nowMs + maxWriteDelayMs
   }
 
   nextDeadlineMs(): number | undefined {
@@ -290,7 +290,7 @@ export class Persistence implements LogFollower {
 
   #release(): void {
     while (this.#waiting.length > 0 && this.#waiting[0]!.number <= this.#storedNumber)
-      this.#waiting.shift()!.go()
+      this.#waiting.shift()!.callback()
   }
 
   /** Records a permanent storage failure. */
@@ -313,15 +313,15 @@ export class Persistence implements LogFollower {
       supportedLevels.oldest < (this.#oldestLevel ?? 0) ||
       this.strict !== this.#storedStrict ||
       host.cursors.hasChanged ||
-      this.#isMarkDue()
+      this.#isCommitWriteDue()
     )
   }
 
   /** The commit index is normally stored with other changes. It gets its own write only when no other is expected. */
-  #isMarkDue(): boolean {
+  #isCommitWriteDue(): boolean {
     const { time, role, log, commit } = this.needs
     if (commit.index === this.#commit || this.#inFlight.length > 0 || commit.index !== log.last) return false
-    return role.isLeaving || time.nowMs - this.#lastChangeMs >= markAloneMs
+    return role.isLeaving || time.nowMs - this.#lastChangeMs >= commitWriteDelayMs
   }
 
   #changeSince(): Omit<StoreChange, 'number'> | undefined {
@@ -336,7 +336,7 @@ export class Persistence implements LogFollower {
     if (this.strict !== this.#storedStrict) change.strict = this.#storedStrict = this.strict!
     if (host.cursors.hasChanged) change.cursors = host.cursors.takeChanges()
     const commit = committed.index
-    if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isMarkDue()))
+    if (commit !== this.#commit && (Object.keys(change).length > 0 || this.#isCommitWriteDue()))
       change.commit = commit
     const { oldest } = supportedLevels
     if (this.#oldestLevel === undefined ? Object.keys(change).length > 0 : oldest < this.#oldestLevel)

@@ -20,7 +20,7 @@ export class Availability {
   /** When we last received data from the neighbour that was just lost. */
   #lostHeardMs: number | undefined
   /** This server has reached another since commits stalled, so there may soon be a new root. */
-  #hasCompany = false
+  #hasReachedServer = false
   readonly #reported = new Set<string>()
 
   constructor(private readonly needs: TreeParts) {}
@@ -30,7 +30,7 @@ export class Availability {
   }
 
   serverReached(): void {
-    this.#hasCompany = true
+    this.#hasReachedServer = true
   }
 
   /** Adopts the service state that the parent has sent. */
@@ -50,10 +50,10 @@ export class Availability {
       // A silent neighbour is noticed only at the timeout, and replacing it takes a few round trips.
       const leastMs = time.nowMs + Math.max(heartbeatEveryMs, timers.pollMinMs())
       this.#pausesAtMs = Math.max(sinceMs + silenceLimitMs, leastMs)
-      this.#hasCompany = false
+      this.#hasReachedServer = false
     }
     // Replacing a silent root takes two polls. Disconnecting all clients of a cluster for that would only harm them.
-    this.#endsAtMs = this.#pausesAtMs + (this.#hasCompany || children.count > 0 ? timers.graceMs() : 0)
+    this.#endsAtMs = this.#pausesAtMs + (this.#hasReachedServer || children.count > 0 ? timers.graceMs() : 0)
     if (time.nowMs < this.#pausesAtMs) return
     this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)
   }

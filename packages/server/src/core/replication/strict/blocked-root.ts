@@ -12,7 +12,7 @@ import type { Arbiter } from './arbiter.js'
 import type { MemberSet } from './member-set.js'
 
 /** How long a blocked root waits, in poll timeouts: enough to ask another clock, or for a deeper server to move up. */
-const patience = 2
+const waitInPollTimeouts = 2
 
 export interface BlockedRootNeeds extends LogParts {
   readonly arbiter: Arbiter
@@ -38,7 +38,7 @@ export class BlockedRoot {
   review(): string | undefined {
     const { members, arbiter, time, timers, log } = this.needs
     if (members.missing.length === 0) return void this.reset()
-    const untilMs = time.nowMs + patience * timers.attachTimeoutMs()
+    const untilMs = time.nowMs + waitInPollTimeouts * timers.attachTimeoutMs()
     this.#missingUntilMs ??= untilMs
     this.#invitingUntilMs = members.wantsChildren ? (this.#invitingUntilMs ?? untilMs) : undefined
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return undefined

@@ -63,13 +63,13 @@ export class Children {
   }
 
   subtreeOf(child: Child): Subtree {
-    return this.#subtrees.get(child.link) ?? subtreeAtFirst(child, 1, undefined)
+    return this.#subtrees.get(child.link) ?? initialSubtree(child, 1, undefined)
   }
 
   /** @param size servers in its subtree, including itself */
   add(child: Child, size: number, levels?: TreeLevels): void {
     this.#children.set(child.link, child)
-    this.#subtrees.set(child.link, subtreeAtFirst(child, size, levels))
+    this.#subtrees.set(child.link, initialSubtree(child, size, levels))
   }
 
   reported(link: LinkId, subtree: Subtree): void {
@@ -139,7 +139,7 @@ export class Children {
   }
 }
 
-function subtreeAtFirst({ address }: Child, size: number, levels: TreeLevels | undefined): Subtree {
+function initialSubtree({ address }: Child, size: number, levels: TreeLevels | undefined): Subtree {
   return {
     ...{ size, members: [address], unknownPeers: [], isDraining: false },
     levels: levelsOf(address.name, levels),

@@ -26,21 +26,21 @@ export class ConfiguredParent {
     return sameEndpoint(address, this.address)
   }
 
-  took(): void {
+  connected(): void {
     const { nowMs } = this.needs.time
     this.#acceptedMs = nowMs
     this.#silentSinceMs ??= nowMs
   }
 
   /** The connection was refused. */
-  isGone(): void {
+  refused(): void {
     this.#acceptedMs = undefined
     this.#silentSinceMs = undefined
     this.#isLost = false
   }
 
   answered(answer: PollAnswer): void {
-    this.took()
+    this.connected()
     this.#silentSinceMs = undefined
     this.#isLost = false
     // A name conflict is temporary: the name is freed within the heartbeat timeout, or else this server stops.

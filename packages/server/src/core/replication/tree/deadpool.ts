@@ -26,9 +26,9 @@ export class Deadpool implements TreeListener {
 
   constructor(private readonly needs: DeadpoolNeeds) {
     const { contacts, remote, disk } = needs.options
-    const isSameNetwork = disk !== undefined
-    this.#contacts = new Contacts(isSameNetwork ? contacts : [], remote)
-    this.#remembered = isSameNetwork ? [] : contacts
+    const isSameCluster = disk !== undefined
+    this.#contacts = new Contacts(isSameCluster ? contacts : [], remote)
+    this.#remembered = isSameCluster ? [] : contacts
   }
 
   /** The ancestors, from the parent to the root. Empty for a root. An orphan keeps its last path. */

@@ -7,7 +7,7 @@
  */
 import type { Position } from '@jwp/protocol'
 import { isBetterPosition } from './position.js'
-import { pictureOf, type Candidate } from './parent-poll.js'
+import { fingerprintOf, type Candidate } from './parent-poll.js'
 
 export interface ElectionFacts {
   readonly candidates: readonly Candidate[]
@@ -49,7 +49,7 @@ export function judgePoll(facts: ElectionFacts): Verdict {
     )
     if (heirsKnown && noneBlocks) {
       const near = candidates.filter(({ key }) => heirKeys.includes(key) || pathKeys.includes(key))
-      return { is: 'take-over', picture: `heirs ${pictureOf(near)}`, allGone }
+      return { is: 'take-over', picture: `heirs ${fingerprintOf(near)}`, allGone }
     }
   }
 
@@ -59,7 +59,7 @@ export function judgePoll(facts: ElectionFacts): Verdict {
     (candidate) => !pathKeys.includes(candidate.key) && blocksTakeover(candidate),
   )
   const waitMs = graceMs * (othersBlock ? 3 : 1) + freshAloneMs
-  if (ageMs > waitMs) return { is: 'take-over', picture: `all ${pictureOf(candidates)}`, allGone }
+  if (ageMs > waitMs) return { is: 'take-over', picture: `all ${fingerprintOf(candidates)}`, allGone }
   return { is: 'wait', why: 'some known servers have not answered' }
 }
 

@@ -137,7 +137,7 @@ export class JoinRequests {
     const apart = this.#rejectIncompatible(message)
     if (apart !== undefined) return apart
     if (role.isOrphan) return { ok: false, refusal: { why: 'orphan', position: position.now() } }
-    if (!message.dry && !message.root && this.#hasNoRoomFor(message)) return this.#full()
+    if (!message.dry && !message.root && this.#hasNoSlotFor(message)) return this.#full()
     if (this.#nameIsTaken(message, children.named(message.name)?.address)) return refuse('taken')
     return role.isRoot ? this.#decide(message, addressOf(message)) : undefined
   }
@@ -189,7 +189,7 @@ export class JoinRequests {
     else if (message.dry) links.send(link, { type: 'REFUSE', why: 'rooted', levels: supportedLevels.whole() })
     // The state may have changed while the check was in flight: revalidate.
     else if (role.isOrphan) links.send(link, { type: 'REFUSE', why: 'orphan', position: position.now() })
-    else if (!message.root && this.#hasNoRoomFor(message)) {
+    else if (!message.root && this.#hasNoSlotFor(message)) {
       const full = this.#full()
       if (!full.ok) links.send(link, { type: 'REFUSE', ...full.refusal })
     } else this.#accept(link, message, decision)
@@ -315,7 +315,7 @@ export class JoinRequests {
   }
 
   /** A returning child reuses its slot, so it never finds us full. */
-  #hasNoRoomFor(message: Authenticate): boolean {
+  #hasNoSlotFor(message: Authenticate): boolean {
     const { children } = this.needs
     if (this.#redirectsToParent) return true
     return children.isFull && message.insists !== true && children.named(message.name) === undefined

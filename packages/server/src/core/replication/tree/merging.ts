@@ -18,7 +18,7 @@ import { earliest } from '../../base/earliest.js'
 import type { Child } from './child.js'
 import { endpointKey } from './endpoint-key.js'
 import { restoredRefusal, type ForeignServers } from './foreign-servers.js'
-import type { JoinQuestion } from './join-question.js'
+import type { JoinRequestBuilder } from './join-request-builder.js'
 import type { LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
 import type { Origin } from './origins.js'
@@ -60,7 +60,7 @@ export interface MergingNeeds extends TreeParts {
   readonly foreign: Pick<ForeignServers, 'forget' | 'isPausing' | 'note'>
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
-  readonly question: Pick<JoinQuestion, 'to'>
+  readonly question: Pick<JoinRequestBuilder, 'to'>
   /** The senior root has accepted us. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
@@ -237,10 +237,10 @@ export class Merging implements TreeListener, LinkOwner {
       deadpool.met([message.address])
       strict?.sawTerm(message.strict!.term)
     }
-    const apart =
+    const incompatibility =
       mismatch ?? (role.isRoot ? supportedLevels.whyNotWith(message.address.name, message.levels) : undefined)
-    if (apart !== undefined) {
-      links.send(link, { type: 'AUTHENTICATION_FAIL', info: apart, versions: versionsWithLevels })
+    if (incompatibility !== undefined) {
+      links.send(link, { type: 'AUTHENTICATION_FAIL', info: incompatibility, versions: versionsWithLevels })
       links.close(link)
     } else if (role.isRoot) {
       const own = { length: commit.rankedLength, size: children.treeSize(), sinceMs: role.rootSinceMs }
@@ -266,12 +266,13 @@ export class Merging implements TreeListener, LinkOwner {
     links.close(link)
     const { root, own, levels, origin } = message
     const isOther = role.isRoot && root !== undefined && root.id !== self.id
-    const apart = isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
-    if (dialled !== undefined && typeof apart !== 'string') foreign.forget(dialled)
+    const incompatibility =
+      isOther && own !== undefined && supportedLevels.whyNotWith(root.address.name, levels)
+    if (dialled !== undefined && typeof incompatibility !== 'string') foreign.forget(dialled)
     if (!isOther || this.needs.strict !== undefined) return
     if (otherClusters.isPausing(root.address, time.nowMs)) {
       if (dialled !== undefined) otherClusters.note(dialled, restoredRefusal, time.nowMs)
-    } else if (typeof apart === 'string') this.#cannotMergeWith(root.address, apart)
+    } else if (typeof incompatibility === 'string') this.#cannotMergeWith(root.address, incompatibility)
     else if (own === undefined) this.#startProbe(root.address, dialled)
     else if (this.weAreJuniorTo({ ...own, id: root.id, origin })) {
       outbox.report({ event: 'merging', withRoot: root.id })

@@ -50,7 +50,7 @@ export class NamedParent {
 
   /** A server accepted our connection. */
   connected(address: Address | undefined): void {
-    if (address !== undefined && this.#configured?.is(address) === true) this.#configured.took()
+    if (address !== undefined && this.#configured?.is(address) === true) this.#configured.connected()
   }
 
   /** A server sent any response. */
@@ -60,7 +60,7 @@ export class NamedParent {
 
   /** The connection was refused. */
   gone(address: Address): void {
-    if (this.#configured?.is(address) === true) this.#configured.isGone()
+    if (this.#configured?.is(address) === true) this.#configured.refused()
   }
 
   answered(address: Address, answer: PollAnswer): void {

@@ -61,8 +61,8 @@ export class Origins implements TreeListener {
     const term = log.epochAt(1)
     if (term === undefined) return undefined
     this.#note(term)
-    const hasCompany = children.count > 0 || deadpool.path.length > 0
-    const isEstablished = hasCompany || log.lastEpoch !== term || host.screening.hasRules()
+    const hasNeighbours = children.count > 0 || deadpool.path.length > 0
+    const isEstablished = hasNeighbours || log.lastEpoch !== term || host.screening.hasRules()
     return { term, isEstablished, age: this.ageOf(term) }
   }
 

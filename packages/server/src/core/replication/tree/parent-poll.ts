@@ -88,7 +88,7 @@ export class Poll {
 }
 
 /** A fingerprint of all answers, for comparing consecutive polls. */
-export function pictureOf(candidates: readonly Candidate[]): string {
+export function fingerprintOf(candidates: readonly Candidate[]): string {
   return candidates
     .map(({ key, answer }) => `${key}=${answer.is === 'dialling' ? 'unreachable' : answer.is}`)
     .sort()

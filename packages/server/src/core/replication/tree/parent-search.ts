@@ -17,7 +17,7 @@ import { earliest } from '../../base/earliest.js'
 import { judgePoll } from './election.js'
 import { endpointKey } from './endpoint-key.js'
 import type { Founding } from './founding.js'
-import type { JoinQuestion } from './join-question.js'
+import type { JoinRequestBuilder } from './join-request-builder.js'
 import type { HowLost, LinkOwner } from './link-owner.js'
 import type { PeerLink } from './link-table.js'
 import { isNotReady, type NamedParent } from './named-parent.js'
@@ -62,7 +62,7 @@ interface Search {
   insists: boolean
   nextPollMs: number
   /** The last poll's fingerprint, if it allowed a takeover. */
-  picture: string | undefined
+  fingerprint: string | undefined
 }
 
 const maxRedirects = 16
@@ -78,7 +78,7 @@ export interface ParentSearchNeeds extends TreeParts {
   readonly quarantine: { readonly isOn: boolean }
   readonly named: NamedParent
   readonly peers: Pick<Peers, 'judge'>
-  readonly question: Pick<JoinQuestion, 'to'>
+  readonly question: Pick<JoinRequestBuilder, 'to'>
   readonly founding: Pick<Founding, 'found' | 'resume'>
   /** Our join request was accepted. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
@@ -118,7 +118,7 @@ export class ParentSearch implements LinkOwner {
       redirectedMs: undefined,
       insists: false,
       nextPollMs: startMs,
-      picture: undefined,
+      fingerprint: undefined,
     }
     if (why.first !== undefined) this.#attempt(this.#search, links.dial(why.first, 'inquiry'), why.first, 0)
     this.tick()
@@ -252,8 +252,8 @@ export class ParentSearch implements LinkOwner {
     if (search === undefined) return
     const { named, outbox } = this.needs
     named.spoke(this.#addressAt(link))
-    const apart = this.#whyNotBelow(link, message)
-    if (apart !== undefined) return this.#cannotJoin(link, apart, 'level')
+    const incompatibility = this.#whyNotBelow(link, message)
+    if (incompatibility !== undefined) return this.#cannotJoin(link, incompatibility, 'level')
     if (message.why === 'restored') return this.#cannotJoin(link, restoredRefusal, 'restored')
     if (message.why === 'taken' && !named.hasJoined && this.#isNameConflictPermanent(search, link)) {
       outbox.push({ type: 'stop', exitCode: 4, info: this.#nameIsInUse(), code: 'name-taken' })
@@ -352,7 +352,7 @@ export class ParentSearch implements LinkOwner {
       if (this.#isOver(search, poll)) this.#runElection(search, poll)
     } else if (isNotReady(this.needs.named.in(poll)?.answer)) {
       this.#closePoll(search, undefined)
-      search.picture = undefined
+      search.fingerprint = undefined
       search.nextPollMs = this.needs.time.nowMs + this.needs.timers.retryMs()
     }
   }
@@ -400,7 +400,10 @@ export class ParentSearch implements LinkOwner {
    * where a takeover is safe at any time, only the first poll waits for the lost root. That wait is not scaled like the
    * poll's window, because a server that has just rejoined overestimates its latency.
    */
-  #earlyEndMs({ wasHeir, pathKeys, heirKeys, hasWaited, picture }: Search, poll: Poll): number | undefined {
+  #earlyEndMs(
+    { wasHeir, pathKeys, heirKeys, hasWaited, fingerprint }: Search,
+    poll: Poll,
+  ): number | undefined {
     const { options, strict, windows } = this.needs
     if (!wasHeir) return undefined
     const awaited = poll
@@ -409,7 +412,7 @@ export class ParentSearch implements LinkOwner {
         ({ key, answer }) => answer.is !== 'dialling' || pathKeys.includes(key) || heirKeys.includes(key),
       )
     if (awaited.some(({ key }) => strict === undefined || key !== pathKeys.at(-1))) return undefined
-    const waitsForRoot = awaited.length > 0 && !hasWaited && picture === undefined
+    const waitsForRoot = awaited.length > 0 && !hasWaited && fingerprint === undefined
     return Math.max(
       windows.leastWaitEndsMs(poll),
       poll.startedMs + (waitsForRoot ? options.timing.attachTimeoutMs : 0),
@@ -442,15 +445,15 @@ export class ParentSearch implements LinkOwner {
       return founding.resume()
     }
     // The search goes on until the clock has granted a term.
-    if (strict !== undefined && verdict.is === 'take-over' && search.picture !== undefined)
+    if (strict !== undefined && verdict.is === 'take-over' && search.fingerprint !== undefined)
       strict.takeover.claim()
     else if (verdict.is === 'take-over' && role.allows('found')) {
-      if (search.picture === verdict.picture) {
+      if (search.fingerprint === verdict.picture) {
         this.end(undefined)
         founding.found({ isCertainlyAlone: verdict.allGone })
         return
       }
-      search.picture = verdict.picture
+      search.fingerprint = verdict.picture
       // Poll the departed parent again. A drained root stays alive, and may be the only heir of the server that we
       // deferred to and have lost.
       if (search.wasHeir && search.hasWaited) search.left = undefined
@@ -458,7 +461,7 @@ export class ParentSearch implements LinkOwner {
       return
     }
     search.hasWaited = true
-    search.picture = undefined
+    search.fingerprint = undefined
     search.nextPollMs = time.nowMs + timers.retryMs()
   }
 
@@ -498,7 +501,7 @@ export class ParentSearch implements LinkOwner {
     if (search.attempt!.hops > 0 && time.nowMs >= search.redirectedMs! + timers.graceMs())
       search.insists = true
     search.attempt = undefined
-    search.picture = undefined
+    search.fingerprint = undefined
     this.#closePoll(search, undefined)
     search.nextPollMs = time.nowMs + timers.retryMs()
   }

@@ -6,7 +6,7 @@
 import { sameEndpoint, type Address, type Position } from '@jwp/protocol'
 import type { Verdict } from './election.js'
 import { endpointKey } from './endpoint-key.js'
-import { pictureOf, type Candidate, type PollAnswer } from './parent-poll.js'
+import { fingerprintOf, type Candidate, type PollAnswer } from './parent-poll.js'
 import { isBetterPosition } from './position.js'
 import type { TreeParts } from '../parts.js'
 
@@ -26,7 +26,7 @@ export class Peers {
     if (options.peers === undefined || log.last > 0) return undefined
     const why = this.#whyWait(options.peers, candidates, own)
     if (why === undefined)
-      return { is: 'take-over', picture: `peers ${pictureOf(candidates)}`, allGone: false }
+      return { is: 'take-over', picture: `peers ${fingerprintOf(candidates)}`, allGone: false }
     this.#report(why)
     return { is: 'wait', why }
   }

@@ -21,9 +21,9 @@ const longestAnswerMs = 10_000
 /** Cap on tracked servers. On overflow all are cleared, which costs a few timeouts each. */
 const maxKnown = 512
 
-interface Known {
+interface PeerTiming {
   /** Timeouts since the server's last answer. */
-  ranOut: number
+  timeouts: number
   /** How long the last connection took to open or be refused. */
   settledInMs: number
 }
@@ -35,7 +35,7 @@ export interface RetryBudgetNeeds {
 }
 
 export class RetryBudget {
-  readonly #known = new Map<string, Known>()
+  readonly #known = new Map<string, PeerTiming>()
 
   constructor(private readonly needs: RetryBudgetNeeds) {}
 
@@ -76,7 +76,7 @@ export class RetryBudget {
 
   answered(address: Address): void {
     const known = this.#known.get(endpointKey(address))
-    if (known !== undefined) known.ranOut = 0
+    if (known !== undefined) known.timeouts = 0
   }
 
   /**
@@ -90,19 +90,19 @@ export class RetryBudget {
 
   /** Records a timeout, which doubles the next one. */
   ranOut(address: Address): void {
-    this.#of(address).ranOut++
+    this.#of(address).timeouts++
   }
 
   #timeoutCount(address: Address): number {
-    return Math.min(16, this.#known.get(endpointKey(address))?.ranOut ?? 0)
+    return Math.min(16, this.#known.get(endpointKey(address))?.timeouts ?? 0)
   }
 
-  #of(address: Address): Known {
+  #of(address: Address): PeerTiming {
     const key = endpointKey(address)
     let known = this.#known.get(key)
     if (known === undefined) {
       if (this.#known.size >= maxKnown) this.#known.clear()
-      known = { ranOut: 0, settledInMs: 0 }
+      known = { timeouts: 0, settledInMs: 0 }
       this.#known.set(key, known)
     }
     return known

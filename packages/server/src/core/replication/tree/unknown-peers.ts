@@ -8,7 +8,7 @@ import type { Merging } from './merging.js'
 import { versionRefusal } from './version-refusal.js'
 import type { TreeParts } from '../parts.js'
 
-const questionsExpected = 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
+const requestExpected = 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
 
 export interface UnknownPeersNeeds extends Pick<TreeParts, 'host' | 'links' | 'role' | 'self'> {
   readonly joinRequests: Pick<JoinRequests, 'asked'>
@@ -26,7 +26,7 @@ export class UnknownPeers implements LinkOwner {
       message.type !== 'OFFER' &&
       message.type !== 'STATUS'
     ) {
-      return this.#deny(peer.link, questionsExpected)
+      return this.#deny(peer.link, requestExpected)
     }
     if (!this.#isSecret(message.secret)) return this.#deny(peer.link, 'wrong secret')
     links.proved(peer)
@@ -40,7 +40,7 @@ export class UnknownPeers implements LinkOwner {
   }
 
   foreign({ link }: PeerLink, { versions, secret }: ForeignMessage): void {
-    if (secret === undefined) return this.#deny(link, questionsExpected)
+    if (secret === undefined) return this.#deny(link, requestExpected)
     if (!this.#isSecret(secret)) return this.#deny(link, 'wrong secret')
     const { links } = this.needs
     const info = versionRefusal('you', versions)

@@ -28,7 +28,7 @@ const tooLong: HttpAnswer = {
   text: `an activity has at most ${maxLineBytes} bytes\n`,
   headers: { connection: 'close' },
 }
-const noRoom: HttpAnswer = {
+const bodyLimitReached: HttpAnswer = {
   code: 503,
   text: 'the message was not published: too many request bodies are being received, try again\n',
   headers: { connection: 'close' },
@@ -135,13 +135,13 @@ export class HttpClients {
     const body = await this.#bodies.read(request)
     if (body === 'gone') return
     if (body === 'too long') return respond(response, tooLong)
-    if (body === 'no room') return respond(response, noRoom)
+    if (body === 'no room') return respond(response, bodyLimitReached)
     const { publisher, pace } = this.#senderOf(request.socket)
     const answer = await publisher.publish(request, credentials, body)
     // Enforce the rate limit by delaying the response: the connection's next request is read only after it.
-    const restMs = pace?.took(performance.now()) ?? 0
-    if (restMs === 0) respond(response, answer)
-    else setTimeout(() => respond(response, answer), restMs)
+    const delayMs = pace?.took(performance.now()) ?? 0
+    if (delayMs === 0) respond(response, answer)
+    else setTimeout(() => respond(response, answer), delayMs)
   }
 
   #senderOf(socket: Socket): Sender {

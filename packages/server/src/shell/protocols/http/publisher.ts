@@ -21,19 +21,19 @@ import type { Credentials } from './credentials.js'
 import { HttpClient } from './http-client.js'
 import { numberOfKey, outcomeOfKey, sessionOfKey, type IdempotencyNeeds } from './idempotency.js'
 import { publishedBodyOf, type PublishedBody } from './published-body.js'
-import { badAddress, conflict, httpError, refusalOf, type Told } from './refusals.js'
+import { badAddress, conflict, httpError, refusalOf, type BrokerReply } from './refusals.js'
 
 /** Timeout for a message to be logged; longer than a failover. */
 const answerWithinMs = 30_000
 
-const unknownFate =
+const unknownOutcome =
   'the message may or may not have been published: retrying with the same Idempotency-Key is safe'
 
 const reusedKey = 'the activity was not published: its Idempotency-Key was used for another message\n'
 
 const notStrict = 'the message was not published: If-Match and If-None-Match need a cluster in strict mode'
 
-interface Answered extends Told {
+interface PublishReply extends BrokerReply {
   readonly strict?: boolean
   readonly expect?: number
   readonly publisher?: PublisherId
@@ -50,7 +50,7 @@ export class Publisher {
   #nextId = 1
   #isStrict = false
   #before: Promise<unknown> = Promise.resolve()
-  #hear: ((told: Answered | undefined) => void) | undefined
+  #resolveReply: ((reply: PublishReply | undefined) => void) | undefined
 
   constructor(
     private readonly open: (connection: ClientConnection) => void,
@@ -79,17 +79,17 @@ export class Publisher {
     // A retry under one key has the same number each time.
     const id = hasKey(request) ? this.#nextId : this.#nextId++
     const { topic, isRetained, ...more } = options
-    const told = await this.#ask(publishCommand(id, content.payload, topic, isRetained, content.isRaw, more))
+    const reply = await this.#ask(publishCommand(id, content.payload, topic, isRetained, content.isRaw, more))
     // Reuse a rejected message's number. That is safe, since only this server knows the session.
-    if (told?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
+    if (reply?.command === 'NOT_PUBLISHED' && !hasKey(request)) this.#nextId = id
     // A server that shuts down redirects its clients, even those that are waiting for an acknowledgement.
-    if (told === undefined || told.command === 'REDIRECT')
-      return httpError(503, 'outcome-unknown', unknownFate)
-    return refusalOf(told) ?? this.#answerTo(told, content, options, hasKey(request))
+    if (reply === undefined || reply.command === 'REDIRECT')
+      return httpError(503, 'outcome-unknown', unknownOutcome)
+    return refusalOf(reply) ?? this.#answerTo(reply, content, options, hasKey(request))
   }
 
   #answerTo(
-    acknowledgement: Answered,
+    acknowledgement: PublishReply,
     content: PublishedBody,
     options: PublishOptions,
     isKeyed: boolean,
@@ -131,12 +131,12 @@ export class Publisher {
     this.#client?.leave()
     this.#key = key
     this.#client = new HttpClient(request, {
-      onAnswer: (answer) => this.#told(answer),
-      onEnd: () => this.#hear?.(undefined),
+      onAnswer: (answer) => this.#onReply(answer),
+      onEnd: () => this.#resolveReply?.(undefined),
       unsentBytes: () => 0,
     })
     this.open(this.#client)
-    const told = await this.#ask(
+    const reply = await this.#ask(
       loginCommand({
         credentials,
         features: { numbersMessages: true, usesTopics: true, wantsPositions: true, acceptsRefusals: true },
@@ -144,41 +144,41 @@ export class Publisher {
         placedUpTo: token === undefined ? undefined : 0,
       }),
     )
-    if (told === undefined)
+    if (reply === undefined)
       return { code: 503, text: 'the server is shutting down: the message was not published\n' }
-    this.#nextId = told.expect ?? 1
-    this.#publisher = told.publisher
-    this.#isStrict = told.strict === true
-    if (token !== undefined && told.publisher !== undefined)
-      this.#nextId = numberOfKey(this.log, told.publisher, this.#nextId)
-    return refusalOf(told)
+    this.#nextId = reply.expect ?? 1
+    this.#publisher = reply.publisher
+    this.#isStrict = reply.strict === true
+    if (token !== undefined && reply.publisher !== undefined)
+      this.#nextId = numberOfKey(this.log, reply.publisher, this.#nextId)
+    return refusalOf(reply)
   }
 
   /** Sends a command to the broker. Resolves with its reply, or with undefined on a timeout or disconnect. */
-  #ask(command: BrokerCommand): Promise<Answered | undefined> {
+  #ask(command: BrokerCommand): Promise<PublishReply | undefined> {
     return new Promise((resolve) => {
       const timer = setTimeout(() => {
-        this.#hear?.(undefined)
+        this.#resolveReply?.(undefined)
         // A late reply must not be matched to the next request.
         this.#client?.leave()
       }, answerWithinMs)
-      this.#hear = (told) => {
-        this.#hear = undefined
+      this.#resolveReply = (reply) => {
+        this.#resolveReply = undefined
         clearTimeout(timer)
-        resolve(told)
+        resolve(reply)
       }
       this.#client!.send(command)
     })
   }
 
-  #told(told: Answered): void {
-    if (told.command === 'PING') this.#client?.send({ type: 'pong' })
-    else this.#hear?.(told)
+  #onReply(reply: PublishReply): void {
+    if (reply.command === 'PING') this.#client?.send({ type: 'pong' })
+    else this.#resolveReply?.(reply)
   }
 }
 
 /** The log position of the acknowledged message, or undefined if it was logged too long ago. */
-function positionOf({ id, places = [] }: Answered): Omit<MessagePlace, 'id' | 'count'> | undefined {
+function positionOf({ id, places = [] }: PublishReply): Omit<MessagePlace, 'id' | 'count'> | undefined {
   const last = places.at(-1)
   if (last === undefined || last.id + last.count - 1 !== id) return undefined
   return { epoch: last.epoch, index: last.index + last.count - 1, timestamp: last.timestamp + last.count - 1 }

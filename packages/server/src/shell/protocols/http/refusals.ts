@@ -3,7 +3,7 @@ import { isTemporary, type NotPublishedReason, type RefusalCode } from '@jwp/pro
 import type { HttpAnswer } from '@jwp/transport'
 import { errorCodeHeader } from './respond.js'
 
-export interface Told {
+export interface BrokerReply {
   readonly command: string
   readonly info?: string
   readonly code?: RefusalCode
@@ -46,7 +46,7 @@ export function refusalOf({
   denied,
   why,
   reason = 'malformed',
-}: Told): HttpAnswer | undefined {
+}: BrokerReply): HttpAnswer | undefined {
   switch (command) {
     case 'LOGIN_FAILED':
       return httpError(isTemporary(code) ? 503 : 401, code, info)

@@ -7,7 +7,7 @@ import { fairRoom } from '../../../core/broker/quotas/quota.js'
 import { Usage } from '../../../core/broker/quotas/usage.js'
 
 /** This many bytes of each body, and of its headers, are exempt from the limit. */
-const firstBytes = 4_096
+const exemptBytes = 4_096
 
 export class RequestBodies {
   readonly #usage = new Usage()
@@ -22,14 +22,14 @@ export class RequestBodies {
       if (fits) usage.add(address, bytes)
       return fits
     }
-    const headBytes = Math.max(0, heapCosts.httpHead(request.url ?? '', request.rawHeaders) - firstBytes)
+    const headBytes = Math.max(0, heapCosts.httpHead(request.url ?? '', request.rawHeaders) - exemptBytes)
     return new Promise((resolve) => {
       if (!take(headBytes)) return resolve('no room')
       // One buffer that grows: a byte at a time must not cost an object per byte.
-      let body: Buffer | undefined = Buffer.allocUnsafe(firstBytes)
+      let body: Buffer | undefined = Buffer.allocUnsafe(exemptBytes)
       let length = 0
       const end = (result: Buffer | 'too long' | 'no room' | 'gone'): void => {
-        if (body !== undefined) usage.add(address, firstBytes - body.length - headBytes)
+        if (body !== undefined) usage.add(address, exemptBytes - body.length - headBytes)
         body = undefined
         resolve(result)
       }

@@ -22,7 +22,10 @@ export class MqttClients {
   readonly #sys = new SysTopics(performance.now())
 
   constructor(
-    private readonly clients: Pick<ClientShell, 'buffers' | 'connectionOf' | 'counters' | 'opened' | 'took'>,
+    private readonly clients: Pick<
+      ClientShell,
+      'buffers' | 'connectionOf' | 'counters' | 'opened' | 'countMessage'
+    >,
     private readonly handle: (input: ServerInput) => void,
     private readonly maxPacketBytes: number,
     private readonly figures: () => ServerFigures,
@@ -102,7 +105,7 @@ export class MqttClients {
         payloadBytes.received += packet.payload.length
       } else if (packet.type === 'connect') traffic.connections++
     this.handle({ type: 'mqtt-packets', client, packets, aliasBytes })
-    for (const { type } of packets) if (type === 'publish') this.clients.took(client)
+    for (const { type } of packets) if (type === 'publish') this.clients.countMessage(client)
   }
 
   #countSent(packets: readonly mqtt.ServerPacket[], clients: number): void {

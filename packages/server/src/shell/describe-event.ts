@@ -9,7 +9,7 @@ import { describeLoss } from '@jwp/protocol/internal'
 import type { ServerEvent } from '@jwp/server/core'
 import type { EventClient } from '../core/base/events.js'
 
-export function wordsFor(event: ServerEvent): string {
+export function describeEvent(event: ServerEvent): string {
   switch (event.event) {
     case 'became-root':
       return `became root, term ${event.epochNumber}: this server orders all messages`
@@ -30,13 +30,13 @@ export function wordsFor(event: ServerEvent): string {
     case 'merging':
       return `found a tree with a longer log or more servers: merging into its root ${nameIn(event.withRoot)}`
     case 'clients-moved':
-      return `rebalanced ${many(event.count, 'client')} to ${event.to}`
+      return `rebalanced ${plural(event.count, 'client')} to ${event.to}`
     case 'entries-cut':
-      return `log diverged from the root's at index ${event.from}: truncated ${many(event.count, 'entry', 'entries')}; affected messages are resent and get a new index`
+      return `log diverged from the root's at index ${event.from}: truncated ${plural(event.count, 'entry', 'entries')}; affected messages are resent and get a new index`
     case 'history-lost':
-      return `partition outlasted log retention: ${many(event.count, 'message')} from ${many(event.publishers, 'publisher')} cannot be replicated to the other servers (raise --retention-age or --retention-bytes)`
+      return `partition outlasted log retention: ${plural(event.count, 'message')} from ${plural(event.publishers, 'publisher')} cannot be replicated to the other servers (raise --retention-age or --retention-bytes)`
     case 'messages-replaced':
-      return `lost ${many(event.count, 'message')}: during a partition, two clients used the same session and sequence numbers (clients that send a holder ID are numbered separately)`
+      return `lost ${plural(event.count, 'message')}: during a partition, two clients used the same session and sequence numbers (clients that send a holder ID are numbered separately)`
     case 'clock-lost':
       return `clock unreachable (${event.info}): falling back to hybrid time`
     case 'clock-back':
@@ -47,10 +47,10 @@ export function wordsFor(event: ServerEvent): string {
       return 'committing: clients are accepted'
     case 'calendar-jumped':
       return event.byMs > 0
-        ? `wall clock jumped forward by ${inWords(event.byMs)} (suspend or time change): hybrid time follows it`
-        : `wall clock jumped back by ${inWords(-event.byMs)}: hybrid time is unaffected`
+        ? `wall clock jumped forward by ${formatDuration(event.byMs)} (suspend or time change): hybrid time follows it`
+        : `wall clock jumped back by ${formatDuration(-event.byMs)}: hybrid time is unaffected`
     case 'time-differs':
-      return `clock skew: the wall clock is ${inWords(Math.abs(event.aheadMs))} ${event.aheadMs > 0 ? 'ahead of' : 'behind'} log time; check time synchronisation`
+      return `clock skew: the wall clock is ${formatDuration(Math.abs(event.aheadMs))} ${event.aheadMs > 0 ? 'ahead of' : 'behind'} log time; check time synchronisation`
     case 'parent-unreachable':
       return `cannot join ${event.host}:${event.port} (${event.info}): retrying`
     case 'asking-remembered':
@@ -60,9 +60,9 @@ export function wordsFor(event: ServerEvent): string {
     case 'remembered-left-alone':
       return `ignoring ${servers(event.count)} from the previous run: without -rp or --data, this server starts a new cluster`
     case 'parent-says-nothing':
-      return `no JWP handshake from ${event.host}:${event.port} after ${inWords(event.forMs)}: treating it as down`
+      return `no JWP handshake from ${event.host}:${event.port} after ${formatDuration(event.forMs)}: treating it as down`
     case 'refused':
-      return `${event.by} rejected the join request: ${refusalWords[event.why] ?? event.why}`
+      return `${event.by} rejected the join request: ${refusalReasons[event.why] ?? event.why}`
     case 'late-timers':
       return `process stalled for ${event.lateMs} ms (CPU overload, suspend or SIGSTOP): peers may time it out`
     case 'login':
@@ -70,15 +70,15 @@ export function wordsFor(event: ServerEvent): string {
     case 'disconnect':
       return `${event.username} disconnected${idOf(event)}${sourceOf(event)}: ${event.reason}: ${event.info}`
     case 'subscription-refused':
-      return `${event.username} was refused a subscription${idOf(event)}${sourceOf(event)}: ${event.reason}: ${JSON.stringify(event.filter)} (${many(event.count, 'filter')})`
+      return `${event.username} was refused a subscription${idOf(event)}${sourceOf(event)}: ${event.reason}: ${JSON.stringify(event.filter)} (${plural(event.count, 'filter')})`
     case 'client-events-suppressed':
-      return `suppressed more client events in the last ${inWords(event.forMs)}: ${Object.entries(
+      return `suppressed more client events in the last ${formatDuration(event.forMs)}: ${Object.entries(
         event.counts,
       )
         .map(([kind, count]) => `${count} ${kind}`)
         .join(', ')}`
     case 'client-silent':
-      return `client of ${event.username} timed out after ${inWords(event.forMs)}`
+      return `client of ${event.username} timed out after ${formatDuration(event.forMs)}`
     case 'disk-stalled':
       return `the disk has completed no write for ${event.forMs} ms (--disk-timeout): handing this server's work to others until it recovers`
     case 'disk-recovered':
@@ -95,12 +95,12 @@ export function wordsFor(event: ServerEvent): string {
       return `autoscaling limit reached (--autoscale-max): ${event.servers === 1 ? 'the only server is' : `all ${event.servers} servers are`} full`
     case 'idle':
       return event.clients === 0
-        ? `no clients for ${inWords(event.forMs)}: shutting down`
-        : `underused for ${inWords(event.forMs)}: shutting down and moving ${many(event.clients, 'client')} to other servers`
+        ? `no clients for ${formatDuration(event.forMs)}: shutting down`
+        : `underused for ${formatDuration(event.forMs)}: shutting down and moving ${plural(event.clients, 'client')} to other servers`
     case 'kept-as-last':
-      return `idle for ${inWords(event.forMs)}, but staying up: the last server holds the only copy of the cluster's data`
+      return `idle for ${formatDuration(event.forMs)}, but staying up: the last server holds the only copy of the cluster's data`
     case 'draining':
-      return `draining: moving clients to other servers${event.children === 0 ? '' : `, and ${many(event.children, 'child', 'children')} to another parent`}`
+      return `draining: moving clients to other servers${event.children === 0 ? '' : `, and ${plural(event.children, 'child', 'children')} to another parent`}`
     case 'stepping-down':
       return 'stepping down as root'
     case 'drained':
@@ -125,7 +125,7 @@ const sourceOf = ({ protocol, address }: EventClient): string =>
   address === undefined ? '' : ` (${protocol} from ${address})`
 
 /** Explanations of the reasons in REFUSE. */
-const refusalWords: Readonly<Record<string, string>> = {
+const refusalReasons: Readonly<Record<string, string>> = {
   cycle: 'it is a descendant of this server',
   orphan: 'it has no parent itself',
   busy: 'it is merging into another tree',
@@ -140,15 +140,15 @@ function nameIn(id: string): string {
   return end === -1 ? id : id.slice(0, end)
 }
 
-function many(count: number, one: string, more = `${one}s`): string {
+function plural(count: number, one: string, more = `${one}s`): string {
   return `${count} ${count === 1 ? one : more}`
 }
 
 function servers(count: number): string {
-  return many(count, 'server')
+  return plural(count, 'server')
 }
 
-function inWords(ms: number): string {
+function formatDuration(ms: number): string {
   if (ms < 1_000) return `${Math.round(ms)} ms`
   const seconds = Math.round(ms / 1_000)
   if (seconds < 120) return `${seconds} s`

@@ -8,7 +8,7 @@ import { ClockConnection } from './clock-connection.js'
 /** The error text of a clock that is too old to keep a record. */
 const unknownRequest = 'not a message of the clock protocol'
 
-export class RecordLine extends ClockConnection<RecordRequest> {
+export class RecordConnection extends ClockConnection<RecordRequest> {
   constructor(
     private readonly handle: (input: ServerInput) => void,
     identity: DialIdentity,
@@ -20,21 +20,21 @@ export class RecordLine extends ClockConnection<RecordRequest> {
     this.send(clock, { type: 'RECORD', nonce, write }, anew)
   }
 
-  protected encode(question: RecordRequest): object {
-    return question
+  protected encode(request: RecordRequest): object {
+    return request
   }
 
   protected received(raw: unknown): void {
-    const { question } = this
+    const { request } = this
     if ((raw as { type?: unknown } | null | undefined)?.type === 'RECORD_RESULT') {
       const result = recordResultShape(raw, 'the answer')
-      if (result.nonce === question?.nonce) this.question = undefined
+      if (result.nonce === request?.nonce) this.request = undefined
       return this.handle({ ...result, type: 'record-answered' })
     }
     const refusal = clockMessageFromWire(raw)
-    if (refusal.type !== 'TIME_REFUSED' || question === undefined) return
-    this.question = undefined
-    this.failed(question, refusal.info === unknownRequest ? 'it is too old for strict mode' : refusal.info)
+    if (refusal.type !== 'TIME_REFUSED' || request === undefined) return
+    this.request = undefined
+    this.failed(request, refusal.info === unknownRequest ? 'it is too old for strict mode' : refusal.info)
   }
 
   protected failed({ nonce }: RecordRequest, info: string): void {

@@ -21,19 +21,19 @@ const answerLimitMs = 2_000
 
 const tlsFailures = { handshake: 'no-tls', 'unknown-ca': 'untrusted' } as const
 
-interface Question<Answer> {
+interface PendingRequest<Answer> {
   readonly resolve: (answer: Answer) => void
   readonly reject: (failure: NoStatus) => void
   readonly limit: NodeJS.Timeout
 }
 
-export class StatusLine {
+export class StatusConnection {
   readonly #target: StatusTarget
-  readonly #place: string
+  readonly #endpoint: string
   readonly #attempt: DialAttempt
   #link: Link | undefined
-  #questions: Question<ServerStatus>[] = []
-  readonly #queries = new Map<number, Question<string>>()
+  #requests: PendingRequest<ServerStatus>[] = []
+  readonly #queries = new Map<number, PendingRequest<string>>()
   #queryCount = 0
   #takesQueries = false
   /** Why this connection has failed, if it has. */
@@ -41,7 +41,7 @@ export class StatusLine {
 
   constructor(target: StatusTarget, tls: DialTls | undefined) {
     this.#target = target
-    this.#place = `${target.host}:${target.port}`
+    this.#endpoint = `${target.host}:${target.port}`
     this.#attempt = dialLink(
       { host: target.host, port: target.port, tls },
       {
@@ -60,8 +60,11 @@ export class StatusLine {
   ask(): Promise<ServerStatus> {
     return new Promise((resolve, reject) => {
       if (this.#failure) return reject(this.#failure)
-      const limit = setTimeout(() => this.#end(unreachable(`${this.#place} does not answer`)), answerLimitMs)
-      this.#questions.push({ resolve, reject, limit })
+      const limit = setTimeout(
+        () => this.#end(unreachable(`${this.#endpoint} does not answer`)),
+        answerLimitMs,
+      )
+      this.#requests.push({ resolve, reject, limit })
       if (this.#link) this.#send(this.#link)
     })
   }
@@ -72,7 +75,7 @@ export class StatusLine {
       if (this.#failure) return reject(this.#failure)
       if (!this.#takesQueries) return reject(new NoStatus('version', 'it runs an older release'))
       const id = ++this.#queryCount
-      const limit = setTimeout(() => this.#end(unreachable(`${this.#place} does not answer`)), limitMs)
+      const limit = setTimeout(() => this.#end(unreachable(`${this.#endpoint} does not answer`)), limitMs)
       this.#queries.set(id, { resolve, reject, limit })
       this.#link!.send({ type: 'QUERY', id, query } satisfies QueryMessage)
       this.#link!.flush()
@@ -80,21 +83,21 @@ export class StatusLine {
   }
 
   close(): void {
-    this.#end(unreachable(`the request to ${this.#place} was cancelled`))
+    this.#end(unreachable(`the request to ${this.#endpoint} was cancelled`))
   }
 
   #opened(link: Link): void {
     this.#link = link
-    link.onClosed = (info) => this.#end(unreachable(`${this.#place} closed the connection: ${info}`))
+    link.onClosed = (info) => this.#end(unreachable(`${this.#endpoint} closed the connection: ${info}`))
     link.onMessages = (messages) => {
       try {
         for (const message of messages) this.#read(message)
       } catch (error) {
         const isClock = error instanceof MessageFromClock
-        this.#end(unreachable(`${this.#place} is ${isClock ? 'a clock, ' : ''}not a JWP server`))
+        this.#end(unreachable(`${this.#endpoint} is ${isClock ? 'a clock, ' : ''}not a JWP server`))
       }
     }
-    for (let asked = 0; asked < this.#questions.length; asked++) this.#send(link)
+    for (let asked = 0; asked < this.#requests.length; asked++) this.#send(link)
   }
 
   #send(link: Link): void {
@@ -115,14 +118,14 @@ export class StatusLine {
     const message = fromWire(raw)
     if (message.type === 'FOREIGN') {
       const info = noVersionInCommon('this jwp', serverProtocolVersions, 'that server', message.versions)
-      return this.#end(foreign(this.#place, info))
+      return this.#end(foreign(this.#endpoint, info))
     }
-    if (message.type === 'AUTHENTICATION_FAIL') return this.#end(refused(this.#place, message.info))
+    if (message.type === 'AUTHENTICATION_FAIL') return this.#end(refused(this.#endpoint, message.info))
     if (message.type !== 'STATUS_RESULT') return
     this.#takesQueries = offersQueries(raw)
-    const question = this.#questions.shift()
-    clearTimeout(question?.limit)
-    question?.resolve(message.status)
+    const request = this.#requests.shift()
+    clearTimeout(request?.limit)
+    request?.resolve(message.status)
   }
 
   #end(failure: NoStatus): void {
@@ -130,18 +133,18 @@ export class StatusLine {
     this.#failure = failure
     if (this.#link) this.#link.close()
     else this.#attempt.cancel()
-    for (const { reject, limit } of [...this.#questions, ...this.#queries.values()]) {
+    for (const { reject, limit } of [...this.#requests, ...this.#queries.values()]) {
       clearTimeout(limit)
       reject(failure)
     }
-    this.#questions = []
+    this.#requests = []
     this.#queries.clear()
   }
 }
 
-const refused = (place: string, info: string): NoStatus =>
-  new NoStatus(denialCode(info) === 'tls' ? 'tls' : 'secret', `${place} refused: ${info}`)
+const refused = (endpoint: string, info: string): NoStatus =>
+  new NoStatus(denialCode(info) === 'tls' ? 'tls' : 'secret', `${endpoint} refused: ${info}`)
 
-const foreign = (place: string, info: string): NoStatus => new NoStatus('version', `${place}: ${info}`)
+const foreign = (endpoint: string, info: string): NoStatus => new NoStatus('version', `${endpoint}: ${info}`)
 
 const unreachable = (message: string): NoStatus => new NoStatus('unreachable', message)

@@ -20,12 +20,12 @@ const ended: Rejection = {
   reason: reasons.unspecified,
   info: 'an operator has deleted the session, or the cluster has ended it while this server was partitioned',
 }
-const willIsOut: Rejection = {
+const willPublished: Rejection = {
   reason: reasons.unspecified,
   info: 'the cluster has published the will while this server was partitioned',
 }
 
-export class Tenure {
+export class SessionOwnership {
   /** The root has ended this connection in the log. */
   isLost = false
   /** An operator has deleted the connection's session. */
@@ -65,7 +65,7 @@ export class Tenure {
     if (this.#closesByMs === undefined || will === undefined || persistent.get(key, 'w', stamp))
       return undefined
     // The will has been published, and only a reconnect makes the client announce itself again.
-    return this.#isSettled(session!) ? willIsOut : 'open'
+    return this.#isSettled(session!) ? willPublished : 'open'
   }
 
   #rejoin(): boolean {

@@ -10,9 +10,9 @@ import type { ServerEffectOf, ServerInput } from '@jwp/server/core'
 import type { DialIdentity } from '@jwp/lines'
 import { ClockConnection } from './clock-connection.js'
 
-type Question = Extract<ClockMessage, { type: 'TIME' }>
+type TimeRequest = Extract<ClockMessage, { type: 'TIME' }>
 
-export class ClockLine extends ClockConnection<Question> {
+export class TimestampConnection extends ClockConnection<TimeRequest> {
   /** The clock has shown on this link that it accepts the packed binary encoding. */
   #isPacked = false
 
@@ -27,9 +27,9 @@ export class ClockLine extends ClockConnection<Question> {
     this.send(clock, { type: 'TIME', nonce, count, atLeast }, anew === true)
   }
 
-  protected encode(question: Question, isFirst: boolean): object {
+  protected encode(request: TimeRequest, isFirst: boolean): object {
     this.#isPacked &&= !isFirst
-    return this.#isPacked ? packClockMessage(question) : clockMessageToWire(question)
+    return this.#isPacked ? packClockMessage(request) : clockMessageToWire(request)
   }
 
   protected received(raw: unknown): void {
@@ -37,7 +37,7 @@ export class ClockLine extends ClockConnection<Question> {
     this.#isPacked = speaksPackedClock(raw)
     if (message.type === 'TIME') return
     const { nonce } = message
-    this.question = undefined
+    this.request = undefined
     if (message.type === 'GRANT')
       this.handle({ type: 'clock-granted', nonce, start: message.start, count: message.count })
     else if (message.type === 'NOT_LEADER')
@@ -51,7 +51,7 @@ export class ClockLine extends ClockConnection<Question> {
       })
   }
 
-  protected failed({ nonce }: Question, info: string): void {
+  protected failed({ nonce }: TimeRequest, info: string): void {
     this.handle({ type: 'clock-refused', nonce, info })
   }
 }

@@ -3,7 +3,7 @@ import type { Address, ServerMessageOf } from '@jwp/protocol'
 import type { TreeParts } from '../parts.js'
 import type { StrictMode } from '../strict/strict-mode.js'
 
-export class JoinQuestion {
+export class JoinRequestBuilder {
   constructor(
     private readonly needs: TreeParts & { readonly strict?: Pick<StrictMode, 'join'> | undefined },
   ) {}
