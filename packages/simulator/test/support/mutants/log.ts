@@ -124,8 +124,8 @@ export const logMutants: readonly Mutant[] = [
   {
     title: 'traffic does not move the deadline of a receipt',
     file: 'server/dist/core/replication/create-replication.js',
-    from: '...ofStrictMode,\n            sequencer,\n            receipts,\n            persistence,\n            commit,\n            downlink,',
-    to: '...ofStrictMode, sequencer, persistence, commit, downlink,',
+    from: '...ifStrict(components),\n    components.sequencer,\n    components.receipts,',
+    to: '...ifStrict(components), components.sequencer,',
     in: 'processes',
   },
   {

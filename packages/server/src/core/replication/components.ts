@@ -1,0 +1,428 @@
+/** The steps that construct replication's components, in the order in which `createReplication` runs them. */
+import { BatchReceipts } from './log/batch-receipts.js'
+import { ClockChoice } from './log/clock-choice.js'
+import { Commit } from './log/commit.js'
+import { Downlink } from './log/downlink.js'
+import { InSyncChildren } from './log/in-sync-children.js'
+import { LevelChanges } from './log/level-changes.js'
+import { LevelGate } from './log/level-gate.js'
+import { LevelGuard } from './log/level-guard.js'
+import type { LogFollowers } from './log/log-follower.js'
+import { LogIntake } from './log/log-intake.js'
+import { LogProjections } from './log/log-projection.js'
+import { LiveTraffic } from './log/live-traffic.js'
+import { Log } from './log/log.js'
+import { ClusterLevel } from './log/cluster-level.js'
+import { NumberRestoration } from './log/number-restoration.js'
+import { OutboundQueue } from './log/outbound-queue.js'
+import { OwnEntries } from './log/own-entries.js'
+import { Quarantine } from './log/quarantine.js'
+import { Retention } from './log/retention.js'
+import { Sequencer } from './log/sequencer.js'
+import { SessionExpiry } from './log/session-expiry.js'
+import { SnapshotInstall } from './log/snapshot-install.js'
+import { StabilityDemand } from './log/stability-demand.js'
+import { StableIndex } from './log/stable-index.js'
+import { Truncation } from './log/truncation.js'
+import { Uplink } from './log/uplink.js'
+import { WallClock } from './log/wall-clock.js'
+import { DiskWatch } from './storage/disk-watch.js'
+import { Persistence } from './storage/persistence.js'
+import { StrictMode } from './strict/strict-mode.js'
+import { AloneCheck } from './tree/alone-check.js'
+import { Attachment } from './tree/attachment.js'
+import { ChildLinks } from './tree/child-links.js'
+import { Children } from './tree/children.js'
+import { Deadpool } from './tree/deadpool.js'
+import { ForeignServers } from './tree/foreign-servers.js'
+import { Founding } from './tree/founding.js'
+import { ChildHandover } from './tree/child-handover.js'
+import { JoinRequestBuilder } from './tree/join-request-builder.js'
+import { JoinRequests } from './tree/join-requests.js'
+import { LastSearch } from './tree/last-search.js'
+import { Leaving } from './tree/leaving.js'
+import { LinkRouter } from './tree/link-router.js'
+import { LinkTable } from './tree/link-table.js'
+import { Liveness } from './tree/liveness.js'
+import { LostServers } from './tree/lost-servers.js'
+import { Membership } from './tree/membership.js'
+import { Merging } from './tree/merging.js'
+import { NamedParent } from './tree/named-parent.js'
+import { Origins } from './tree/origins.js'
+import { ParentLink } from './tree/parent-link.js'
+import { ParentSearch } from './tree/parent-search.js'
+import { Peers } from './tree/peers.js'
+import { PollWindows } from './tree/poll-windows.js'
+import { OwnPosition } from './tree/position.js'
+import { RetryBudget } from './tree/retry-budget.js'
+import { RoleKeeper } from './tree/role.js'
+import { SupportedLevels } from './tree/supported-levels.js'
+import { Terms } from './tree/terms.js'
+import { Timers } from './tree/timers.js'
+import { Topology } from './tree/topology.js'
+import type { TreeListeners } from './tree/tree-listener.js'
+import { UnknownPeers } from './tree/unknown-peers.js'
+import type { LogCacheLimits, LogStore } from './storage/log-store.js'
+import type { ReplicationShared } from './shared.js'
+
+export interface LogStorage {
+  readonly log?: LogStore
+  readonly logCache?: LogCacheLimits
+}
+
+/**
+ * Gives a step the components of later steps, which breaks their dependency cycles. Call it only inside callbacks: it throws
+ * until all steps have run.
+ */
+export type Later = () => {
+  readonly stable: StableIndex
+  readonly strict: StrictMode | undefined
+  readonly topology: Topology
+  readonly uplink: Uplink
+  readonly downlink: Downlink
+  readonly snapshotInstall: SnapshotInstall
+  readonly membership: Membership
+  readonly leaving: Leaving
+  readonly requestBuilder: JoinRequestBuilder
+  readonly founding: Founding
+  readonly search: ParentSearch
+  readonly attachment: Attachment
+  readonly childHandover: ChildHandover
+}
+
+type State = ReturnType<typeof createState>['state']
+type PeerTracking = ReturnType<typeof createPeerTracking>
+type Durability = ReturnType<typeof createDurability>
+/** The dependencies that all steps after `createStrictMode` share. */
+type CommonParts = State & Durability & { readonly strict: StrictMode | undefined }
+type Sequencing = ReturnType<typeof createSequencing>
+type LogTransfer = ReturnType<typeof createLogTransfer>
+type Lifecycle = ReturnType<typeof createLifecycle>
+type Discovery = ReturnType<typeof createDiscovery>
+type Joining = ReturnType<typeof createJoining>
+
+/** Every component except the link router, which is built from them. */
+export type Components = CommonParts &
+  PeerTracking &
+  Sequencing &
+  LogTransfer &
+  Lifecycle &
+  Discovery &
+  Joining
+
+/** The state of the tree and of the log, which all other components work on. */
+export function createState(
+  shared: ReplicationShared,
+  disk: LogStorage,
+  treeListeners: TreeListeners,
+  followers: LogFollowers,
+  later: Later,
+) {
+  const { options, platform, time, host } = shared
+  const liveTraffic = new LiveTraffic(time)
+  const projections = new LogProjections(() => [liveTraffic, ...host.projections])
+
+  const role = new RoleKeeper()
+  const terms = new Terms()
+  const links = new LinkTable({ ...shared, onGone: (link) => host.messages.linkGone(link) })
+  const children = new Children({ ...shared, links, listeners: treeListeners })
+  const deadpool = new Deadpool({ ...shared, children })
+  const timers = new Timers({ ...shared, links, deadpool, children })
+  const retry = new RetryBudget({ time, timers, deadpool })
+  const log = new Log(platform, disk.log, disk.logCache)
+  const queue = new OutboundQueue()
+  const clocks = new ClockChoice(options.clock)
+  const wallClock = new WallClock({ ...shared, log })
+  const clusterLevel = new ClusterLevel({ platform })
+  const supportedLevels = new SupportedLevels({ ...shared, role, children, clusterLevel })
+  const origins = new Origins({ ...shared, log, children, deadpool })
+  const lostServers = new LostServers({
+    ...shared,
+    role,
+    children,
+    deadpool,
+    onChanged: () => later().membership.changed(),
+  })
+  const demand = new StabilityDemand()
+  const tree = { role, terms, links, children, deadpool, timers, retry, origins, lostServers, treeListeners }
+  const logState = { log, queue, demand, liveTraffic, clocks, wallClock, clusterLevel, supportedLevels }
+  return { tree, logState, state: { ...shared, ...tree, ...logState, projections, followers } }
+}
+
+/** Tracks the other servers: which are alive, incompatible or in sync, and how this one ranks among them. */
+export function createPeerTracking(state: State, later: Later) {
+  const { children } = state
+  const lastSearch = new LastSearch(state)
+  const liveness = new Liveness({
+    ...state,
+    appliedFor: (peer) => (peer.purpose === 'parent' ? later().stable.appliedBelow() : later().stable.index),
+  })
+  const foreign = new ForeignServers()
+  const otherClusters = new ForeignServers()
+  const position = new OwnPosition({
+    ...state,
+    ofStrictMode: () => {
+      const { strict } = later()
+      return (
+        strict && {
+          recordVersion: strict.arbiter.state.version,
+          mayClaim: strict.takeover.isCandidate,
+          treeSize: children.treeSize(),
+        }
+      )
+    },
+  })
+  const aloneCheck = new AloneCheck(state)
+  const inSync = new InSyncChildren({
+    ...state,
+    sentTo: (link) => later().downlink.sentTo(link),
+    isDraining: (link) => children.isDraining(link),
+    onHeirsChanged: () => later().topology.announce(),
+  })
+  return { lastSearch, liveness, foreign, otherClusters, position, aloneCheck, inSync }
+}
+
+/** Tracks how far the log is stored, committed and stable, and publishes this server's own entries. */
+export function createDurability(
+  state: State,
+  { inSync, aloneCheck }: PeerTracking,
+  disk: LogStorage,
+  later: Later,
+) {
+  const { options, host } = state
+  const commit: Commit = new Commit({
+    ...state,
+    inSync,
+    alone: aloneCheck,
+    byMembers: options.strict && ((stored) => later().strict!.members.committable(stored)),
+    storedIndex: () => persistence.storedIndex,
+  })
+  const stable = new StableIndex({
+    commit,
+    agreedUpTo: () => later().snapshotInstall.agreedUpTo,
+    onMoved: (index) => host.publishers.stable(index),
+  })
+  const ownEntries = new OwnEntries({
+    ...state,
+    publish: (run) => later().uplink.publish(run),
+    publishMessage: (publisher, n, message) => later().uplink.publishMessage(publisher, n, message),
+    onForgotten: () => host.publishers.ownEntriesLost(),
+  })
+  const persistence = new Persistence({
+    ...{ ...state, commit, stable },
+    logStore: disk.log,
+    onFailed: (info) => later().leaving.begin({ exitCode: 1, info: `stopped: ${info}` }),
+  })
+  return { commit, stable, ownEntries, persistence }
+}
+
+/** Returns undefined in the default mode. */
+export function createStrictMode(
+  state: State,
+  durability: Durability,
+  { inSync }: PeerTracking,
+  later: Later,
+): StrictMode | undefined {
+  const { strict: settings } = state.options
+  if (settings === undefined) return undefined
+  return new StrictMode({
+    ...state,
+    ...settings,
+    ...durability,
+    inSync,
+    found: (term) => {
+      later().search.end(undefined)
+      later().founding.found({ isCertainlyAlone: false }, term)
+    },
+    stepDown: () => later().childHandover.stepDown(),
+    moveTo: (address, why) => later().attachment.moveTo(address, why),
+    pollRequest: (address) => later().requestBuilder.to(address, { dry: true, root: false }),
+    announce: () => later().topology.announce(),
+  })
+}
+
+/** Decides what the log holds: sequences, expires and truncates entries, and announces the root's heirs. */
+export function createSequencing(parts: CommonParts, { inSync }: PeerTracking) {
+  const { strict } = parts
+  const topology = new Topology({ ...parts, ownHeirs: () => inSync.heirs() })
+  const truncation = new Truncation({ ...parts, promotedTerm: () => strict?.arbiter.record?.promotedTerm })
+  const levelGate = new LevelGate(parts)
+  const restoration = new NumberRestoration(parts)
+  const expiry = new SessionExpiry({ ...parts, levelGate, restoration })
+  const sequencer = new Sequencer({ ...parts, expiry, restoration })
+  return { topology, truncation, levelGate, restoration, expiry, sequencer }
+}
+
+/** Sends entries up the tree and the log down, as far as feature levels allow, and drops what all servers have. */
+export function createLogTransfer(
+  parts: CommonParts,
+  { inSync }: PeerTracking,
+  { sequencer, truncation, expiry }: Sequencing,
+  later: Later,
+) {
+  const receipts = new BatchReceipts(parts)
+  const levelGuard = new LevelGuard({
+    ...parts,
+    leaveParent: (why) => later().attachment.leaveParent(why),
+  })
+  const levelChanges = new LevelChanges(parts)
+  const quarantine: Quarantine = new Quarantine({
+    ...parts,
+    isSnapshotDue: () => snapshotInstall.isWaiting,
+    resend: () => uplink.parentFound(),
+  })
+  const uplink = new Uplink({ ...parts, sequencer, receipts, levelGuard, quarantine })
+  const downlink = new Downlink({ ...parts, receipts, inSync, levelGuard })
+  const intake: LogIntake = new LogIntake({
+    ...parts,
+    truncation,
+    uplink,
+    quarantine,
+    expiry,
+    onLogBegins: () => snapshotInstall.logBegins(),
+  })
+  const snapshotInstall = new SnapshotInstall({ ...parts, truncation, intake, uplink })
+  const retention = new Retention({ ...parts, downlink })
+  return {
+    receipts,
+    levelGuard,
+    levelChanges,
+    quarantine,
+    uplink,
+    downlink,
+    intake,
+    snapshotInstall,
+    retention,
+  }
+}
+
+/** Reports this server's state to the tree, watches its disk, and shuts it down gracefully. */
+export function createLifecycle(
+  parts: CommonParts,
+  { liveness }: PeerTracking,
+  { topology, sequencer }: Sequencing,
+  { uplink, downlink }: LogTransfer,
+) {
+  const membership = new Membership({
+    ...parts,
+    liveness,
+    onDrainingChanged: () => topology.announce(),
+  })
+  const diskWatch = new DiskWatch({ ...parts, onChanged: () => membership.changed() })
+  const leaving = new Leaving({ ...parts, sequencer, uplink, downlink })
+  return { membership, diskWatch, leaving }
+}
+
+/** Finds a parent for an orphan, and other trees for a root. */
+export function createDiscovery(
+  parts: CommonParts,
+  { position, foreign, otherClusters }: PeerTracking,
+  { quarantine }: LogTransfer,
+  later: Later,
+) {
+  const requestBuilder = new JoinRequestBuilder(parts)
+  const founding = new Founding(parts)
+  const named = new NamedParent(parts)
+  const windows = new PollWindows(parts)
+  const search = new ParentSearch({
+    ...parts,
+    windows,
+    position,
+    named,
+    peers: new Peers(parts),
+    quarantine,
+    question: requestBuilder,
+    founding,
+    onAccepted: (link, answer) => later().attachment.accepted(link, answer),
+  })
+  const merging = new Merging({
+    ...parts,
+    foreign,
+    otherClusters,
+    question: requestBuilder,
+    onAccepted: (link, answer) => later().attachment.accepted(link, answer),
+  })
+  return { requestBuilder, founding, search, merging }
+}
+
+/** Changes the tree's shape: accepts children, attaches to a parent, and hands children over. */
+export function createJoining(
+  parts: CommonParts,
+  { position, otherClusters, inSync }: PeerTracking,
+  { topology, truncation }: Sequencing,
+  { downlink, snapshotInstall, quarantine }: LogTransfer,
+  { membership }: Lifecycle,
+  { search, merging }: Discovery,
+) {
+  const joinRequests: JoinRequests = new JoinRequests({
+    ...parts,
+    position,
+    topology,
+    merging,
+    otherClusters,
+    logEnd: () => downlink.end,
+    moveTo: (address, why) => attachment.moveTo(address, why),
+    isSnapshotDue: () => snapshotInstall.isWaiting || quarantine.isOn,
+  })
+  const attachment = new Attachment({
+    ...parts,
+    topology,
+    search,
+    joinRequests,
+    onMergeLost: (link) => merging.lost(link),
+  })
+  const childHandover = new ChildHandover({ ...parts, inSync, membership, merging, truncation, attachment })
+  return { joinRequests, attachment, childHandover }
+}
+
+/** Assigns each link purpose to the component that handles it. */
+export function createLinkRouter(parts: CommonParts, components: Components): LinkRouter {
+  const { host, strict } = parts
+  const { liveness, foreign, aloneCheck, uplink, downlink, intake, snapshotInstall } = components
+  const { membership, search, merging, joinRequests, attachment, childHandover } = components
+  return new LinkRouter({
+    ...parts,
+    liveness,
+    foreign,
+    owners: {
+      unknown: new UnknownPeers({ ...parts, joinRequests, merging }),
+      child: new ChildLinks({
+        ...parts,
+        joinRequests,
+        membership,
+        uplink,
+        downlink,
+        liveness,
+        childHandover,
+      }),
+      parent: new ParentLink({
+        ...parts,
+        attachment,
+        joinRequests,
+        membership,
+        intake,
+        uplink,
+        snapshots: snapshotInstall,
+      }),
+      inquiry: search,
+      merge: merging,
+      probe: merging,
+      'liveness-probe': aloneCheck,
+      get 'quorum-check'() {
+        return strict!.quorumCheck
+      },
+      get 'move-up'() {
+        return strict!.moveUp
+      },
+      get offer() {
+        return host.linkOwners.offer
+      },
+      get 'capacity-request'() {
+        return host.linkOwners['capacity-request']
+      },
+      get refuge() {
+        return host.linkOwners.refuge
+      },
+    },
+  })
+}
