@@ -43,7 +43,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   readonly #jsonLines: JsonLines
   /** The requested wake-up time, used to detect stalls. */
   #wakeUpMs: number | undefined
-  /** Cached, since computing it costs more than most inputs. */
+  /** Caches the next deadline, since computing it costs more than handling most inputs. */
   #deadlineMs: number | undefined
   #deadlineIsKnown = false
 

@@ -6,7 +6,10 @@ import { mayRetain } from '@jwp/protocol/internal'
 import type { Housekeeping } from './broker/housekeeping.js'
 import type { Parts } from './parts.js'
 
-/** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy server for a dead one. */
+/**
+ * Limits the entries applied per turn. Long turns delay heartbeats, so that neighbours mistake a busy server for a dead
+ * one.
+ */
 const maxAppliedPerTurn = 8_192
 /** Limits a turn to about a thousand MQTT session operations, since one entry may hold thousands. */
 const maxSessionBytesPerTurn = 131_072

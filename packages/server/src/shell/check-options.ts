@@ -1,6 +1,5 @@
 /**
- * Refuses options that make no sense, before a port or a folder is opened: first each value by its entry in the list
- * of options, then combinations of several.
+ * Validates the options before a port or folder is opened: first each value against its definition, then combinations.
  */
 import { existsSync } from 'node:fs'
 import { isLoopbackHost, maxContacts, maxStandbys, type ClockAddresses } from '@jwp/protocol'
@@ -34,7 +33,7 @@ export function checkOptions(options: ServerProcessOptions): void {
   checkAuthentication(options)
 }
 
-/** On the command line it stands together with its host. */
+/** Defined here because `--advertise` takes the port together with a host. */
 const advertisedPort: Option<number> = { flag: 'advertise', kind: port, min: 1, help: 'Forwarded port' }
 
 /** A server to join is given with both its host and its port. */
@@ -56,7 +55,7 @@ const clockNeeds: Options = {
 
 const dataNeeds: Options = { ...dataOptions, path: { ...dataOptions.path, required: true } }
 
-/** Options that are no plain values. */
+/** The options that are not plain values. */
 const structured: readonly (keyof ServerProcessOptions)[] = [
   'remote',
   'peers',
@@ -105,7 +104,7 @@ function checkShapes(options: ServerProcessOptions): void {
   for (const [name, expected, fits] of shapes) {
     const value = options[name]
     if (value === undefined || fits(value)) continue
-    // The text of `tls` may be a key.
+    // Do not echo the value of `tls`, which may be a private key.
     const found = name === 'tls' || typeof value === 'object' ? '' : `, not ${shownBriefly(value)}`
     throw new CannotStart('bad-option', `${name}: ${expected}${found}`)
   }
@@ -117,7 +116,7 @@ function checkValues(prefix: string, options: Options, given: object, others: re
   if (fault !== undefined) throw new CannotStart('bad-option', fault)
 }
 
-/** @throws CannotStart when there is no such file: browsers would be told too late. */
+/** @throws CannotStart if the `--page` file does not exist, which otherwise only a browser's request would reveal. */
 function checkPage({ page }: ServerProcessOptions): void {
   if (page !== undefined && !existsSync(page))
     throw new CannotStart('bad-option', `file not found: ${page} (--page)`)
@@ -152,7 +151,7 @@ function checkPeers({ peers, secret, remote }: ServerProcessOptions): void {
     )
 }
 
-/** @throws CannotStart when one lost heartbeat would look like a death. */
+/** @throws CannotStart if one lost heartbeat would be enough to declare a server dead. */
 function checkSilence(options: ServerProcessOptions): void {
   const { heartbeatEveryMs, silenceLimitMs } = settingsFrom(serverOptions, options)
   if (silenceLimitMs >= 2 * heartbeatEveryMs) return
@@ -162,7 +161,7 @@ function checkSilence(options: ServerProcessOptions): void {
   )
 }
 
-/** @throws CannotStart when an address is invalid, or there are more clocks than a child may be told. */
+/** @throws CannotStart if an address is invalid, or there are more clocks than can be sent to a child. */
 function checkClocks({ clock }: ServerProcessOptions): void {
   if (clock === undefined) return
   const { standbys = [] } = clock
@@ -175,13 +174,13 @@ function checkClocks({ clock }: ServerProcessOptions): void {
   if (standbys.length > maxStandbys) throw new CannotStart('bad-option', `at most ${maxStandbys + 1} clocks`)
 }
 
-/** @throws CannotStart when servers would be started in vain, or never. */
+/** @throws CannotStart if autoscaling would never start a server, or would start unreachable ones. */
 function checkGrowth({ autoscale, maxClients, advertisedPort }: ServerProcessOptions): void {
   if (autoscale === undefined) return
   if (maxClients === undefined) {
     throw new CannotStart('bad-option', '--autoscale requires --max-clients')
   }
-  // No forwarded port leads to a process that did not exist when the ports were forwarded.
+  // A new local process listens on a random port, which is not forwarded.
   if (advertisedPort !== undefined && autoscale.command === undefined) {
     throw new CannotStart(
       'bad-option',

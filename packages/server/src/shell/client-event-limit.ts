@@ -31,7 +31,7 @@ export class ClientEventLimit {
     if (count <= this.maxPerKind) this.pass(event)
   }
 
-  /** Ends the window. */
+  /** Ends the current rate-limit window, and reports how many events it suppressed. */
   flush(): void {
     const over = [...this.#counts].flatMap(([kind, count]) =>
       count > this.maxPerKind ? [[kind, count - this.maxPerKind] as const] : [],

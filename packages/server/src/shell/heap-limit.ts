@@ -8,7 +8,9 @@ const mebibyte = 1_048_576
 const headroom = 0.15
 /** The heap that an idle server uses. */
 const baseBytes = 32 * mebibyte
-/** V8's limit includes the space for young objects, which is at most this share of it unless a flag sets the rest. */
+/**
+ * V8's heap limit includes the young generation, which takes at most this share unless `--max-old-space-size` is set.
+ */
 const youngShare = 0.1
 
 /** The size limit of V8's old space, which holds long-lived objects. */

@@ -76,7 +76,7 @@ export class RefusalLog implements RefusalCounts {
     })
   }
 
-  /** Ends the window. */
+  /** Ends the current rate-limit window, and logs how many refusals it suppressed. */
   flush(): void {
     const count = this.#suppressed
     if (count > 0)

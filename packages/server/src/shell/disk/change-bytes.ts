@@ -1,6 +1,6 @@
 /**
- * Changes as bytes, one behind the other. Bodies lie in blocks as they do on the wire; all the rest is one MessagePack
- * in front of them, which tells how long each block is.
+ * Encodes a sequence of changes for the journal. Each change is a MessagePack header, followed by blocks of entries in
+ * the wire format. The header holds the blocks' lengths and all other fields.
  */
 import type { Address, BatchLimits, LogIndex } from '@jwp/protocol'
 import { inBatches, packLog, packPending, unpackLog, unpackPending } from '@jwp/protocol'
@@ -8,14 +8,14 @@ import type { StoreChange } from '@jwp/server/core'
 import { pack, unpack } from 'msgpackr'
 import { DamagedData } from './record.js'
 
-/** Of a block: it has places for so many names only. */
+/** The limits of one block, whose format can hold only a limited number of names. */
 const limits: BatchLimits = { maxEntries: 16_384, maxBytes: 16_777_216 }
 const lengthBytes = 4
 
-/** What is written in one go. */
+/** The changes in one journal write. */
 export interface ChangeGroup {
   readonly changes: readonly StoreChange[]
-  /** Servers to ask at the next start, if they are other ones now. */
+  /** The servers to contact at the next start, if the list has changed. */
   readonly contacts?: readonly Address[] | undefined
 }
 
@@ -75,7 +75,7 @@ export function groupFrom(bytes: Buffer): ChangeGroup {
     }
     return { changes, contacts }
   } catch (error) {
-    // Its checksum is right, so it was written like this.
+    // The frame's checksum has matched, so the record was already invalid when it was written.
     throw new DamagedData(`invalid journal record: ${(error as Error).message}`)
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Makes changes last: at once in the journal, and later, thousands together, in the tables. So what comes and goes
- * meanwhile, as most of the queue does, never gets into the tables.
+ * Makes changes durable: writes them to the journal at once, and later checkpoints thousands together into the tables.
+ * Short-lived state, such as most of the queue, therefore never reaches the tables.
  */
 import type { StoreChange } from '@jwp/server/core'
 import type { ChangeGroup } from './change-bytes.js'
@@ -8,21 +8,24 @@ import type { ChangeWriter } from './change-writer.js'
 import type { Eraser } from './eraser.js'
 import type { Journal } from './journal.js'
 
-/** Of changes that only the journal has: each takes up to a kilobyte of memory beside its entries. */
+/** Limits the changes between checkpoints. Each takes up to a kilobyte of memory besides its entries. */
 const maxChanges = 8_192
 
-/** A change with more rows of tables is written into them by itself: its bytes would be made at a stretch. */
+/**
+ * A change with more rows than this goes straight to the tables, since encoding it for the journal would block the
+ * event loop.
+ */
 const maxRows = 4_096
 
 export class ChangeKeeper {
-  /** What the current file of the journal holds. */
+  /** The changes in the current journal file. */
   #gathered: ChangeGroup[] = []
   #count = 0
-  /** What the other file holds is on its way into the tables. */
+  /** The checkpoint in progress, which writes the other journal file's changes to the tables. */
   #writing: Promise<void> | undefined
   #failure: Error | undefined
 
-  /** @param onIdle a checkpoint has ended */
+  /** @param onIdle called when a checkpoint has ended and the eraser needs another */
   constructor(
     private readonly journal: Journal,
     private readonly writer: ChangeWriter,
@@ -31,9 +34,9 @@ export class ChangeKeeper {
   ) {}
 
   /**
-   * One call at a time.
-   * @returns undefined when these changes count as written already, else resolves when they do
-   * @throws Error of the system or of LMDB, or rejects with it: none of them is written, and nothing more can be
+   * Stores a group of changes. Calls must not overlap.
+   * @returns undefined if the changes are already written, or else a promise that resolves when they are
+   * @throws a system or LMDB error, or rejects with one. None of the changes is written then, and no later ones can be.
    */
   keep(group: ChangeGroup): Promise<void> | undefined {
     if (this.#failure !== undefined) throw this.#failure
@@ -41,7 +44,7 @@ export class ChangeKeeper {
       hasManyRows(change) || this.writer.bringsNewFormat(change)
     if (group.changes.some(isForTables)) return this.#keepInTables(group)
     if (this.journal.isFull || this.#count >= maxChanges) {
-      // The other file is free only then. Until then whoever publishes waits, as for any slow disk.
+      // The other journal file is free only after its checkpoint. Until then publishers wait, as for any slow disk.
       if (this.#writing !== undefined) return this.#settle().then(() => this.keep(group))
       this.#toTables()
     }
@@ -61,7 +64,7 @@ export class ChangeKeeper {
   }
 
   /**
-   * Begins the checkpoint that the eraser waits for, if it can. Not during `keep`.
+   * Starts the checkpoint that the eraser needs, unless one is running. Must not be called during `keep`.
    * @throws as `keep`
    */
   erase(): void {
@@ -70,14 +73,14 @@ export class ChangeKeeper {
     this.#toTables()
   }
 
-  /** Brings everything into the tables, so that the next start finds it there. */
+  /** Checkpoints all changes, so that the next start need not replay the journal. */
   async finish(): Promise<void> {
     await this.#settle()
     if (this.#gathered.length > 0) this.#toTables()
     await this.#settle()
   }
 
-  /** Waits for what is under way; the rest stays in the journal. */
+  /** Waits for the checkpoint in progress. Later changes stay in the journal. */
   async stop(): Promise<void> {
     await this.#writing
   }

@@ -1,4 +1,4 @@
-/** Turns changes into writes of one transaction. The writer remembers what it needs to know of the disk. */
+/** Writes changes to the LMDB tables, one transaction per checkpoint. It tracks the tables' layout in memory. */
 import { setImmediate } from 'node:timers/promises'
 import { levelNeededBy } from '@jwp/protocol'
 import type { BaseAdvance, StoreChange, StoredBase, StoredTable } from '@jwp/server/core'
@@ -12,12 +12,14 @@ import { reasonOf } from './environment.js'
 import { encodeRecord } from './record.js'
 import { formatAt, type FactName, type Tables } from './tables.js'
 
-/** Rows that are written at a stretch: encoding them takes some 10 ms, and links and timers wait meanwhile. */
+/**
+ * Rows written between yields to the event loop. Encoding them takes about 10 ms, during which links and timers wait.
+ */
 const rowsAtOnce = 4_096
-/** Changes at a stretch: most are of a few entries, and take some microseconds each. */
+/** Changes written between yields. Most have a few entries, and take a few microseconds each. */
 const changesAtOnce = 64
 
-/** What the folder holds, as far as writing to it needs to know. */
+/** The layout of the folder's contents, which the writer needs in order to change them. */
 export interface StoredShape {
   readonly log: LogBlocks
   readonly queue: QueueBlocks
@@ -27,9 +29,9 @@ export interface StoredShape {
 }
 
 export class ChangeWriter {
-  /** Of this transaction: only the last value of each is written. */
+  /** The facts changed in this transaction. Only the last value of each is written. */
   readonly #facts = new Map<FactName, unknown>()
-  /** Software that does not read this format cannot read what the folder holds. */
+  /** The folder's format version, which a release must support to read its contents. */
   #format: number
 
   constructor(
@@ -39,19 +41,21 @@ export class ChangeWriter {
     this.#format = shape.format
   }
 
-  /** It must not stand in the journal: software that cannot read it would find it there, under the old format. */
+  /**
+   * Whether this change needs a newer format. It must then bypass the journal, where an older release would try to read
+   * it under the old format.
+   */
   bringsNewFormat(change: StoreChange): boolean {
     return formatOf(change) > this.#format
   }
 
   /**
-   * Writes all changes in one transaction: all or nothing. Resolves when they count as written; rejects when none of
-   * them is.
-   * @param number of the write to the journal that they end with
+   * Writes all changes atomically, in one transaction.
+   * @param number the number of the last journal write that they cover
    */
   async write(groups: readonly ChangeGroup[], number: number): Promise<void> {
-    // A batch is made at a stretch. This one may be of a million rows: it stays open while other work gets its turns.
-    // As a child it is undone if it fails in the middle.
+    // A batch would block the event loop, and there may be a million rows. A child transaction stays open while other
+    // work runs, and is rolled back if it fails midway.
     try {
       await this.tables.root.childTransaction(async () => {
         for (const _ of this.#stretches(groups, number)) await setImmediate()
@@ -62,7 +66,7 @@ export class ChangeWriter {
     this.shape.log.committed(groups.findLast(({ changes }) => changes.length > 0)?.changes.at(-1)?.number)
   }
 
-  /** Writes as it is run through, with a stop after every so many changes and rows. */
+  /** Writes the changes as it is iterated, and yields after every `changesAtOnce` changes or `rowsAtOnce` rows. */
   *#stretches(groups: readonly ChangeGroup[], number: number): Generator<void> {
     const { log, queue } = this.shape
     const before = log.end
@@ -137,7 +141,7 @@ export class ChangeWriter {
 const levelOfStrictMode = 5
 
 function formatOf({ restart, append, queued, strict }: StoreChange): number {
-  // An older release would run it in the default mode.
+  // An older release would run a strict folder in the default mode.
   if (strict !== undefined) return formatAt(levelOfStrictMode)
   const inEntries = levelNeededBy([...(append?.runs ?? []), ...(queued ?? [])], nodePlatform)
   return formatAt(Math.max(restart?.level ?? 1, inEntries))

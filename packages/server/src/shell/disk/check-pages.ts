@@ -9,7 +9,7 @@ export function checkPages(file: LmdbPages): void {
   const [meta] = file.metas
   for (const tree of [meta.free, meta.main, ...file.tablesIn(meta.main.root).values()])
     for (const { number, txnId, rows } of file.pagesOf(tree, ({ message }) => corrupt(message))) {
-      // LMDB takes a page from the future for its own copy, and crashes when it writes there.
+      // LMDB mistakes a page with a future transaction id for its own writable copy, and crashes when it writes there.
       const isSound = (row: PageRow): boolean =>
         (!('first' in row.place) || file.txnIdOf(row.place.first) <= meta.txnId) &&
         (tree !== meta.free || listsFreePages(row.key, file.valueOf(row), meta))
@@ -17,7 +17,10 @@ export function checkPages(file: LmdbPages): void {
     }
 }
 
-/** A transaction's id; a count and that many words, which are pages, negated lengths of runs, or zeros. */
+/**
+ * Validates a row of the free list. The key is a transaction id. The value is a count and that many 64-bit words: page
+ * numbers, negated run lengths, or zeros.
+ */
 function listsFreePages(key: Buffer, words: Buffer | undefined, { txnId, lastPage }: Meta): boolean {
   if (key.length !== wordBytes || key.readBigUInt64LE() > txnId) return false
   if (words === undefined || words.length < wordBytes) return false

@@ -36,9 +36,9 @@ export interface CheckProcess {
 }
 
 /**
- * @param specifier of the module to run
- * @param bytes of the file, which set the time limit
- * @param onRelease called when the child says that the server need not wait for the rest; the time limit ends
+ * @param specifier the module to run
+ * @param bytes the file's size, which determines the time limit
+ * @param onRelease called when the child lets the server start before the check is complete; the time limit then ends
  */
 export function startCheck(
   specifier: string,
@@ -82,12 +82,15 @@ export function startCheck(
   return { verdict, kill }
 }
 
-/** In the child: the server need not wait for the rest. */
+/** Called in the child, to let the server start while the check continues. */
 export function releaseServer(): void {
   writeSync(1, `${releaseLine}\n`)
 }
 
-/** In the child. Not `process.exit`, which deadlocks in Node 24 if a compiler thread is waiting for a collection. */
+/**
+ * Prints the verdict and ends the child. Avoids `process.exit`, which deadlocks in Node 24 if a compiler thread is
+ * waiting for a garbage collection.
+ */
 export function endCheck(verdict?: Verdict): void {
   try {
     if (verdict !== undefined) writeSync(1, `${JSON.stringify(verdict)}\n`)

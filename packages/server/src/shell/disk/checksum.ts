@@ -16,7 +16,7 @@ function loadAddon(): Crc32 {
   try {
     return (createRequire(import.meta.resolve('@jwp/server'))('@node-rs/crc32') as { crc32: Crc32 }).crc32
   } catch {
-    // It has no binary for this platform.
+    // The addon has no binary for this platform.
     return zlib.crc32
   }
 }

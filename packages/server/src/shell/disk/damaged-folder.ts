@@ -4,7 +4,7 @@ import { describeTrouble } from './disk-trouble.js'
 import { isDamage } from './record.js'
 
 export class DamagedFolder extends CannotStart {
-  /** In words: `data.mdb is missing`. */
+  /** @param why a human-readable reason, such as `data.mdb is missing` */
   constructor(
     path: string,
     readonly why: string,
@@ -16,7 +16,7 @@ export class DamagedFolder extends CannotStart {
   }
 }
 
-/** Only damage lets `--set-aside` move the folder. */
+/** Converts an error to `CannotStart`. Only corruption becomes a `DamagedFolder`, which `--set-aside` may move. */
 export function cannotUse(path: string, error: unknown): CannotStart {
   if (error instanceof CannotStart) return error
   if (isDamage(error)) return new DamagedFolder(path, error.message)

@@ -1,6 +1,6 @@
 /**
- * The folder of `--data` before anything in it is opened: made if need be, locked for this process, fit to be written,
- * and either empty or a server's.
+ * Prepares the `--data` folder before its files are opened: creates it if needed, locks it for this process, and checks
+ * that it is writable and either empty or a server's.
  */
 import {
   closeSync,
@@ -21,13 +21,10 @@ import { describeTrouble } from './disk-trouble.js'
 import { beginFolder, stageFile, stageOf, writeStage } from './folder-stage.js'
 import { historyFolder } from './set-aside.js'
 
-/** Room that must be there at the start, in bytes: LMDB's own files, which it maps, and a first transaction. */
+/** The free space needed at start-up, in bytes, for the files that LMDB maps and a first transaction. */
 const leastRoomBytes = 262_144
 
-/**
- * What may lie in a folder beside a server's data: a clock's files, what file systems put there, the server's other
- * files.
- */
+/** Names allowed besides the database: a clock's files, the operating system's, and the server's auxiliary files. */
 const harmless =
   /^(clock\.json.*|lost\+found|\.DS_Store|server\.lock.*|folder\.json.*|journal-[12]|aside-.*|format-1\.(mdb|tmp))$/
 
@@ -35,14 +32,12 @@ export class DataFolder {
   readonly path: string
   readonly #unlock: () => void
 
-  /**
-   * @throws CannotStart in words when it cannot be used; nothing in it has changed then
-   */
+  /** @throws CannotStart if the folder cannot be used; its contents are then unchanged */
   constructor(path: string) {
     this.path = path
     try {
       makeFolder(path, 0o700)
-      // Before the lock, whose file stays: JWP leaves no file in a folder that holds other things.
+      // Check before locking, so that no lock file is left in a folder that is not ours.
       this.#refuseForeign()
       this.#unlock = lockForProcess(join(path, 'server'))
     } catch (error) {
@@ -65,12 +60,12 @@ export class DataFolder {
     }
   }
 
-  /** It holds a server's data, or has held it. */
+  /** Whether the folder holds, or has held, a server's data. */
   get isInUse(): boolean {
     return stageOf(this.path) === 'in use'
   }
 
-  /** The first transaction is on the disk: a file that is empty or gone is a loss from now on. */
+  /** Records that the first transaction is on disk. From then on, an empty or missing database means data loss. */
   hasBegun(): void {
     if (!this.isInUse) writeStage(this.path, 'in use')
   }
@@ -83,7 +78,7 @@ export class DataFolder {
   #refuseForeign(): void {
     if (existsSync(join(this.path, 'data.mdb'))) return
     const names = readdirSync(this.path)
-    // Anybody's folder may contain something called `history`.
+    // An unrelated folder may contain a `history` too, so accept that name only beside our stage file.
     const own = names.includes(stageFile) ? ['lock.mdb', historyFolder] : ['lock.mdb']
     const foreign = names.find((name) => !own.includes(name) && !harmless.test(name))
     if (foreign !== undefined)
@@ -93,7 +88,7 @@ export class DataFolder {
       )
   }
 
-  /** A disk that is full or read-only is known now, in words, not at the first message. */
+  /** Makes a trial write, so that a full or read-only disk fails at start-up rather than at the first message. */
   #tryToWrite(): void {
     const trial = join(this.path, 'server.lock.trial')
     try {
@@ -110,8 +105,8 @@ export class DataFolder {
 }
 
 /**
- * LMDB reports a full disk as any other error. The system's answer to an attempt to make the file grow tells more;
- * the attempt leaves nothing behind. Only after a failure, when no transaction writes any more.
+ * Tries to extend `data.mdb`, undoes that, and returns the system's error, if any. LMDB's own errors do not reveal a
+ * full disk. Call only after a failure, when no transaction is writing.
  */
 export function whyNoGrowth(folder: string): unknown {
   try {
@@ -132,7 +127,7 @@ export function whyNoGrowth(folder: string): unknown {
   }
 }
 
-/** The last bytes that fit are written without complaint: only the next ones tell. */
+/** Writes in a loop, because a write that fills the disk is only short, and it is the next one that fails. */
 function writeTrial(file: number, position: number): void {
   const trial = Buffer.alloc(leastRoomBytes)
   for (let at = 0; at < trial.length;) at += writeSync(file, trial, at, trial.length - at, position + at)

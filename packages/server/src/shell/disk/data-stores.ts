@@ -18,7 +18,7 @@ export class DataStores {
   /** @throws CannotStart */
   static async open(options: DiskStoreOptions): Promise<DataStores> {
     const { path, sync } = options
-    // Opening the stores reports whatever makes this fail.
+    // Ignore errors here: opening the stores below reports them.
     await reclaimHistory({ path, sync }).catch(() => undefined)
     let check: IndexCheck | undefined
     let log: DiskStore | undefined
@@ -60,7 +60,7 @@ export class DataStores {
     await this.log.close()
   }
 
-  /** As if the process had been killed. */
+  /** Closes the stores as if the process had been killed. */
   async abandon(): Promise<void> {
     await Promise.all([this.history.close(), this.log.abandon()])
   }

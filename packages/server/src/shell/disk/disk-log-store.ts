@@ -44,7 +44,7 @@ export class DiskLogStore implements LogStore {
     return { first: first - run.count + start, runs: [uniformFrom(run, start).copy()] }
   }
 
-  /** @param isVerified the checksums need no second look. @throws DamagedData */
+  /** @param isVerified skip the checksums, which were already verified. @throws DamagedData */
   *scan(isVerified = false): Generator<LogRun> {
     // The caller may read other entries meanwhile, which overwrites LMDB's buffer.
     let memory = Buffer.alloc(0)

@@ -12,7 +12,7 @@ export interface DiskSpace {
 type BlockCounts = Pick<StatsFs, 'bavail' | 'blocks' | 'bsize'> & { readonly frsize?: number }
 
 const usualBlockBytes = 4_096
-/** By folder. */
+/** The cached `frsize` of each folder's file system. */
 const fragmentSizes = new Map<string, number>()
 
 /** Returns undefined if the file system reports no size, as some network file systems do. */

@@ -1,6 +1,6 @@
 /**
- * State that outlives the process: what the core wants written goes to the data folder in the order given, off the event
- * loop. While one write is under way further changes gather, and go together in the next.
+ * Writes the core's changes to the data folder, in order and off the event loop. Changes that arrive during a write are
+ * batched into the next one.
  */
 import type { Address, LogIndex } from '@jwp/protocol'
 import { bytesOf, count } from '@jwp/protocol'
@@ -27,7 +27,7 @@ import {
   type TablesOptions,
 } from './tables.js'
 
-/** One write holds about this much, in bytes of bodies. */
+/** The approximate limit on message bytes in one write. */
 const groupBytes = 4_194_304
 
 /** The longest time from a drop to the beginning of its erasure. */
@@ -42,14 +42,14 @@ export interface DiskStoreOptions extends TablesOptions {
 }
 
 export class DiskStore {
-  /** Remembered from the run before, newest first. */
+  /** The contacts stored by the previous run, newest first. */
   readonly contacts: readonly Address[]
   readonly #writer: ChangeWriter
   readonly #log: DiskLogStore
   /** Number of the last write to the journal. */
   readonly #journalled: number
   #journal: Journal | undefined
-  /** From the beginning of this run on. */
+  /** Undefined until `begin` is called. */
   #keeper: ChangeKeeper | undefined
   #eraser: Eraser | undefined
   readonly #owner: string | undefined
@@ -75,9 +75,9 @@ export class DiskStore {
   }
 
   /**
-   * Reads what the last run has left. Replays the journal into the tables, and migrates a folder of format 1.
-   * @param check looks for damage that would end this process when it reads
-   * @throws CannotStart in words
+   * Loads the previous run's state. Replays the journal into the tables, and migrates a folder of format 1.
+   * @param check looks for corruption that would crash this process
+   * @throws CannotStart
    */
   static async open(
     { path, sync, name, onProgress = () => undefined }: DiskStoreOptions,
@@ -86,7 +86,7 @@ export class DiskStore {
     const folder = new DataFolder(path)
     let tables: Tables | undefined
     try {
-      // The library loads while this process would only wait.
+      // Load LMDB while waiting for the check.
       await Promise.all([check(path), import('lmdb')])
       const { format: version, owner } = await identify(path)
       if (version !== undefined && version !== 1 && !isReadable(version))
@@ -114,7 +114,10 @@ export class DiskStore {
     }
   }
 
-  /** The core's `disk` option. The state is given once: it is not kept here, since most of it is replaced in time. */
+  /**
+   * The core's `disk` option. The restored state is returned only once, so that it can be freed as the core replaces
+   * it.
+   */
   takeForCore(): { restored?: StoredState; log: LogStore } {
     const restored = this.#restored
     this.#restored = undefined
@@ -137,7 +140,7 @@ export class DiskStore {
     return restored === undefined ? { log } : { restored, log }
   }
 
-  /** The same state with the whole log in memory. Call it before storing anything. */
+  /** Like `takeForCore`, but with the whole log in memory. Call it before storing anything. */
   takeRestored(): { restored?: StoredState } {
     const { restored } = this.takeForCore()
     if (restored === undefined) return {}
@@ -163,11 +166,11 @@ export class DiskStore {
   }
 
   /**
-   * From now on the folder is this server's, and a new run of it has begun.
-   * @param handle is told `stored` and `store-failed`
+   * Claims the folder for this server, and records a new start.
+   * @param handle receives the inputs `stored` and `store-failed`
    * @param retentionMs how long the log keeps entries. A short retention hastens their erasure too.
-   * @returns how many runs there have been, this one included
-   * @throws CannotStart when it is another server's
+   * @returns the number of starts, including this one
+   * @throws CannotStart if the folder belongs to another server
    */
   begin({ name, secret }: Address, handle: (input: ServerInput) => void, retentionMs = Infinity): number {
     refuseOtherOwner(this.folder.path, this.#owner, name)
@@ -212,7 +215,7 @@ export class DiskStore {
     return eraser
   }
 
-  /** For what was read back and made no sense to the core: what is wrong, in words. */
+  /** The start-up error for stored state that the core has rejected as invalid. */
   cannotGoOn(error: unknown): CannotStart {
     return cannotUse(this.folder.path, new DamagedData((error as Error).message))
   }
@@ -223,27 +226,27 @@ export class DiskStore {
     this.#write()
   }
 
-  /** Contacts, for the next start. Only the last list counts. */
+  /** Stores the contacts for the next start. Only the last list counts. */
   remember(contacts: readonly Address[]): void {
     this.#contacts = contacts
     this.#write()
   }
 
-  /** Everything that was to be stored is, unless the disk has failed. */
+  /** Completes all pending writes, unless the disk has failed, and closes the store. */
   async close(): Promise<void> {
     this.#eraser?.stop()
     while (this.#writing !== undefined) await this.#writing
     try {
-      // A disk that takes nothing would not take this.
+      // Skip the final checkpoint on a failed disk.
       if (this.#isBroken) await this.#keeper?.stop()
       else await this.#keeper?.finish()
     } catch {
-      // The journal has it, and the next start will say what is wrong with the disk.
+      // The journal still has the changes, and the next start reports the disk's error.
     }
     await this.#release()
   }
 
-  /** As if the process had been killed, as far as that can be had within it. */
+  /** Closes the store as if the process had been killed: queued changes are dropped. */
   async abandon(): Promise<void> {
     this.#eraser?.stop()
     this.#waiting = []
@@ -294,7 +297,7 @@ export class DiskStore {
   }
 
   #fail(error: unknown): void {
-    // What was written before stays good; what comes after would leave a hole.
+    // Earlier writes remain valid, but any later one would leave a gap.
     this.#isBroken = true
     this.#waiting = []
     this.#writing = undefined
@@ -311,7 +314,7 @@ function refuseOtherOwner(path: string, owner: string | undefined, name: string)
     )
 }
 
-/** @returns whether there was anything that only the journal had */
+/** Replays the journal. @returns whether it had changes that the tables lacked */
 async function bringIntoTables(
   folder: DataFolder,
   tables: Tables,
@@ -328,7 +331,7 @@ async function bringIntoTables(
   return true
 }
 
-/** In words. */
+/** A human-readable reason for a failed write. */
 function whyNotWritten(folder: DataFolder, error: unknown): string {
   return describeTrouble(whyNoGrowth(folder.path) ?? error)
 }

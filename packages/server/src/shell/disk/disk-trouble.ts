@@ -1,4 +1,4 @@
-/** What went wrong with a disk, and what to do about it, in words. */
+/** Turns disk errors into messages that tell the operator what to do. */
 
 const byCode: Readonly<Record<string, string>> = {
   ENOSPC: 'the disk is full: free up space',
@@ -13,7 +13,7 @@ const byCode: Readonly<Record<string, string>> = {
   ELOOP: 'the path contains a symlink loop',
 }
 
-/** LMDB speaks in the system's words, without its codes. */
+/** LMDB's errors have the system's message text, but not its error code. */
 const byWords: readonly (readonly [RegExp, string])[] = [
   [/no space left/i, 'ENOSPC'],
   [/quota/i, 'EDQUOT'],

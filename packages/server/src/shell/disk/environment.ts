@@ -4,20 +4,20 @@ import { quietLmdb } from './quiet-lmdb.js'
 
 export interface TablesOptions {
   /**
-   * True: a change counts as written once the disk has it, so it survives a loss of power. False: once the system has
-   * it, so it survives the end of all processes; after a loss of power the folder may be unusable.
+   * True: a change counts as written after fsync, so it survives a power loss. False: it counts once the kernel has it,
+   * so it survives process crashes, but after a power loss the folder may be unusable.
    */
   readonly sync: boolean
 }
 
-/** @throws Error of the system or of LMDB */
+/** @throws a system or LMDB error */
 export async function openEnvironment(folder: string, { sync }: TablesOptions): Promise<RootDatabase> {
   // Most servers keep nothing on disk and need not load LMDB.
   const { open } = await import('lmdb')
   quietLmdb()
   // One transaction at a time is under way here, so nothing is gained by letting one overlap with another's flush.
   const durability = sync ? { overlappingSync: false } : { noSync: true }
-  // Not in lmdb's types: the files hold verifiers of secrets.
+  // The files hold password verifiers, so only the owner may read them. This option is missing from lmdb's types.
   const privately = { permissionsMode: 0o600 }
   // The batches here are transactions already. A turn's own batch would add a promise that no code can reach, and its
   // failure would end the process.
@@ -26,7 +26,7 @@ export async function openEnvironment(folder: string, { sync }: TablesOptions): 
   return open({ path: folder, noSubdir: false, maxDbs: 16, ...durability, ...batching, ...privately })
 }
 
-/** lmdb rejects with the fact that a commit failed, and prints the cause apart from that. */
+/** Unwraps the cause of a failed commit. lmdb rejects with a generic error, and puts the cause in `commitError`. */
 export async function reasonOf(error: unknown): Promise<unknown> {
   const { commitError } = error as { commitError?: Promise<unknown> }
   if (commitError === undefined) return error

@@ -8,13 +8,13 @@ import { LmdbPages } from './lmdb-pages.js'
 import { overwrite, type ByteRange } from './overwrite.js'
 import { unusedBytesOf, type UnusedBytes } from './unused-bytes.js'
 
-/** Of free pages. Publishers wait for a step if they fill the journal meanwhile. */
+/** The bytes of free pages erased per step. Publishers wait for a step if they fill the journal meanwhile. */
 const stepBytes = 16_777_216
 
 export interface EraserNeeds {
   readonly folder: string
   readonly sync: boolean
-  /** From a drop to the first step. */
+  /** The delay from a drop of log entries to the first erasure step. */
   readonly delayMs: number
   readonly journal: Pick<Journal, 'wipeIdleFile'>
   /** Resolves when nothing reads the tables as of an older transaction. */
@@ -30,7 +30,7 @@ export class Eraser {
   /** A further round follows the current one. */
   #isRequested = false
   #journalsLeft = 0
-  /** Where the round goes on in `data.mdb`; undefined: it is through. */
+  /** The page of `data.mdb` at which this round continues, or undefined if all are done. */
   #nextPage: number | undefined
   #unused: UnusedBytes | undefined
 
@@ -42,7 +42,7 @@ export class Eraser {
     return !this.#isStopped && (this.#isRequested || this.#isInRound)
   }
 
-  /** Something was dropped, or may have been before this start. */
+  /** Schedules a round of erasure, after a drop or at start-up, when earlier drops may not have been erased. */
   schedule(): void {
     if (this.#isStopped) return
     this.#timer ??= setTimeout(() => {
@@ -58,8 +58,8 @@ export class Eraser {
   }
 
   /**
-   * Only after a checkpoint that began while a step was due.
-   * @throws DamagedData, or Error of the system
+   * Runs one step. Call only after a checkpoint that began while a step was due.
+   * @throws DamagedData, or a system error
    */
   async step(): Promise<void> {
     if (!this.#isInRound) {

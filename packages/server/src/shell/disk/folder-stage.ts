@@ -1,7 +1,7 @@
 /**
- * How far a data folder has come, in a small file of its own: `beginning` until the first transaction is on the disk,
- * `in use` from then on. LMDB's file that is empty or missing means that a server was killed at its very first start,
- * or that its data is lost. This file tells which.
+ * A small file records a data folder's stage: `beginning` until the first transaction is on disk, then `in use`. If the
+ * LMDB file is empty or missing, the stage distinguishes a server that was killed during its first start from lost
+ * data.
  */
 import {
   closeSync,
@@ -21,15 +21,15 @@ export const stageFile = 'folder.json'
 export type FolderStage = 'beginning' | 'in use'
 
 /**
- * @throws DamagedFolder when data was here and is gone
- * @throws Error of the system
+ * @throws DamagedFolder if the folder had data that is now missing
+ * @throws a system error
  */
 export function beginFolder(path: string): void {
   const data = statSync(join(path, 'data.mdb'), { throwIfNoEntry: false })
   if (data !== undefined && data.size > 0) return
   const stage = stageOf(path)
   if (stage === 'beginning') return
-  // Versions before this file leave LMDB's lock only.
+  // In folders of releases without a stage file, only LMDB's lock file shows earlier use.
   if (stage === 'in use' || existsSync(join(path, 'lock.mdb')))
     throw new DamagedFolder(path, `data.mdb is ${data === undefined ? 'missing' : 'empty'}`)
   writeStage(path, 'beginning')
@@ -41,7 +41,7 @@ export function stageOf(path: string): FolderStage | undefined {
     const { stage } = JSON.parse(readFileSync(join(path, stageFile), 'utf8')) as { stage?: unknown }
     return stage === 'beginning' ? 'beginning' : 'in use'
   } catch (error) {
-    // Half a file is a file that was written.
+    // A truncated or unreadable stage file still shows that the folder was used.
     return (error as NodeJS.ErrnoException).code === 'ENOENT' ? undefined : 'in use'
   }
 }

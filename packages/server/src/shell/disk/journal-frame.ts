@@ -1,20 +1,20 @@
 /**
- * One write of the journal as bytes, and how far the bytes of a journal's file can be believed.
+ * The format of a journal frame, which holds one write, and the recovery of the valid frames from the journal's files.
  *
- * Files are written over from their beginning again and again, so behind the last frame lies what is left of older
- * ones. Numbers tell them apart: they rise by one from frame to frame, for as long as the folder lives. And a frame is
- * only written when the one before is on the disk: a broken frame that a newer one follows was whole once.
+ * The files are reused from the start, so remnants of older frames follow the last one. Frame numbers tell them apart:
+ * they rise by one per frame over the folder's lifetime. A frame is written only after the previous one is on disk, so
+ * a broken frame followed by a newer one is corruption, not a torn write.
  *
- * The last frame has no newer one, so a seal follows it once it is on the disk: an empty frame of the same number,
- * which the next frame overwrites and older releases ignore. A seal also vouches for a write that only the tables have.
+ * The last frame has no successor, so a seal follows it once it is on disk: an empty frame with the same number, which
+ * the next frame overwrites and older releases ignore. A seal also records a write that went straight to the tables.
  *
- * What is left may be the middle of a message, and somebody may publish what looks like a frame. So checksums begin
- * with a seed that only the file knows.
+ * A remnant may be part of a message, and a client could publish bytes that look like a frame. Checksums are therefore
+ * seeded with a random value per file.
  */
 import { crc32 } from './checksum.js'
 import { DamagedData } from './record.js'
 
-/** `JWPf`, then a checksum of all that follows, the length of the content, and the number of the frame. */
+/** A frame's header is `JWPf`, a checksum of all that follows, the content's length, and the frame's number. */
 const magic = Buffer.from('JWPf')
 const sealMagic = Buffer.from('JWPs')
 const checksumAt = 4
@@ -29,11 +29,11 @@ export interface Frame {
 
 export interface FramesFile {
   readonly seed: number
-  /** From its first frame on. */
+  /** The file's contents from its first frame on. */
   readonly bytes: Buffer
 }
 
-/** @param frame with room for the head in front of its content */
+/** Fills in a frame's header. @param frame the content, preceded by space for the header */
 export function sealFrame(frame: Buffer, number: number, seed: number): void {
   frame.set(magic)
   frame.writeUInt32LE(frame.length - frameHeadBytes, lengthAt)
@@ -41,7 +41,7 @@ export function sealFrame(frame: Buffer, number: number, seed: number): void {
   frame.writeUInt32LE(crc32(frame.subarray(lengthAt), seed), checksumAt)
 }
 
-/** Says that everything up to this number has been written. */
+/** Builds a seal, which records that all writes up to this number are complete. */
 export function sealAfter(number: number, seed: number): Buffer {
   const seal = Buffer.allocUnsafe(frameHeadBytes)
   sealFrame(seal, number, seed)
@@ -50,8 +50,8 @@ export function sealAfter(number: number, seed: number): Buffer {
 }
 
 /**
- * The frames after this number, in order. What was being written when the process ended is left out.
- * @throws DamagedData when a frame is missing that was written once
+ * The frames after this number, in order. A torn last write is left out.
+ * @throws DamagedData if a completely written frame is missing
  */
 export function framesAfter(number: number, files: readonly FramesFile[]): Frame[] {
   const chains = files.map(chainFrom)
@@ -71,7 +71,7 @@ export function framesAfter(number: number, files: readonly FramesFile[]): Frame
 
 interface Chain {
   readonly frames: readonly Frame[]
-  /** What lies behind the last of them. */
+  /** The rest of the file after the last of these frames. */
   readonly rest: FramesFile
 }
 
@@ -95,7 +95,7 @@ function chainFrom(file: FramesFile): Chain {
 function hasNewer(file: FramesFile, number: number, kind: Buffer): boolean {
   const { bytes } = file
   for (let at = bytes.indexOf(kind); at !== -1; at = bytes.indexOf(kind, at + 1))
-    // The number first: checksums of all that is old would take long.
+    // Compare the number first, since checksumming all old frames would be slow.
     if (
       at + frameHeadBytes <= bytes.length &&
       bytes.readDoubleLE(at + numberAt) > number &&

@@ -1,9 +1,9 @@
 /**
- * The journal: what has changed since the tables were last written, in the order in which it happened. A change counts
- * as written once it is here. That takes one write to the end of a file, where a transaction of LMDB takes many.
+ * The write-ahead journal: the changes since the last checkpoint, in order. A change is durable once it is here, which
+ * takes one sequential write, whereas an LMDB transaction takes many.
  *
- * There are two files. While the changes of one are on their way into the tables, the other one takes what comes. Then
- * they change places. A file is written over, not made anew: the disk finds its place at once then.
+ * Two files alternate: while one is checkpointed into the tables, the other takes new changes. A file is overwritten
+ * rather than recreated, so that its disk blocks are already allocated.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -29,8 +29,8 @@ import { DamagedData } from './record.js'
 export const journalFiles = ['journal-1', 'journal-2'] as const
 
 /**
- * How each file begins: one that has lost everything is known by that. The seed of its checksums follows, and a
- * checksum of the seed: with a wrong one all frames would look as if they had never been written.
+ * Each file starts with this text, so that a wiped file is detected. The seed of its checksums follows, with a checksum
+ * of its own: a corrupt seed would make all frames look unwritten.
  */
 const title = Buffer.from('JWP journal\n')
 const seedAt = title.length
@@ -39,24 +39,24 @@ const framesFrom = seedChecksumAt + 4
 
 /** A file is sparse and this long from the start, so truncation is detectable. Only the last frame may reach further. */
 const fileBytes = 8_388_608
-/** The other file takes over here. A checkpoint holds about four times as much memory. */
+/** At this size the journal switches files. A checkpoint takes about four times as much memory. */
 const fullAtBytes = 4_194_304
 
-/** What is assembled in the same memory again and again, in bytes; a longer write gets memory of its own. */
+/** The size of the reused buffer in which frames are assembled. A larger frame gets its own. */
 const keptBytes = 1_048_576
 
-/** Elsewhere a write that is to be flushed may stop at the disk's own cache. */
+/** Only on Linux is an `O_DSYNC` write durable. Elsewhere it may stay in the disk's cache. */
 const flushesWithWrite = process.platform === 'linux'
 
 export interface JournalOptions {
-  /** A write is done once the disk has it, not the system alone. */
+  /** Whether a write completes only once it is on disk, rather than in the kernel's cache. */
   readonly sync: boolean
 }
 
 interface JournalFile {
   readonly path: string
   readonly handle: number
-  /** Its writes do not wait for the disk. */
+  /** A second descriptor, whose writes do not wait for the disk. */
   readonly lazyHandle: number
   readonly seed: number
 }
@@ -70,8 +70,8 @@ export class Journal {
   #number: number
 
   /**
-   * Writes over what the files hold: the tables have it.
-   * @param number of the last write that there ever was
+   * Opens the files for overwriting. Their contents must already be in the tables.
+   * @param number the number of the last write so far
    */
   constructor(folder: string, number: number, { sync }: JournalOptions) {
     const flags = constants.O_RDWR | (sync && flushesWithWrite ? constants.O_DSYNC : 0)
@@ -95,7 +95,7 @@ export class Journal {
     return this.#position >= fullAtBytes
   }
 
-  /** From now on the other file is written over. */
+  /** Switches to the other file, and overwrites it from the start. */
   turn(): void {
     this.#current = 1 - this.#current
     this.#position = framesFrom
@@ -106,7 +106,7 @@ export class Journal {
     return ++this.#number
   }
 
-  /** From now on, the loss of any write so far is detected. */
+  /** Writes a seal, so that the loss of any write so far is detected. */
   seal(): void {
     const { lazyHandle, seed } = this.#files[this.#current]!
     writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, this.#position)
@@ -120,23 +120,23 @@ export class Journal {
   }
 
   /**
-   * One at a time.
-   * @returns undefined when it is written already
-   * @throws Error of the system, or rejects with it
+   * Appends one frame. Calls must not overlap.
+   * @returns undefined if the write has completed synchronously
+   * @throws a system error, or rejects with one
    */
   write(group: ChangeGroup): Promise<void> | undefined {
     const frame = this.#frameOf(partsOf(group))
     const { handle, seed } = this.#files[this.#current]!
     sealFrame(frame, this.#number + 1, seed)
     if (this.#sync) return this.#writeApart(handle, frame)
-    // The system only copies it: another thread would cost more, and its answer a turn.
+    // Without fsync the kernel only copies the bytes. The thread pool would cost more, and add a turn.
     for (let at = 0; at < frame.length;)
       at += writeSync(handle, frame, at, frame.length - at, this.#position + at)
     this.#written(frame)
     return undefined
   }
 
-  /** In another thread, since this one has other work while the disk flushes. */
+  /** Writes on the thread pool, so that the event loop keeps running while the disk flushes. */
   async #writeApart(handle: number, frame: Buffer): Promise<void> {
     for (let at = 0; at < frame.length;) at += await writeSome(handle, frame, at, this.#position + at)
     if (!flushesWithWrite) await flush(handle)
@@ -166,7 +166,7 @@ export class Journal {
   }
 }
 
-/** Empty files, for a folder in which nothing was stored yet. */
+/** Creates the empty journal files of a new folder. */
 export function makeJournal(folder: string): void {
   for (const name of journalFiles) {
     const file = openSync(join(folder, name), 'w', 0o600)

@@ -8,16 +8,16 @@ import { startCheck } from './check-process.js'
 import { DamagedData } from './record.js'
 
 const magic = 0xbeefc0de
-/** Where things are in a page of facts about the file, in bytes. */
+/** Byte offsets of the fields in an LMDB meta page. */
 const magicAt = 24
 const pageSizeAt = 48
 const lastPageAt = 144
 const pageBytesRead = 160
 
 /**
- * Another process reads everything first.
- * @throws DamagedData when it is no LMDB file, or cannot be read
- * @throws Error when that process could not do its work
+ * Has a child process read the whole file.
+ * @throws DamagedData if it is not an LMDB file, or cannot be read
+ * @throws Error if the check itself failed
  */
 export async function checkFile(folder: string): Promise<void> {
   const path = join(folder, 'data.mdb')
@@ -30,7 +30,7 @@ export async function checkFile(folder: string): Promise<void> {
   throw flaw === undefined ? new Error(`the data check ${failure}`) : new DamagedData(flaw)
 }
 
-/** Whether the file has fewer pages than it says itself. */
+/** Whether the file has fewer pages than its meta pages claim. */
 export function isShort(path: string): boolean {
   if (endianness() !== 'LE') return false
   const file = openSync(path, 'r')

@@ -17,18 +17,18 @@ const overflowPointerBytes = 24
 const maxDepth = 32
 
 export interface Tree {
-  /** Undefined: it is empty. */
+  /** The root page, or undefined if the tree is empty. */
   readonly root: number | undefined
   readonly rows: number
 }
 
-/** The result of a transaction. The file has the last two. */
+/** An LMDB meta page, which describes one transaction. The file has those of the last two. */
 export interface Meta {
   readonly txnId: number
-  /** The file may end before it, if the pages there are free. */
+  /** The last allocated page. The file may end before it, if the trailing pages are free. */
   readonly lastPage: number
   readonly free: Tree
-  /** Its rows are the named tables. */
+  /** The main tree, whose rows are the named tables. */
   readonly main: Tree
 }
 
@@ -41,11 +41,11 @@ export interface PageRow {
 
 export interface Page {
   readonly number: number
-  /** Of the transaction that wrote it. */
+  /** The transaction that wrote this page. */
   readonly txnId: number
-  /** None in a branch. */
+  /** A leaf's rows; empty for a branch page. */
   readonly rows: readonly PageRow[]
-  /** The bytes between its pointers and its nodes. */
+  /** The gap between the page's pointers and its nodes. */
   readonly unused: { readonly at: number; readonly bytes: Buffer }
 }
 
@@ -62,21 +62,21 @@ export function treeIn(bytes: Buffer, at = 0): Tree {
 export class LmdbPages {
   readonly pageBytes: number
   readonly pageCount: number
-  /** The newest first. */
+  /** The two meta pages, newest first. */
   readonly metas: readonly [Meta, Meta]
   readonly #file: number
 
-  /** It must be closed. @throws Error of the system */
+  /** Opens the file. The caller must call `close`. @throws a system error */
   constructor(path: string) {
     this.#file = openSync(path, 'r')
-    // The second page's position tells the size too, should the first page be corrupt.
+    // Derive the page size from the second meta page's position, in case the first is corrupt.
     this.pageBytes =
       [4_096, 8_192, 16_384, 32_768, 65_536].find(
         (size) => this.#read(size + metaAt.magic, 4).readUInt32LE() === magic,
       ) ?? Math.min(65_536, Math.max(4_096, this.#read(metaAt.pageBytes, 4).readUInt32LE()))
     const [a, b] = [this.#meta(0), this.#meta(1)]
     this.metas = a.txnId >= b.txnId ? [a, b] : [b, a]
-    // Afterwards, since a writer may add pages meanwhile.
+    // Measure the size after reading the meta pages, since a writer may add pages meanwhile.
     this.pageCount = Math.floor(fstatSync(this.#file).size / this.pageBytes)
   }
 
@@ -103,7 +103,7 @@ export class LmdbPages {
     return tables
   }
 
-  /** Its leaves come in the order of their keys. A corrupt page or row is left out, and reported. */
+  /** Yields a tree's pages, with the leaves in key order. A corrupt page or row is left out and reported. */
   *pagesOf({ root, rows }: Tree, onFlaw: (error: DamagedData) => void): Generator<Page> {
     const seen = new Set<number>()
     let count = 0
@@ -114,7 +114,7 @@ export class LmdbPages {
     if (count !== rows) onFlaw(new DamagedData('a table has a wrong number of rows'))
   }
 
-  /** Undefined: it lies beyond the file. */
+  /** The row's value, or undefined if it lies beyond the end of the file. */
   valueOf({ place, length }: PageRow): Buffer | undefined {
     if (!('first' in place)) return place
     const at = place.first * this.pageBytes + pageHeadBytes
@@ -166,7 +166,7 @@ export class LmdbPages {
 
 const nodeAt = (page: Buffer, k: number): number => pageHeadBytes + page.readUInt16LE(pageHeadBytes + 2 * k)
 
-/** Undefined: it does not fit its page. */
+/** Parses the page's row `k`. Returns undefined if it extends beyond the page. */
 function rowIn(page: Buffer, k: number): PageRow | undefined {
   const at = nodeAt(page, k)
   if (at + nodeHeadBytes > page.length) return undefined

@@ -1,11 +1,11 @@
 /**
- * The log on disk: blocks of entries in columns, under the index of their first.
+ * The log on disk: blocks of entries in a columnar format, keyed by the index of their first entry.
  *
- * A block keeps its place. Cutting the log removes the blocks that begin beyond the end; one that reaches across it
- * keeps its tail, which no longer counts: a block counts up to where the next one begins, and the last one up to the
- * end. In the same way a block goes when all of its entries that count are at or below the base.
+ * A block never changes its key. Truncation removes the blocks that begin after the new end. A block that spans the end
+ * keeps its stale tail, which is ignored: a block is valid up to the start of the next one, and the last up to the
+ * log's end. Likewise, a block is removed when all its valid entries are at or below the base.
  *
- * What many turns have appended gathers until it fills a block, or until the transaction ends.
+ * Appends from many turns are buffered until they fill blocks, or the transaction ends.
  */
 import type { BatchLimits, LogIndex } from '@jwp/protocol'
 import { asPublisherId, countOf, inBatches, LogRun, packLog, unpackLog } from '@jwp/protocol'
@@ -23,7 +23,7 @@ export interface LogCheckpoint {
 }
 
 export class LogBlocks {
-  /** First indexes in rising order; the first `#dead` are gone already. */
+  /** Each block's first index, ascending. The first `#dead` blocks are already removed. */
   #firsts: LogIndex[]
   #dead = 0
   #base: LogIndex
@@ -98,7 +98,7 @@ export class LogBlocks {
     if (this.#gatheredCount >= 4 * blockLimits.maxEntries) this.write()
   }
 
-  /** Writes what has gathered. */
+  /** Writes the buffered entries as blocks. */
   write(): void {
     let first = this.#end - this.#gatheredCount + 1
     for (const block of inBatches(this.#gathered, blockLimits)) {
@@ -147,7 +147,7 @@ export class LogBlocks {
     this.#blankedUpTo = this.#base
   }
 
-  /** The last index that counts of the block at this place. */
+  /** The last valid index of the block in this slot of `#firsts`. */
   #lastOf(place: number): LogIndex {
     const next = this.#firsts[place + 1]
     return next === undefined ? this.#end : next - 1

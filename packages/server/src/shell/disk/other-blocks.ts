@@ -1,11 +1,14 @@
-/** The places of dropped entries that were no activities: one block per drop, the oldest removed when there are enough. */
+/**
+ * Stores the indexes of dropped non-activity entries, in one block per drop. The oldest blocks are removed beyond a
+ * limit.
+ */
 import type { LogIndex } from '@jwp/protocol'
 import { maxRememberedOthers } from '@jwp/protocol'
 import { encodeRecord } from './record.js'
 import type { Tables } from './tables.js'
 
 export class OtherBlocks {
-  /** `[key, places in it]`, oldest first. */
+  /** Each block's key and number of indexes, oldest first. */
   #blocks: (readonly [LogIndex, number])[]
   #count: number
 
@@ -23,13 +26,13 @@ export class OtherBlocks {
     this.#count = 0
   }
 
-  /** `index`: the base that they lie below; rises from call to call. */
+  /** @param index the log's new base, which increases with each call */
   append(index: LogIndex, others: readonly LogIndex[]): void {
     if (others.length === 0) return
     this.tables.digests.put(this.tables.others, index, encodeRecord(others))
     this.#blocks.push([index, others.length])
     this.#count += others.length
-    // Reading keeps the newest; this only keeps the table from growing.
+    // The exact limit is applied on reading. This only keeps the table from growing.
     while (this.#count - this.#blocks[0]![1] >= maxRememberedOthers) {
       const [oldest, count] = this.#blocks.shift()!
       this.#count -= count

@@ -12,7 +12,7 @@ export const isZero = (bytes: Buffer): boolean => bytes.equals(zeros.subarray(0,
 
 /**
  * Nothing else may write between the ranges meanwhile. The file does not grow.
- * @throws Error of the system
+ * @throws a system error
  */
 export async function overwrite(path: string, ranges: readonly ByteRange[], sync: boolean): Promise<void> {
   const file = await open(path, 'r+')

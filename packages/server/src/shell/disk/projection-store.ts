@@ -5,10 +5,10 @@ import { decodeRecord, encodeRecord } from './record.js'
 import type { TableDigests } from './table-digests.js'
 
 export class ProjectionStore {
-  /** Of a sequence: the number under which each key's record is stored. */
+  /** For the layout `sequence`: the number under which each key's record is stored. */
   readonly #numbers = new Map<string, number>()
   #lastNumber = 0
-  /** Of the layout `records`: what precedes each key in the shared database, and the keys that are stored. */
+  /** For the layout `records`: the key prefix in the shared database, and the keys that are stored. */
   readonly #prefix: string
   readonly #keys = new Set<string>()
 
@@ -41,7 +41,7 @@ export class ProjectionStore {
     return rows
   }
 
-  /** Before all records are written anew. A single value is overwritten instead. */
+  /** Deletes all records before they are rewritten. A table with a single value is simply overwritten. */
   clear(): void {
     if (this.table.layout === 'records') for (const key of this.#keys) this.write(key, undefined)
     else if (this.table.layout !== 'value') this.digests.clear(this.database)

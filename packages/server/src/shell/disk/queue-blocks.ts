@@ -1,8 +1,9 @@
 /**
- * The queue on disk: each transaction writes what it has queued as a block (or a few). Most entries leave soon, many at a time,
- * and a block goes with the last of its entries; until then a list beside it tells which of them have left.
+ * The outbound queue on disk. Each transaction writes its newly queued entries as one or a few blocks. Most entries are
+ * dequeued soon and in bulk, so a block is deleted with its last entry; until then a separate row lists the dequeued
+ * ones.
  *
- * What comes and goes within one transaction is never written.
+ * Entries that are queued and dequeued within one transaction are never written.
  */
 import {
   countOf,
@@ -18,35 +19,35 @@ import { diskBlockLimits, type Tables } from './tables.js'
 
 interface QueueBlock {
   readonly number: number
-  /** How many of its entries are in the queue. */
+  /** How many of the block's entries are still queued. */
   left: number
   readonly gone: NumberRange[]
 }
 
-/** These numbers of a publisher, those in the queue among them, lie in this block. */
+/** A range of one publisher's queued entries, and the block that holds them. */
 interface Piece {
   readonly block: QueueBlock
   readonly firstN: number
-  /** The one after the last. */
+  /** The end of the range, exclusive. */
   endN: number
 }
 
 export class QueueBlocks {
   readonly #piecesOf = new Map<PublisherId, Piece[]>()
   #nextNumber = 1
-  /** Queued by the transaction that is being put together. */
+  /** The entries queued in the current transaction. */
   readonly #queued = new RunTable()
   readonly #touched = new Set<QueueBlock>()
 
   constructor(private readonly tables: Tables) {}
 
-  /** A block that the disk has: these of its entries are in the queue, those have left it. */
+  /** Registers a block loaded from disk. `runs` are still queued, and `gone` are its dequeued ranges. */
   restored(number: number, runs: readonly EntryRun[], gone: readonly NumberRange[]): void {
     this.#nextNumber = Math.max(this.#nextNumber, number + 1)
     this.#index({ number, left: countOf(runs), gone: [...gone] }, runs)
   }
 
-  /** One change; the entries that leave come first. */
+  /** Applies one change: first its removals, then its additions. */
   change(queued: readonly EntryRun[], unqueued: readonly NumberRange[]): void {
     for (const [publisher, firstN, count] of unqueued) {
       this.#queued.take(publisher, firstN, count)
@@ -55,7 +56,7 @@ export class QueueBlocks {
     for (const run of queued) this.#queued.add(run)
   }
 
-  /** The transaction is complete: writes what is left of its changes. */
+  /** Writes the net changes, at the end of a transaction. */
   write(): void {
     for (const block of this.#touched) {
       if (block.left > 0)
@@ -85,7 +86,7 @@ export class QueueBlocks {
     }
   }
 
-  /** What is on the disk of these numbers leaves the queue. */
+  /** Dequeues the stored entries in this range of numbers. */
   #take(publisher: PublisherId, firstN: number, endN: number): void {
     const pieces = this.#piecesOf.get(publisher)
     if (pieces === undefined) return

@@ -1,6 +1,6 @@
 /**
- * lmdb prints the stack of each commit that fails, besides rejecting it. The code that gets the rejection reports it.
- * What lmdb itself prints is left out, and everything else is printed as usual.
+ * Suppresses the stack trace that lmdb prints for each failed commit, since the caller gets the rejection and reports
+ * it. All other console output is unaffected.
  */
 let isQuiet = false
 

@@ -1,6 +1,6 @@
 /**
- * A process of its own that touches every page of a data folder's LMDB file, and begins to write: see
- * `check-process.ts`. It knows no format, and so starts quickly. Nothing in the folder changes.
+ * The child process that reads every page of a data folder's LMDB file and tries a write; see `check-process.ts`. It
+ * decodes no records, and so starts quickly. Nothing in the folder changes.
  */
 import { join } from 'node:path'
 import type { Database } from 'lmdb'

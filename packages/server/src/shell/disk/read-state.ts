@@ -1,6 +1,6 @@
 /**
- * What a data folder holds, read back and checked before anything is written. The core checks whether the entries make
- * a log.
+ * Reads and validates a data folder's contents before anything is written. The core checks that the entries form a
+ * valid log.
  */
 import type { EntryRun, LogIndex, NumberRange, PublisherMark } from '@jwp/protocol'
 import {
@@ -32,7 +32,7 @@ import { DamagedData, decodeBlock, decodeRecord } from './record.js'
 import { firstFormat, openEnvironment, type FactName, type Tables } from './tables.js'
 
 export interface FolderContents {
-  /** Without its runs, which `log` serves. Undefined: nothing was stored yet. */
+  /** The stored state without its entries, which `log` serves. Undefined if nothing was stored yet. */
   readonly state: StoredState | undefined
   readonly log: DiskLogStore
   readonly shape: StoredShape

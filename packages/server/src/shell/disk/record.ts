@@ -1,13 +1,16 @@
-/** A value on disk: MessagePack, or bytes, behind its checksum. LMDB checks the shape of its pages, not what is in them. */
+/**
+ * A value on disk: a checksum, followed by MessagePack or raw bytes. LMDB checks only the structure of its pages, not
+ * their contents.
+ */
 import { pack, unpack } from 'msgpackr'
 import { crc32 } from './checksum.js'
 
 const checksumBytes = 4
 
-/** What is on disk is not what was written there. */
+/** The data on disk is corrupt. */
 export class DamagedData extends Error {}
 
-/** LMDB's errors count, unless they are about its limits. */
+/** Whether this error indicates corruption. LMDB's errors do, unless they are about its limits. */
 export const isDamage = (error: unknown): error is Error =>
   error instanceof DamagedData || /MDB_(?!MAP_FULL|READERS_FULL)/.test((error as Error).message)
 
@@ -20,7 +23,7 @@ export function encodeRecord(value: unknown): Buffer {
 }
 
 /**
- * Bytes as they are, instead of MessagePack.
+ * Encodes a record of raw bytes instead of MessagePack.
  * @param scratch holds the result, if it is large enough
  */
 export function encodeBlock(parts: readonly Uint8Array[], scratch?: Buffer): Buffer {

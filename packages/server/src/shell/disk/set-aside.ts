@@ -1,6 +1,6 @@
 /**
- * Moves the content of a data folder into a folder within it, so that the server can begin anew. That needs no rights
- * elsewhere and no room. Nothing is removed.
+ * Moves a data folder's contents into a subfolder, so that the server can start afresh. That needs no permissions
+ * elsewhere and no free space. Nothing is deleted.
  */
 import { existsSync, mkdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
@@ -12,12 +12,15 @@ import { journalFiles } from './journal.js'
 
 export const historyFolder = 'history'
 
-/** What lies in `aside-2026-11-28T05-30-00Z` and the like. The last one tells that something was there at all. */
+/**
+ * The files to move, into a folder such as `aside-2026-11-28T05-30-00Z`. The stage file goes last, since it shows that
+ * the folder had data.
+ */
 const files = [historyFolder, 'data.mdb', 'lock.mdb', ...journalFiles, stageFile]
 
 /**
- * @returns where everything is now
- * @throws CannotStart in words
+ * @returns the subfolder that now holds the contents
+ * @throws CannotStart
  */
 export function setAside(path: string, nowMs: number): string {
   try {
@@ -40,7 +43,7 @@ export function moveAside(path: string, names: readonly string[], nowMs: number)
   return target
 }
 
-/** Two within a second get two. */
+/** Creates the folder, with a numeric suffix if the name is taken. */
 function newFolder(name: string): string {
   for (let number = 1; ; number++) {
     const path = number === 1 ? name : `${name}-${number}`

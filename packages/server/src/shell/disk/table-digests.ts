@@ -6,9 +6,9 @@ import { crc32 } from 'node:zlib'
 import type { Database, Key, RootDatabase } from 'lmdb'
 import { DamagedData, decodeRecord, encodeRecord } from './record.js'
 
-/** Its row in `facts`, which no digest covers. */
+/** The key of the digests' own row in `facts`, which no digest covers. */
 const digestsKey = 'digests'
-/** A record's checksum, or all of a number. */
+/** The bytes of each value that are hashed: enough for a record's checksum, or for a whole number. */
 const valueBytes = 9
 
 interface StoredDigests {
@@ -18,7 +18,7 @@ interface StoredDigests {
   readonly sums: Readonly<Record<string, number>>
 }
 
-/** Not in lmdb's types. */
+/** A method of lmdb's databases that is missing from its types. */
 interface KeyWriter {
   writeKey(key: Key, target: Buffer, at: number): number
 }
@@ -81,9 +81,10 @@ export class TableDigests {
     return record && decodeRecord(record, name)
   }
 
-  /** Also finds, without a stored digest, rows that a scan or a lookup misses. */
+  /** Computes a table's digest. Even without a stored digest, this detects rows that a scan or a lookup misses. */
   #sumOf(table: Database, name: string): number {
-    // Only for the keys' bytes: a lookup needs the padding that the table's own key encoding adds.
+    // The raw view only supplies the keys' bytes. Lookups use `table`, whose key encoding adds the padding that they
+    // need.
     const raw = this.#root.openDB<Buffer, Buffer>(name, { encoding: 'binary', keyEncoding: 'binary' })
     let [sum, rows] = [0, 0]
     for (const key of raw.getKeys()) {

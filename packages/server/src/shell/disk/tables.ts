@@ -7,23 +7,23 @@ import { TableDigests } from './table-digests.js'
 
 export { openEnvironment, type TablesOptions }
 
-/** With which format a folder begins: older servers read it as long as their network is at level 1. */
+/** The format of a new folder. Older servers can read it as long as the cluster is at feature level 1. */
 export const firstFormat = 5
 
 /**
- * What is on the disk is as new as the kinds of its entries: software that does not speak their level must not read it,
- * and says so.
+ * The format for a feature level. It rises with the stored entries' level, so that releases without that level refuse
+ * the folder.
  */
 export const formatAt = (level: number): number => firstFormat + level - 1
 
-/** Those that this version reads. */
+/** The newest format that this version reads. */
 export const newestFormat = formatAt(newestLevel)
 export const isReadable = (format: number): boolean => format >= firstFormat && format <= newestFormat
 
-/** Of a block of queued entries: LMDB wants the pages of one block side by side. */
+/** The limits of a block of queued entries, since LMDB needs contiguous pages for each value. */
 export const diskBlockLimits: BatchLimits = { maxEntries: 1_024, maxBytes: 1_048_576 }
 
-/** Small facts, each under its name. */
+/** The keys of the `facts` table, which holds small metadata values. */
 export type FactName =
   | 'format'
   | 'server'
@@ -41,11 +41,11 @@ export type FactName =
 
 export interface Tables {
   readonly root: RootDatabase
-  /** Makes all writes. */
+  /** All writes go through this object, which maintains the tables' checksums. */
   readonly digests: TableDigests
   /** Name of a fact → record. */
   readonly facts: Database<Buffer, FactName>
-  /** First index → record of a block of log entries. It counts up to the next block's first index, or the log's end. */
+  /** First index → record of a block of log entries, valid up to the next block's first index or the log's end. */
   readonly log: Database<Buffer, number>
   /** Number of the block → record of a block of queued entries. */
   readonly queue: Database<Buffer, number>
@@ -53,7 +53,7 @@ export interface Tables {
   readonly unqueued: Database<Buffer, number>
   /** Publisher → highest number at the base. */
   readonly marks: Database<number, string>
-  /** Index of a base → record of the dropped places below it that were no activities, from the base before on. */
+  /** Index of a base → record of the indexes of the non-activity entries dropped since the previous base. */
   readonly others: Database<Buffer, number>
   /** The projections' records at the base. Those of the layouts `value` and `records` are among the facts. */
   readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
@@ -63,7 +63,7 @@ export interface Tables {
 
 /**
  * Creates the tables that are missing.
- * @throws Error of the system or of LMDB
+ * @throws a system or LMDB error
  */
 export async function openTables(folder: string, options: TablesOptions): Promise<Tables> {
   const root = await openEnvironment(folder, options)

@@ -7,11 +7,11 @@ import { DamagedData } from './record.js'
 const pagesAtOnce = 64
 
 export interface UnusedBytes {
-  /** The transaction as of which they are unused. */
+  /** The transaction as of which these bytes are unused. */
   readonly txnId: number
   /** By page number: 1 if it is in use. */
   readonly isUsed: Uint8Array
-  /** Within the pages that are in use. */
+  /** The unused ranges within pages that are in use. */
   readonly slack: readonly ByteRange[]
 }
 

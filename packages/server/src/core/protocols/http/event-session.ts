@@ -107,7 +107,8 @@ export class EventSession {
       const progress = past === 'replayed' ? 'replayedUpTo' : 'retainedUpTo'
       if (pending === undefined || index <= pending[progress] || index > (this.#gapEnd ?? index)) return
       this.#cursor = { ...this.#cursor, pending: { ...pending, [progress]: index } }
-      // A resumed stream's history may run past its position. The next server would send that part again as live.
+      // A resumed stream's replay may pass its cursor. Advance the cursor, or the next server would resend that part as
+      // live messages.
       if (past === 'replayed' && index > this.#cursor.index) this.#advance({ epoch, index })
       return this.output.write(sse.past(json, this.#cursor))
     }

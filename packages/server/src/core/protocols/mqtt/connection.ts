@@ -446,7 +446,8 @@ export class Connection {
       case 'puback':
       case 'pubrec':
       case 'pubcomp':
-        // Acknowledgements are read even during a pause, so the answers to stray ones could pile up.
+        // Ignore a stray PUBREC while the output is backed up. Acknowledgements are read even during a pause, so
+        // PUBRELs could pile up.
         if (
           packet.type === 'pubrec' &&
           session.outgoing.length > 2 * receiveMaximum &&

@@ -140,7 +140,7 @@ export class Downlink implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // The children followed the replaced log, and are dropped.
+    // Nothing to do: the children followed the replaced log, and are dropped.
   }
 
   /** Called at the end of a turn. */

@@ -65,7 +65,7 @@ export class InSyncChildren implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // The children followed the replaced log, and are dropped.
+    // Nothing to do: the children followed the replaced log, and are dropped.
   }
 
   isInSync(link: LinkId): boolean {

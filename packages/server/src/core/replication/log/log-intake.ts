@@ -43,7 +43,7 @@ export class LogIntake implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // The snapshot includes everything that was acknowledged.
+    // Nothing to do: the snapshot includes everything that was acknowledged.
   }
 
   /** @throws RangeError or LogGap when it does not continue our log */

@@ -1,6 +1,6 @@
 import type { EntryRun } from '@jwp/protocol'
 
-/** Memory per entry beyond its body, so that small activities cannot exceed the retention limit. */
+/** The memory charged per entry besides its body, so that many small messages cannot exceed the retention limit. */
 export const entryOverheadBytes = 256
 
 /** A run's size as counted against the retention and cache limits. */

@@ -23,7 +23,10 @@ import type { SessionExpiry } from './session-expiry.js'
 import { TimestampReserve } from './timestamp-reserve.js'
 import type { LogParts } from './parts.js'
 
-/** Keeps turns short; otherwise heartbeats are delayed and neighbours mistake a busy root for a dead one. */
+/**
+ * Limits the entries sequenced per turn. Long turns delay heartbeats, so that neighbours mistake a busy root for a dead
+ * one.
+ */
 const maxPerTurn = 8_192
 /** Cap on distinct reasons reported during one clock outage. */
 const maxLossesReported = 8

@@ -89,10 +89,10 @@ export class SessionExpiry implements LogFollower, TreeListener {
   }
 
   truncateTo(): void {
-    // A truncated entry still proves that its publisher was active.
+    // Nothing to do: a truncated entry still proves that its publisher was active.
   }
 
-  /** The new log's publishers count as just seen. */
+  /** After a snapshot, all publishers of the new log count as just seen. */
   restartAt(): void {
     this.#seen.clear()
     this.#scan = undefined

@@ -23,7 +23,7 @@ export class StableIndex implements TreeListener, LogFollower {
 
   constructor(private readonly needs: StableIndexNeeds) {}
 
-  /** May go back when a new server attaches. */
+  /** The stable index. It may decrease when a new server attaches. */
   get index(): LogIndex {
     return this.#index
   }
@@ -46,7 +46,7 @@ export class StableIndex implements TreeListener, LogFollower {
   }
 
   restartAt(): void {
-    // The parent sends the new stable index.
+    // Nothing to do: the parent sends the new stable index.
   }
 
   reported(link: LinkId, applied: LogIndex): void {

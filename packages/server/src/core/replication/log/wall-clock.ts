@@ -49,7 +49,7 @@ export class WallClock {
     }
   }
 
-  /** Unix milliseconds. */
+  /** Hybrid time, in Unix milliseconds. */
   get hybridMs(): number {
     return this.needs.time.nowMs + this.#hybridMs
   }

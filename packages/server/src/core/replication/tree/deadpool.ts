@@ -69,7 +69,7 @@ export class Deadpool implements TreeListener {
     this.#members = members
   }
 
-  /** Newest first. */
+  /** The known servers, newest first. */
   get contacts(): readonly Address[] {
     return this.#contacts.all()
   }

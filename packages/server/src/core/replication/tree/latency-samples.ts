@@ -4,7 +4,7 @@
  * grace period).
  */
 
-/** Tolerates two outliers. A larger window reacts more slowly to a real increase. */
+/** The window size, which tolerates two outliers. A larger one would react more slowly to a real increase. */
 const keptSamples = 5
 /** One-way latency above this does not increase any timeout further. */
 export const latencyCapMs = 500

@@ -16,7 +16,7 @@ type MemberState = NonNullable<ServerMessageOf<'REPORT'>['states']>[number]
 
 /** At equal versions, the state that comes later in this list wins. */
 const memberStates: readonly MemberState['state'][] = ['present', 'lost', 'left']
-/** Peers reject more than 1,024. */
+/** Limits the states in one report. Peers reject more than 1,024. */
 const maxMemberStates = 128
 
 export interface LostServersNeeds extends Pick<Shared, 'options' | 'self' | 'time'> {

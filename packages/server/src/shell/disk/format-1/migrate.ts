@@ -106,7 +106,7 @@ async function verify(original: RawTables, result: RawTables, report: Report): P
   if (rowCount(result) !== rowCount(original)) throw new Error('the row count failed verification')
 }
 
-/** Reads the result as a server does. It equals the original, so what is wrong here is wrong there. */
+/** Reads the result as a server would. It equals the original, so any inconsistency is in the original too. */
 async function checkConsistency(draft: string): Promise<void> {
   const tables = await openTables(draft, { sync: true })
   try {

@@ -1,4 +1,4 @@
-/** A process of its own that reads the whole history index: see `check-process.ts`. */
+/** The child process that checks the whole history index; see `check-process.ts`. */
 import { setPriority } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -13,7 +13,7 @@ import { IndexTables, sparedTables, spareKey, tableNames, type Row, type TableNa
 import { epochKeyOf, topicKeyOf } from './rows.js'
 
 const [folder, foregroundRows] = process.argv.slice(2)
-// Its standard input ends with the server.
+// Exit with the server, which closes our standard input when it ends.
 process.stdin.on('end', () => endCheck()).resume()
 
 try {
@@ -43,7 +43,7 @@ try {
       if (count % 4_096 === 0) await setImmediate().then(() => index.root.resetReadTxn())
     }
   }
-  // This takes a small part of the time, so the server may do without its free pages meanwhile.
+  // The snapshot keeps the server from reusing free pages, which is acceptable because this step is short.
   const snapshot = index.snapshot()
   checkPages(new LmdbPages(path))
   snapshot.release()
@@ -54,7 +54,9 @@ try {
   endCheck(error instanceof RangeError || isDamage(error) ? { flaw: message } : { failure: message })
 }
 
-/** Finds rows that have vanished, or have returned with an old page. */
+/**
+ * Compares a row with its copy in another table, to detect rows that have vanished or have come back with a stale page.
+ */
 function checkTwin(index: IndexTables, name: TableName, [key, content]: Row): void {
   const twin = twinOf(name, key, content)
   if (twin === undefined) return

@@ -11,13 +11,13 @@ export interface SegmentSize {
   readonly length: number
   readonly liveBytes: number
   readonly liveChunks: number
-  /** Of removed chunks, and overwritten since. Older releases reset it. */
+  /** Bytes of removed chunks that have been overwritten. Older releases reset this count. */
   readonly erasedBytes: number
 }
 
 /** Chunks that were appended together: the unit of compaction and scrubbing. */
 export interface Extent extends Location {
-  /** Those that are still stored there, in file order. */
+  /** The extent's chunks that have not been removed or moved, in file order. */
   readonly live: readonly StoredChunk[]
 }
 
@@ -48,7 +48,7 @@ export function segmentSizeIn(row: Buffer): SegmentSize {
 
 export class ChunkIndex {
   readonly #tables: IndexTables
-  /** By id. */
+  /** The known epochs, indexed by their numeric ids. */
   readonly #epochs: Epoch[] = []
   readonly #epochIds = new Map<Epoch, number>()
   #savedEpochs: number

@@ -41,7 +41,7 @@ export class ChunkWriter {
   /** The segment that is appended to. It need not exist yet. */
   #active = 1
   #holds = 0
-  /** By segment, the bytes that are cut from its file once no hold is left. */
+  /** The bytes to truncate from each segment's file once all holds are released. */
   readonly #held = new Map<number, number>()
 
   constructor(index: ChunkIndex, files: SegmentFiles, segmentBytes: () => number) {
@@ -66,13 +66,13 @@ export class ChunkWriter {
     if (segment === this.#active) this.#active++
   }
 
-  /** Neither shortens nor overwrites a segment until the result is called. */
+  /** Keeps all segments from being truncated or overwritten until the returned function is called. */
   hold(): () => void {
     this.#holds++
     return () => this.#holds--
   }
 
-  /** Gives back the space that a hold has kept. Not during a write. */
+  /** Frees the space that a hold has kept. Must not be called during a write. */
   async freeHeld(): Promise<void> {
     for (const segment of this.#held.keys()) {
       if (this.#holds > 0) return

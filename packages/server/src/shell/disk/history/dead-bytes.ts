@@ -10,12 +10,15 @@ const delayMs = 5_000
 
 interface Dead {
   readonly dueMs: number
-  /** Undefined: an earlier run has removed the chunks, so only the index knows. */
+  /**
+   * The ranges to overwrite. Undefined if an earlier run removed the chunks, so that they must be derived from the
+   * index.
+   */
   readonly ranges: ByteRange[] | undefined
 }
 
 export class DeadBytes {
-  /** By segment, the earliest first. */
+  /** The pending erasures by segment, earliest first. */
   readonly #segments = new Map<number, Dead>()
 
   constructor(

@@ -82,7 +82,7 @@ export class DiskHistory implements HistoryStore {
     this.downtimeMs = written === undefined ? 0 : downtimeBetween(written, currentMoment())
   }
 
-  /** Cuts what a crash has left uncommitted. Reads no segment. */
+  /** Opens the history, and truncates uncommitted bytes that a crash has left. Reads no segment. */
   static async recover(tables: IndexTables, options: DiskHistoryOptions): Promise<DiskHistory> {
     const history = new DiskHistory(tables, options)
     const files = history.#files
@@ -107,7 +107,7 @@ export class DiskHistory implements HistoryStore {
       await this.#measure()
       // A backup keeps the originals, so copies would only take more space.
       if (this.#copies.size > 0) return idlePauseMs
-      // `spareBytes` promises the dead bytes, so a filling disk must get them back from fuller segments too.
+      // `spareBytes` counts dead bytes as available, so on a filling disk fuller segments must be compacted too.
       const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5
       return (await upkeep.compact(liveShare)) ? compactionPauseMs : idlePauseMs
     })
@@ -186,7 +186,7 @@ export class DiskHistory implements HistoryStore {
     return this.#inTurn(() => this.#reclaimFor(0))
   }
 
-  /** Undefined if there are no chunks. */
+  /** A point-in-time copy for a backup, or undefined if there are no chunks. */
   copy(): HistoryCopy | undefined {
     const tables = this.#tables.snapshot()
     const index = new ChunkIndex(tables)

@@ -5,16 +5,16 @@ import type { ChunkIndex } from './chunk-index.js'
 import type { SegmentFiles } from './segment-files.js'
 
 export interface HistoryPart {
-  /** With the checksums they were stored under: a damaged chunk is restored as a damaged one. */
+  /** The chunks with their stored checksums, so that damage is still detected after a restore. */
   readonly add: (readonly [Chunk, content: Uint8Array, checksum: number])[]
   readonly topics: (readonly [string, TopicRecord])[]
-  /** Only in the last part. */
+  /** The history's state, present only in the last part. */
   readonly state: unknown
 }
 
 export interface HistoryCopy {
   readonly parts: Iterable<HistoryPart>
-  /** Until then, neither segments nor index pages are freed. May be called twice. */
+  /** Releases the copy, which pins segments and index pages. May be called twice. */
   readonly close: () => void
 }
 

@@ -20,7 +20,7 @@ const defaultForegroundRows = 20_000
 export class IndexCheck {
   /** Why the index cannot be used, as far as is known before opening. */
   readonly beforeOpening: Promise<string | undefined>
-  /** The same, after the whole index has been read. */
+  /** Why the index cannot be used, once the whole check has ended; undefined if no damage was found. */
   readonly finished: Promise<string | undefined>
   readonly #folder: string
   #kill: () => void = () => undefined

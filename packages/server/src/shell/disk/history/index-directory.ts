@@ -5,7 +5,10 @@ import { tableNames } from './index-tables.js'
 
 const isTableName = (name: string): boolean => (tableNames as readonly string[]).includes(name)
 
-/** The list of the last transaction. Each transaction writes one, so a meta page and its list have the same id. */
+/**
+ * The page with the last transaction's list of tables. Each transaction writes one, so a meta page and its list have
+ * the same transaction id.
+ */
 export function newestDirectory(file: LmdbPages): number | undefined {
   const isList = (page: number): boolean => [...file.tablesIn(page).keys()].some(isTableName)
   const isConsistent = ({ txnId, main: { root } }: Meta): boolean =>
@@ -19,7 +22,9 @@ export function newestDirectory(file: LmdbPages): number | undefined {
   return (isNewer ? suspect : sound).main.root
 }
 
-/** Before LMDB opens the file, since it creates the tables that it misses. @throws DamagedData */
+/**
+ * Checks the list of tables. Call before LMDB opens the file, since it would create missing tables. @throws DamagedData
+ */
 export function checkDirectory(path: string): void {
   const file = new LmdbPages(path)
   try {
@@ -28,7 +33,7 @@ export function checkDirectory(path: string): void {
     const tables = file.tablesIn(main.root)
     const listed = [...file.pagesOf(main, corruptList)].flatMap(({ rows }) => rows)
     if (listed.length !== tables.size || ![...tables.keys()].every(isTableName)) corruptList()
-    // Whatever writes to `spare` also writes to `facts`.
+    // Every transaction that writes to `spare` also writes to `facts`.
     if (file.txnIdOf(tables.get('facts')?.root) < file.txnIdOf(tables.get('spare')?.root))
       throw new DamagedData('its table facts is out of date')
   } finally {

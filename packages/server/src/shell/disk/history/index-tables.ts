@@ -16,7 +16,7 @@ export const tableNames = [
 ] as const
 export type TableName = (typeof tableNames)[number]
 
-/** `spare` has a copy of their rows, for repairs. */
+/** The tables whose rows are copied to the table `spare`, for repairs. */
 export const sparedTables: readonly TableName[] = ['facts', 'epochs', 'topics']
 
 export const spareKey = (table: TableName, key: Buffer): Buffer =>
@@ -25,7 +25,7 @@ export const spareKey = (table: TableName, key: Buffer): Buffer =>
 /** The fact that every write of the core changes, in older releases too. */
 export const writtenKey = nameKey('written')
 
-/** Without content, it deletes the row. */
+/** A write of one row. Without `content`, the row is deleted. */
 export type RowChange = readonly [table: TableName, key: Buffer, content?: Uint8Array | undefined]
 
 export interface KeyRange {
@@ -49,7 +49,7 @@ export class IndexTables {
   /** Called with the error of a failed read, before it is thrown. */
   onDamage: (error: Error) => void = () => undefined
 
-  /** Set in a snapshot. */
+  /** The read transaction, if this object is a snapshot. */
   readonly #at: { readonly transaction?: Transaction }
   #isReleased = false
   #commits = 0

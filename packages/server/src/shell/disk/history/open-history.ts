@@ -25,7 +25,7 @@ export interface OpenHistory {
   readonly store: DiskHistory
   /** For the log, if the history was repaired or set aside. */
   readonly warning?: string
-  /** Resolves with the flaw if the index proves damaged while it is open. The next opening repairs it. */
+  /** Resolves with the reason if the index turns out to be corrupt while open. The next opening repairs it. */
   readonly failed: Promise<string>
   readonly close: () => Promise<void>
 }
@@ -90,7 +90,7 @@ export async function replaceHistory(options: OpenHistoryOptions, flaw: string):
   }
 }
 
-/** Waits for all of it, so that a repair that has not helped is not repeated for ever. @throws DamagedData */
+/** Waits for the whole check, so that an unsuccessful repair is not repeated for ever. @throws DamagedData */
 async function finished(check: IndexCheck): Promise<IndexCheck> {
   const flaw = await check.finished
   if (flaw !== undefined) throw new DamagedData(flaw)

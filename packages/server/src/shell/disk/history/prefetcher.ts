@@ -6,7 +6,7 @@ import { open } from 'node:fs/promises'
 import type { Location } from './rows.js'
 
 const windowBytes = 2_097_152
-/** Read from one window, before its neighbours are loaded. */
+/** Once this many bytes of a window have been read, its neighbours are prefetched. */
 const denseBytes = 131_072
 const maxRemembered = 64
 

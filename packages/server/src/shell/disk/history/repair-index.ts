@@ -18,7 +18,7 @@ const rowsAtOnce = 4_096
 /**
  * The index must be closed.
  * @returns false if too much of it is lost; nothing has changed then
- * @throws Error of the system
+ * @throws a system error
  */
 export async function repairIndex(folder: string): Promise<boolean> {
   const [path, draft] = [join(folder, 'data.mdb'), join(folder, 'repair.tmp')]
@@ -56,7 +56,7 @@ async function rebuild(salvage: Salvage, folder: string, draft: string): Promise
   try {
     await tables.commit(await salvage.sparedRows())
     const sources = await salvage.chunkSources()
-    // The table of extents first serves to sort the chunks by their place.
+    // Use the `extents` table temporarily, to sort the chunks by segment and offset.
     for (const table of sources.tables)
       for await (const rows of salvage.rowsOf(table))
         await tables.commit(
@@ -75,7 +75,7 @@ async function rebuild(salvage: Salvage, folder: string, draft: string): Promise
   }
 }
 
-/** @returns their number */
+/** @returns the number of chunks */
 async function indexChunks(tables: IndexTables, files: SegmentFiles): Promise<number> {
   const index = new ChunkIndex(tables)
   const sizes = new Map<number, SegmentSize>()

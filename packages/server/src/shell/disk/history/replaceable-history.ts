@@ -21,9 +21,9 @@ export class ReplaceableHistory implements HistoryStore {
   /** Set from the discovery of damage until the core has the new store. */
   #flaw: string | undefined
   #replacing: Promise<void> | undefined
-  /** No write has succeeded since the last replacement, so another would not help. */
+  /** No write has succeeded since the last replacement, so replacing the store again would not help. */
   #isUnproven = false
-  /** Once for each store. */
+  /** Ensures that each store is closed only once. */
   #closing: Promise<void> | undefined
 
   constructor(options: OpenHistoryOptions, open: OpenHistory) {

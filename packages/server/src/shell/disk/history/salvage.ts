@@ -1,4 +1,4 @@
-/** The rows that can still be read from a corrupt history index. Each that cannot be derived is stored twice. */
+/** Recovers the readable rows of a corrupt history index. Every row that cannot be derived is stored twice. */
 import { setImmediate } from 'node:timers/promises'
 import type { LmdbPages, Tree } from '../lmdb-pages.js'
 import { DamagedData } from '../record.js'
@@ -17,7 +17,7 @@ const pagesAtOnce = 32
 
 interface Survey {
   readonly isSound: boolean
-  /** Of the last write to the table. */
+  /** The transaction that last wrote to the table. */
   readonly txnId: number
 }
 
@@ -56,7 +56,7 @@ export class Salvage {
     return changes
   }
 
-  /** The tables to take the chunks from, and how many those must be. */
+  /** The tables from which to recover the chunks, and the expected number of chunks. */
   async chunkSources(): Promise<{ tables: readonly TableName[]; count: number | undefined }> {
     const segments = await this.#load('segments')
     const live = [...segments.rows.values()].reduce((sum, row) => sum + segmentSizeIn(row).liveChunks, 0)
@@ -66,7 +66,7 @@ export class Salvage {
       const survey = await this.#survey(table, () => undefined)
       if (survey.isSound) sound.push({ ...survey, table, count: this.#trees.get(table)!.rows })
     }
-    // A table that is sound but differs is an old version of itself.
+    // An intact table with the wrong count is a stale version, so prefer a matching count, then the newest.
     const [best] = sound.sort(
       (a, b) => Number(b.count === live) - Number(a.count === live) || b.txnId - a.txnId,
     )
@@ -74,7 +74,7 @@ export class Salvage {
     return { tables: both, count: segments.isSound ? live : this.#trees.get('by-topic')?.rows }
   }
 
-  /** Those that match their checksum, a few pages at a time. */
+  /** Yields the table's rows that match their checksums, a few pages at a time. */
   async *rowsOf(table: TableName, onFlaw: () => void = () => undefined): AsyncGenerator<Row[]> {
     const tree = this.#trees.get(table)
     if (tree === undefined) return onFlaw()

@@ -122,7 +122,10 @@ export class SegmentFiles {
     }
   }
 
-  /** Cuts the file to a length; 0 deletes it. A failure only wastes space until the next start, which tries again. */
+  /**
+   * Truncates the file, or deletes it if `length` is 0. A failure only wastes space until the next start, which tries
+   * again.
+   */
   async cut(segment: number, length: number): Promise<void> {
     const path = this.pathOf(segment)
     if (length === 0) this.#close(segment)

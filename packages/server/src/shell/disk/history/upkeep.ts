@@ -114,7 +114,7 @@ export class Upkeep {
 
 const after = ({ segment, offset }: Location): Location => ({ segment, offset: offset + 1 })
 
-/** From its first live chunk to its last. */
+/** The bytes from the start of the extent's first live chunk to the end of its last. */
 function bytesIn({ live }: Extent): number {
   const last = live.at(-1)
   return last === undefined ? 0 : last.offset + last.chunk.length - live[0]!.offset

@@ -15,7 +15,7 @@ export interface Read {
   readonly answerTo: (command: ServerCommand) => Answer | undefined
 }
 
-/** Longer than a failover, which a login may have to wait for. */
+/** The request timeout: longer than a failover, which a login may have to wait for. */
 const timeoutMs = 30_000
 
 /** @param read the read to perform, or the error response to an invalid request */

@@ -8,7 +8,7 @@ export type Answer = Omit<HttpAnswer, 'text'> & { readonly text: string | Uint8A
 
 export const errorCodeHeader = 'jwp-error-code'
 
-/** For errors that name no code of their own. */
+/** Error codes by HTTP status, for errors without a code of their own. */
 const defaultCodes: Readonly<Record<number, RefusalCode>> = {
   401: 'bad-credentials',
   403: 'forbidden',

@@ -35,7 +35,7 @@ function answerWith(run: LogRun, headers: IncomingMessage['headers']): Answer {
   return {
     code,
     text: code === 200 ? payloadOfRecord(body, nodePlatform) : '',
-    // With the publisher's own content type, any client could serve a page from this origin.
+    // Ignore the publisher's content type, with which any client could serve a web page from this origin.
     contentType:
       metaOf(body, nodePlatform).in === undefined ? 'application/json' : 'application/octet-stream',
     headers: { etag: entityTagOf(run.firstTimestamp) },

@@ -77,7 +77,7 @@ export function encodePackets(
 const isAcknowledgement = (packet: mqtt.ServerPacket): packet is mqtt.Acknowledgement =>
   packet.type === 'puback' || packet.type in firstBytes
 
-/** Faster than a call into Node for short text. */
+/** Checks in JavaScript, which for short text is faster than a call into Node. */
 function isAscii(text: string): boolean {
   for (let k = 0; k < text.length; k++) if (text.charCodeAt(k) > 0x7f) return false
   return true

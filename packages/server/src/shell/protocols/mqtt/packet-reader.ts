@@ -71,7 +71,7 @@ export interface Properties {
 
 export const noProperties: Properties = { numbers: new Map(), forwarded: undefined }
 
-/** Each method throws a `Violation`. */
+/** Each method throws a `Violation` on invalid input. */
 export class PacketReader {
   constructor(
     private readonly bytes: Buffer,

@@ -38,7 +38,7 @@ export class ReadAhead {
   #isPaused = false
   #isHandling = false
   #hasEnded = false
-  /** Called once no input waits here. */
+  /** Callbacks that report the connection's end, deferred until all waiting input is handled. */
   readonly #reportsOfEnd: (() => void)[] = []
   /** Runs while the input is paused or waits. */
   #timer: NodeJS.Timeout | undefined
