@@ -29,6 +29,6 @@ jobs:
           node-version: 20
       - run: npm ci
       - run: npx lerna publish from-git --yes
-      - run: node packages/prepare-release.js notes | gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file -
+      - run: node scripts/prepare-release.js notes | gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file -
         env:
           GH_TOKEN: ${{ github.token }}

@@ -150,8 +150,8 @@ test('the build removes the output of deleted sources, and nothing else', (t) =>
     'packages/cli/src/card.tsx': '',
     ...Object.fromEntries([...kept, ...compiled('gone')].map((file) => [`packages/cli/dist/${file}`, ''])),
   })
-  cpSync(join(root, 'packages/remove-stale-output.js'), join(cwd, 'packages/remove-stale-output.js'))
-  t.is(spawnSync(process.execPath, ['packages/remove-stale-output.js'], { cwd }).status, 0)
+  cpSync(join(root, 'scripts/remove-stale-output.js'), join(cwd, 'scripts/remove-stale-output.js'))
+  t.is(spawnSync(process.execPath, ['scripts/remove-stale-output.js'], { cwd }).status, 0)
   t.deepEqual(readdirSync(join(cwd, 'packages/cli/dist')).sort(), kept.sort())
 })
 

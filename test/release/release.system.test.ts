@@ -14,7 +14,7 @@ const packages = readdirSync(join(root, 'packages'), { withFileTypes: true })
   .map(({ name }) => name)
 const touched = [
   ...['package.json', 'package-lock.json', 'lerna.json', 'CHANGELOG.md', '.gitignore'],
-  ...['packages/prepare-release.js', 'packages/protocol/src/versions.ts'],
+  ...['scripts/prepare-release.js', 'packages/protocol/src/versions.ts'],
   ...packages.flatMap((name) =>
     ['package.json', 'README.md', 'LICENSE'].map((file) => `packages/${name}/${file}`),
   ),
@@ -74,7 +74,7 @@ test('lerna makes a version of all packages, and what belongs to it, and would p
   await repository.commit('As it is')
   // As lerna runs it before it changes anything.
   const check = (): Promise<string> =>
-    repository.run(process.execPath, 'packages/prepare-release.js', 'preversion')
+    repository.run(process.execPath, 'scripts/prepare-release.js', 'preversion')
 
   const { repository: address } = JSON.parse(repository.read('packages/client/package.json')) as {
     repository?: unknown
@@ -104,7 +104,7 @@ test('lerna makes a version of all packages, and what belongs to it, and would p
 
   const published = await repository.lerna('publish', 'from-git', '--ignore-scripts')
   for (const name of packages) t.true(published.includes(` - @jwp/${name}@7.8.9`), published)
-  const notes = await repository.run(process.execPath, 'packages/prepare-release.js', 'notes')
+  const notes = await repository.run(process.execPath, 'scripts/prepare-release.js', 'notes')
   t.true(notes.length > 100 && !/^## /m.test(notes))
 })
 

@@ -51,7 +51,7 @@ function writeDeclarations(folder) {
 }
 
 for (const name of packages) {
-  const folder = fileURLToPath(new URL(name, import.meta.url))
+  const folder = fileURLToPath(new URL(`../packages/${name}`, import.meta.url))
   await writeModules(folder)
   writeDeclarations(folder)
 }
