@@ -3,7 +3,7 @@ import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
 import { clockMessageFromWire } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
 import { ask, dial } from './clock-link.js'
-import { BenchNetwork, pause, until, type PeerClockProcess } from './processes.js'
+import { BenchCluster, pause, until, type PeerClockProcess } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
 /** Polling interval, short enough not to inflate the measured gap. */
@@ -11,33 +11,33 @@ const askEveryMs = 2
 
 export async function measureFailover(rounds: number): Promise<Spread[]> {
   const etcd = await EtcdProcess.start()
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   const gapsMs: number[] = []
   try {
     const clocks: PeerClockProcess[] = []
-    while (clocks.length < 3) clocks.push(await network.startPeerClock(etcd.url))
+    while (clocks.length < 3) clocks.push(await cluster.startPeerClock(etcd.url))
     for (let round = 0; round < rounds; round++) {
-      const asker = await Asker.at(clocks.map(({ port }) => port))
-      await until(() => asker.servedBy !== undefined, 'one of the clocks serves')
+      const poller = await ClockPoller.at(clocks.map(({ port }) => port))
+      await until(() => poller.servedBy !== undefined, 'one of the clocks serves')
       // Leases are renewed four times a second. Kill the leader at a random point between two renewals.
       await pause(1_000 + Math.random() * 250)
-      const port = asker.servedBy!
+      const port = poller.servedBy!
       const at = clocks.findIndex((clock) => clock.port === port)
-      network.kill(clocks[at]!)
-      await until(() => asker.servedBy !== port, 'another clock serves')
-      gapsMs.push(asker.servedSinceMs - asker.lastOf(port))
-      asker.close()
-      clocks[at] = await network.startPeerClock(etcd.url, port)
+      cluster.kill(clocks[at]!)
+      await until(() => poller.servedBy !== port, 'another clock serves')
+      gapsMs.push(poller.servedSinceMs - poller.lastOf(port))
+      poller.close()
+      clocks[at] = await cluster.startPeerClock(etcd.url, port)
     }
   } finally {
-    await network.end()
+    await cluster.end()
     await etcd.end()
   }
   return [spreadOf('no timestamps from anybody after kill -9 of the leading clock', 'ms', gapsMs)]
 }
 
 /** Continuously requests timestamps from all clocks. */
-class Asker {
+class ClockPoller {
   readonly #links: readonly Link[]
   readonly #timer: NodeJS.Timeout
   readonly #lastOf = new Map<number, number>()
@@ -47,8 +47,8 @@ class Asker {
   servedSinceMs = 0
   #highest = 0
 
-  static async at(ports: readonly number[]): Promise<Asker> {
-    return new Asker(ports, await Promise.all(ports.map((port) => dial(port))))
+  static async at(ports: readonly number[]): Promise<ClockPoller> {
+    return new ClockPoller(ports, await Promise.all(ports.map((port) => dial(port))))
   }
 
   private constructor(ports: readonly number[], links: readonly Link[]) {

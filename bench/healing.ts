@@ -3,7 +3,7 @@
  * loss of an inner server.
  */
 import { connect, type Connection } from '@jwp/client'
-import { BenchNetwork, pause, statusOf, until } from './processes.js'
+import { BenchCluster, pause, statusOf, until } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
 const messagesPerSecond = 500
@@ -15,13 +15,13 @@ export async function measureHealing(rounds: number): Promise<Spread[]> {
 }
 
 async function oneRound(): Promise<number> {
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   const connections: Connection[] = []
   let timer: NodeJS.Timeout | undefined
   try {
-    await network.startClock()
-    const root = await network.startServer(undefined)
-    const ports = [(await network.startServer(0)).port, (await network.startServer(0)).port]
+    await cluster.startClock()
+    const root = await cluster.startServer(undefined)
+    const ports = [(await cluster.startServer(0)).port, (await cluster.startServer(0)).port]
     for (const port of [...ports, ...ports])
       connections.push(await connect({ servers: [port, ...ports].map((each) => `127.0.0.1:${each}`) }))
     const publishers = connections.slice(0, ports.length)
@@ -40,7 +40,7 @@ async function oneRound(): Promise<number> {
         lastMs = nowMs
       })
     }
-    network.kill(root)
+    cluster.kill(root)
     await until(async () => {
       const roles = await Promise.all(ports.map(async (port) => (await statusOf(port))?.role))
       return roles.includes('root') && roles.includes('child')
@@ -50,6 +50,6 @@ async function oneRound(): Promise<number> {
   } finally {
     clearInterval(timer)
     await Promise.all(connections.map((connection) => connection.close({ now: true })))
-    await network.end()
+    await cluster.end()
   }
 }

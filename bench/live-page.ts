@@ -1,6 +1,6 @@
 /** Measures how ten open live pages affect the servers' CPU time and the message latency. */
 import { connect } from '@jwp/client'
-import { BenchNetwork, pause } from './processes.js'
+import { BenchCluster, pause } from './processes.js'
 import { quantile, spreadOf, type Spread } from './spread.js'
 
 const messagesPerSecond = 2_000
@@ -17,12 +17,12 @@ interface Window {
 
 /** Each round measures once with viewers and once without, in alternating order. */
 export async function measureLivePage(rounds: number): Promise<Spread[]> {
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   try {
-    await network.startClock()
-    for (let i = 0; i < 4; i++) await network.startServer(i === 0 ? undefined : 0)
+    await cluster.startClock()
+    for (let i = 0; i < 4; i++) await cluster.startServer(i === 0 ? undefined : 0)
     const at = (i: number): ReturnType<typeof connect> =>
-      connect({ servers: [{ host: '127.0.0.1', port: network.servers[i]!.port }] })
+      connect({ servers: [{ host: '127.0.0.1', port: cluster.servers[i]!.port }] })
     const [publisher, receiver] = [await at(1), await at(3)]
     let latencies: number[] = []
     receiver.on('broadcast', ({ activity }) => {
@@ -33,12 +33,12 @@ export async function measureLivePage(rounds: number): Promise<Spread[]> {
         publisher.send({ sentMs: performance.now() }).catch(() => undefined)
     }, everyMs)
     const measure = async (watchers: number): Promise<Window> => {
-      const stop = watch(network.servers[2]!.port, watchers)
+      const stop = watch(cluster.servers[2]!.port, watchers)
       await pause(settleMs)
       latencies = []
-      const before = network.cpuSeconds()
+      const before = cluster.cpuSeconds()
       await pause(windowMs)
-      const cpuSeconds = network.cpuSeconds() - before
+      const cpuSeconds = cluster.cpuSeconds() - before
       stop()
       return {
         cpuSeconds,
@@ -77,7 +77,7 @@ export async function measureLivePage(rounds: number): Promise<Spread[]> {
       ),
     ]
   } finally {
-    await network.end()
+    await cluster.end()
   }
 }
 

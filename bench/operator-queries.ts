@@ -4,7 +4,7 @@
  */
 import { connect } from '@jwp/client'
 import { Device } from './peers/mqtt-device.js'
-import { BenchNetwork, pause } from './processes.js'
+import { BenchCluster, pause } from './processes.js'
 import { quantile, spreadOf, type Spread } from './spread.js'
 
 const [clientCount, topicCount, serverCount] = [15_000, 100_000, 3]
@@ -40,13 +40,13 @@ const topicOf = (k: number): string => `dev/${k % clientCount}/${Math.floor(k / 
 
 /** Each round measures every view and a baseline without one, in rotating order. */
 export async function measureOperatorQueries(rounds: number): Promise<Spread[]> {
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   const devices: Device[] = []
   try {
-    await network.startClock()
+    await cluster.startClock()
     const flags = ['--operator-token', token, '--max-connections-per-address', String(2 * clientCount)]
-    for (let k = 0; k < serverCount; k++) await network.startServer(k === 0 ? undefined : 0, flags)
-    const ports = network.servers.map(({ port }) => port)
+    for (let k = 0; k < serverCount; k++) await cluster.startServer(k === 0 ? undefined : 0, flags)
+    const ports = cluster.servers.map(({ port }) => port)
     await connectDevices(ports, devices)
     const load = await startLoad(ports)
     // The page is open at the root, which every message passes.
@@ -73,7 +73,7 @@ export async function measureOperatorQueries(rounds: number): Promise<Spread[]> 
     return Array.from(figures, ([what, { unit, values }]) => spreadOf(what, unit, values))
   } finally {
     for (const device of devices) device.close()
-    await network.end()
+    await cluster.end()
   }
 }
 

@@ -4,24 +4,24 @@
  */
 import { execFileSync } from 'node:child_process'
 import { chromium } from 'playwright-core'
-import { BenchNetwork } from './processes.js'
+import { BenchCluster } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
 const windowMs = 5_000
-const place = 'play#seed=1&servers=30&rate=500'
+const path = 'play#seed=1&servers=30&rate=500'
 
 export async function measurePlayground(rounds: number): Promise<Spread[]> {
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   const executablePath = execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
   const browser = await chromium.launch({ executablePath, args: ['--disable-gpu'] })
   try {
-    await network.startClock()
-    const { port } = await network.startServer(undefined)
+    await cluster.startClock()
+    const { port } = await cluster.startServer(undefined)
     const frames: number[] = []
     const speeds: number[] = []
     for (let round = 0; round < rounds; round++) {
       const page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
-      await page.goto(`http://localhost:${port}/${place}`)
+      await page.goto(`http://localhost:${port}/${path}`)
       // Select the highest speed.
       await page.getByRole('slider', { name: 'Speed' }).press('End')
       const shownMs = async (): Promise<number> =>
@@ -46,6 +46,6 @@ export async function measurePlayground(rounds: number): Promise<Spread[]> {
     ]
   } finally {
     await browser.close()
-    await network.end()
+    await cluster.end()
   }
 }

@@ -7,7 +7,7 @@ import { cpuSecondsOf, PeerProcesses, type PeerProcess } from './peers/peer-proc
 export const jwpFile = fileURLToPath(new URL('../../packages/cli/bin/jwp.js', import.meta.url))
 
 /** A server's bind address and advertised address. */
-export interface Place {
+export interface ServerAddresses {
   readonly host: string
   readonly port: number
   readonly advertised: { readonly host: string; readonly port: number }
@@ -15,7 +15,7 @@ export interface Place {
 
 export interface ServerProcess {
   readonly port: number
-  readonly place: Place | undefined
+  readonly place: ServerAddresses | undefined
   readonly child: PeerProcess
 }
 
@@ -29,16 +29,16 @@ interface Status {
   readonly children: readonly unknown[]
 }
 
-export class BenchNetwork {
+export class BenchCluster {
   readonly servers: ServerProcess[] = []
   readonly #processes = new PeerProcesses('bench', [])
   readonly folder = this.#processes.folder
   clockPort = 0
-  readonly #patienceMs: number
+  readonly #timeoutMs: number
 
-  /** @param patienceMs how long a server may take to start and attach */
-  constructor(patienceMs = 15_000) {
-    this.#patienceMs = patienceMs
+  /** @param timeoutMs how long a server may take to start and attach */
+  constructor(timeoutMs = 15_000) {
+    this.#timeoutMs = timeoutMs
   }
 
   async startClock(): Promise<void> {
@@ -70,7 +70,7 @@ export class BenchNetwork {
   async startServer(
     parent: number | undefined,
     more: readonly string[] = [],
-    place?: Place,
+    place?: ServerAddresses,
     nodeFlags: readonly string[] = [],
   ): Promise<ServerProcess> {
     const port = place?.port ?? (await freePort())
@@ -86,7 +86,7 @@ export class BenchNetwork {
       '--clock',
       `localhost:${this.clockPort}`,
       ...join,
-      ...(place === undefined ? [] : placeFlags(place)),
+      ...(place === undefined ? [] : addressFlags(place)),
       ...more,
     ]
     const child = this.#spawn(argv, nodeFlags)
@@ -95,7 +95,7 @@ export class BenchNetwork {
     await until(
       async () => (await statusOf(port, place?.host))?.role === (parent === undefined ? 'root' : 'child'),
       `server ${port} is attached`,
-      this.#patienceMs,
+      this.#timeoutMs,
     )
     return server
   }
@@ -125,7 +125,7 @@ function joinFlags({ port, place }: ServerProcess): string[] {
   return ['-rh', host, '-rp', String(known), '-s', 'bench']
 }
 
-const placeFlags = ({ host, advertised }: Place): string[] => [
+const addressFlags = ({ host, advertised }: ServerAddresses): string[] => [
   ...['--bind', host, '--advertise', `${advertised.host}:${advertised.port}`],
 ]
 

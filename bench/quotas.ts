@@ -2,7 +2,7 @@
 import { GreedyUser } from '#support/greedy-user.js'
 import type { ServerStatus } from '@jwp/protocol'
 import { freePort } from '@jwp/transport'
-import { BenchNetwork } from './processes.js'
+import { BenchCluster } from './processes.js'
 import { liveHeapBytes } from './soak/live-heap.js'
 
 type Flood = (user: GreedyUser) => Promise<unknown>
@@ -41,12 +41,12 @@ const mebibytes = (bytes: number): string => (bytes / 1_048_576).toFixed(1).padS
 export async function runQuotas(names: readonly string[]): Promise<void> {
   process.stdout.write(`${'flood'.padEnd(16)}heap MiB  counted  fullest quota\n`)
   for (const name of names.length === 0 ? Object.keys(floods) : names) {
-    const network = new BenchNetwork(60_000)
+    const cluster = new BenchCluster(60_000)
     try {
       const inspector = await freePort()
-      await network.startClock()
+      await cluster.startClock()
       const nodeFlags = ['--max-old-space-size=256', `--inspect=127.0.0.1:${inspector}`]
-      const { port } = await network.startServer(
+      const { port } = await cluster.startServer(
         undefined,
         ['--trusted-address', '127.0.0.1'],
         undefined,
@@ -67,7 +67,7 @@ export async function runQuotas(names: readonly string[]): Promise<void> {
         `${name.padEnd(16)}${mebibytes(grown)} ${mebibytes(counted)}  ${fullest!.name} ${fullest!.used} of ${fullest!.limit}\n`,
       )
     } finally {
-      await network.end()
+      await cluster.end()
     }
   }
 }

@@ -1,6 +1,6 @@
 /** SIGKILL of a server with 2,000 clients: the time until all are logged in at a server that has never seen them. */
 import { connect, register, type Connection } from '@jwp/client'
-import { BenchNetwork, pause } from './processes.js'
+import { BenchCluster, pause } from './processes.js'
 import { spreadOf, type Spread } from './spread.js'
 
 const clientCount = 2_000
@@ -22,11 +22,11 @@ export async function measureReconnect(rounds: number): Promise<Spread[]> {
 
 /** Each round kills the only server, after a new one has joined it. */
 async function measure(rounds: number, isNamed: boolean): Promise<number[]> {
-  const network = new BenchNetwork()
+  const cluster = new BenchCluster()
   const connections: Connection[] = []
   try {
-    await network.startClock()
-    const servers = `127.0.0.1:${(await network.startServer(undefined, flags)).port}`
+    await cluster.startClock()
+    const servers = `127.0.0.1:${(await cluster.startServer(undefined, flags)).port}`
     let next = 0
     const joinInTurn = async (): Promise<void> => {
       while (next < clientCount) {
@@ -40,18 +40,18 @@ async function measure(rounds: number, isNamed: boolean): Promise<number[]> {
     await Promise.all(Array.from({ length: loginsAtOnce }, joinInTurn))
     const times: number[] = []
     for (let round = 0; round < rounds; round++) {
-      await network.startServer(round, flags)
+      await cluster.startServer(round, flags)
       // Wait until every client has learnt of the new server.
       await pause(3_000)
       const back = connections.map((each) => new Promise((resolve) => each.once('connected', resolve)))
       const killedMs = performance.now()
-      network.kill(network.servers[round]!)
+      cluster.kill(cluster.servers[round]!)
       await Promise.all(back)
       times.push(performance.now() - killedMs)
     }
     return times
   } finally {
     await Promise.all(connections.map((connection) => connection.close({ now: true })))
-    await network.end()
+    await cluster.end()
   }
 }

@@ -4,7 +4,7 @@
  */
 import { connect, type Connection } from '@jwp/client'
 import { freePort, Relay, type Flow } from '@jwp/transport'
-import { BenchNetwork, pause, statusOf, until } from './processes.js'
+import { BenchCluster, pause, statusOf, until } from './processes.js'
 import { quantile, spreadOf, type Spread } from './spread.js'
 
 const messagesPerSecond = 200
@@ -28,19 +28,19 @@ export async function measureSilentCut(rounds: number): Promise<Spread[]> {
     const lines: number[] = []
     const roots: number[] = []
     for (let round = 0; round < rounds; round++) {
-      const network = await CutNetwork.start(beat)
+      const cluster = await PartitionedCluster.start(beat)
       try {
         for (let cut = 0; cut < cutsPerRound; cut++) {
-          lines.push(await network.cutLine())
-          roots.push(await network.cutRoot())
+          lines.push(await cluster.cutLine())
+          roots.push(await cluster.cutRoot())
         }
       } finally {
-        await network.end()
+        await cluster.end()
       }
     }
-    const beatWords = `heartbeat ${beat.heartbeat} ms, limit ${beat.limit} ms`
-    figures.push(...withP99(`silence, line to the parent cut (${beatWords})`, lines))
-    figures.push(...withP99(`silence, root cut off (${beatWords})`, roots))
+    const label = `heartbeat ${beat.heartbeat} ms, limit ${beat.limit} ms`
+    figures.push(...withP99(`silence, line to the parent cut (${label})`, lines))
+    figures.push(...withP99(`silence, root cut off (${label})`, roots))
   }
   return figures
 }
@@ -59,29 +59,29 @@ interface Site {
 }
 
 /** a ── b, a ── c, a ── d, each behind a relay, with a client at each that talks to its own server directly. */
-class CutNetwork {
-  readonly #network = new BenchNetwork()
+class PartitionedCluster {
+  readonly #cluster = new BenchCluster()
   readonly #sites: Site[] = []
   #timer: NodeJS.Timeout | undefined
 
-  static async start(beat: { heartbeat: number; limit: number }): Promise<CutNetwork> {
-    const network = new CutNetwork()
+  static async start(beat: { heartbeat: number; limit: number }): Promise<PartitionedCluster> {
+    const cluster = new PartitionedCluster()
     try {
-      await network.#network.startClock()
-      for (let at = 0; at < 4; at++) await network.#addSite(at, beat)
+      await cluster.#cluster.startClock()
+      for (let at = 0; at < 4; at++) await cluster.#addSite(at, beat)
     } catch (error) {
-      await network.end()
+      await cluster.end()
       throw error
     }
     let n = 0
-    network.#timer = setInterval(
+    cluster.#timer = setInterval(
       () => {
-        for (const { witness } of network.#sites) witness.send({ n: n++ }).catch(() => undefined)
+        for (const { witness } of cluster.#sites) witness.send({ n: n++ }).catch(() => undefined)
       },
       (1_000 * 4) / messagesPerSecond,
     )
     await pause(1_500)
-    return network
+    return cluster
   }
 
   /** Partitions a child from the root, and returns the delivery gap at the child's client. */
@@ -104,7 +104,7 @@ class CutNetwork {
       await witness.close({ now: true })
       relay.close()
     }
-    await this.#network.end()
+    await this.#cluster.end()
   }
 
   /**
@@ -112,7 +112,7 @@ class CutNetwork {
    * resume.
    */
   async #whileCut(witnesses: readonly Site[], root: Site, child?: Site): Promise<number> {
-    const meters = witnesses.map(({ witness }) => new Silence(witness))
+    const meters = witnesses.map(({ witness }) => new GapMeter(witness))
     const others = child === undefined ? this.#sites.filter((site) => site !== root) : [child]
     const addresses = others.map(({ address }) => address)
     root.relay.setFlow((from) => (addresses.includes(from) ? cut : open))
@@ -153,7 +153,7 @@ class CutNetwork {
     const address = `127.7.2.${at + 1}`
     const port = await freePort()
     const relay = await Relay.listen({ host: `127.7.3.${at + 1}`, target: { host: address, port } })
-    await this.#network.startServer(
+    await this.#cluster.startServer(
       at === 0 ? undefined : 0,
       ['--heartbeat', String(beat.heartbeat), '--silence-limit', String(beat.limit)],
       { host: address, port, advertised: relay },
@@ -164,7 +164,7 @@ class CutNetwork {
 }
 
 /** Measures a client's longest delivery gap. */
-class Silence {
+class GapMeter {
   readonly #witness: Connection
   readonly #beganMs = performance.now()
   #lastMs = this.#beganMs
@@ -173,7 +173,7 @@ class Silence {
 
   constructor(witness: Connection) {
     this.#witness = witness
-    witness.on('broadcast', this.#heard)
+    witness.on('broadcast', this.#onMessage)
   }
 
   /** Whether a gap was followed by steady traffic, rather than by a few messages that were already in flight. */
@@ -182,11 +182,11 @@ class Silence {
   }
 
   stop(): number {
-    this.#witness.off('broadcast', this.#heard)
+    this.#witness.off('broadcast', this.#onMessage)
     return this.#longestMs
   }
 
-  readonly #heard = (): void => {
+  readonly #onMessage = (): void => {
     const nowMs = performance.now()
     if (nowMs - this.#lastMs > 100) this.#arrivals = []
     this.#longestMs = Math.max(this.#longestMs, nowMs - this.#lastMs)

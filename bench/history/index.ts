@@ -5,14 +5,14 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { Random } from '@jwp/protocol'
 import { whyNotOnPath } from '../peers/system.js'
-import { BenchNetwork, isHealthy, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
+import { BenchCluster, isHealthy, jwpFile, pause, statusOf, until, type ServerProcess } from '../processes.js'
 import { quantile } from '../spread.js'
 import { LineClient, publish } from './line-client.js'
 import { replayJwp, withJetStream, type Replays, type Stream } from './replays.js'
 
 const rooms = 100
 const text = 'x'.repeat(990)
-const patienceMs = 1_800_000
+const timeoutMs = 1_800_000
 /** A replay reads at most this many messages. */
 const maxReplayed = 500_000
 
@@ -29,24 +29,24 @@ const publishLine = (id: number, topic: string, more = ''): string =>
 export async function runHistory(argv: readonly string[]): Promise<void> {
   for (const gigabytes of argv.length === 0 ? [0.5, 5] : argv.map(Number)) {
     process.stdout.write(`\n${gigabytes} GB of history, Node ${process.versions.node}\n`)
-    await inNetwork((network) => measure(network, gigabytes * 1_000_000))
+    await withCluster((cluster) => measure(cluster, gigabytes * 1_000_000))
   }
   process.stdout.write('\n')
-  await inNetwork(measureOneTopic)
-  await inNetwork(measureRetained)
+  await withCluster(measureOneTopic)
+  await withCluster(measureRetained)
 }
 
-async function inNetwork(work: (network: BenchNetwork) => Promise<void>): Promise<void> {
-  const network = new BenchNetwork(patienceMs)
+async function withCluster(work: (cluster: BenchCluster) => Promise<void>): Promise<void> {
+  const cluster = new BenchCluster(timeoutMs)
   try {
-    await network.startClock()
-    await work(network)
+    await cluster.startClock()
+    await work(cluster)
   } finally {
-    await network.end()
+    await cluster.end()
   }
 }
 
-const dataFlags = ({ folder }: BenchNetwork, name: string): string[] => [
+const dataFlags = ({ folder }: BenchCluster, name: string): string[] => [
   '--data',
   join(folder, name),
   '--name',
@@ -54,27 +54,27 @@ const dataFlags = ({ folder }: BenchNetwork, name: string): string[] => [
 ]
 
 /** Starts a server and fills it with messages, spread round-robin over `topics` topics. */
-async function fill(network: BenchNetwork, messages: number, topics: number) {
-  const server = await network.startServer(undefined, dataFlags(network, 'a'))
+async function fill(cluster: BenchCluster, messages: number, topics: number) {
+  const server = await cluster.startServer(undefined, dataFlags(cluster, 'a'))
   const policy = ['retention', 'set', 'room/#', '--age', '30d', '-rp', String(server.port)]
   await promisify(execFile)(process.execPath, [jwpFile, ...policy], {
-    env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
+    env: { ...process.env, JWP_RUNTIME_DIR: cluster.folder },
   })
   const startMs = Date.now()
   await publish(server.port, messages, (id) => publishLine(id, `room/${id % topics}`))
   return { server, startMs, endMs: Date.now() }
 }
 
-async function measure(network: BenchNetwork, messages: number): Promise<void> {
+async function measure(cluster: BenchCluster, messages: number): Promise<void> {
   let peakMb = 0
-  const sampling = setInterval(() => (peakMb = Math.max(peakMb, ...network.servers.map(anonymousMbOf))), 100)
-  const { server, startMs, endMs } = await fill(network, messages, rooms)
+  const sampling = setInterval(() => (peakMb = Math.max(peakMb, ...cluster.servers.map(anonymousMbOf))), 100)
+  const { server, startMs, endMs } = await fill(cluster, messages, rooms)
   report('ingest', messages / ((endMs - startMs) / 1_000), 'messages/s')
 
-  network.kill(server)
+  cluster.kill(server)
   await until(async () => (await statusOf(server.port)) === undefined, 'the server has ended')
   const killedMs = performance.now()
-  const { port } = await network.startServer(undefined, dataFlags(network, 'a'))
+  const { port } = await cluster.startServer(undefined, dataFlags(cluster, 'a'))
   const reader = await LineClient.toJwp(port, ['history'])
   const page = (filter: string, before: number): Promise<string> =>
     reader.ask(
@@ -102,15 +102,15 @@ async function measure(network: BenchNetwork, messages: number): Promise<void> {
     ['all topics', all],
     ['one topic among them', single],
   ])
-  await measureCopy(network, port)
+  await measureCopy(cluster, port)
   clearInterval(sampling)
   report('anonymous memory per server, peak', peakMb, 'MB')
 }
 
-async function measureCopy(network: BenchNetwork, port: number): Promise<void> {
+async function measureCopy(cluster: BenchCluster, port: number): Promise<void> {
   const startMs = performance.now()
-  const joining = network.startServer(1, dataFlags(network, 'b')).then(async (copy) => {
-    await until(() => isHealthy(copy.port), 'the new server is healthy', patienceMs)
+  const joining = cluster.startServer(1, dataFlags(cluster, 'b')).then(async (copy) => {
+    await until(() => isHealthy(copy.port), 'the new server is healthy', timeoutMs)
     return copy
   })
   const whileJoining = await liveLatencies(port, joining)
@@ -119,13 +119,13 @@ async function measureCopy(network: BenchNetwork, port: number): Promise<void> {
   const copier = await LineClient.toJwp((await joining).port, ['history'])
   const oldest = JSON.stringify({ command: 'HISTORY', id: 1, filters: ['room/0'], after: 0, limit: 1 })
   const hasAll = async (): Promise<boolean> => !(await copier.ask(oldest, 'HISTORY_END')).includes('"gap"')
-  const whileCopying = await liveLatencies(port, until(hasAll, 'the copy', patienceMs))
+  const whileCopying = await liveLatencies(port, until(hasAll, 'the copy', timeoutMs))
   report('new server, until it has all history', (performance.now() - startMs) / 1_000, 's')
   await compareLive('the copy', port, whileCopying)
 }
 
-async function measureOneTopic(network: BenchNetwork): Promise<void> {
-  const { server } = await fill(network, maxReplayed, 1)
+async function measureOneTopic(cluster: BenchCluster): Promise<void> {
+  const { server } = await fill(cluster, maxReplayed, 1)
   await pause(3_000)
   await compareReplays(server.port, { messages: maxReplayed, rooms: 1, payload: text }, [
     ['the only topic', { filters: ['room/#'], count: maxReplayed }],
@@ -177,8 +177,8 @@ async function liveLatencies(port: number, meanwhile: Promise<unknown>): Promise
   return latencies
 }
 
-async function measureRetained(network: BenchNetwork): Promise<void> {
-  const { port } = await network.startServer(undefined)
+async function measureRetained(cluster: BenchCluster): Promise<void> {
+  const { port } = await cluster.startServer(undefined)
   const client = await LineClient.toJwp(port)
   for (const count of [9_000, 90_000]) {
     await publish(port, count, (id) => publishLine(id, `dev/${id}/state`, '"retain":true,'))

@@ -1,6 +1,6 @@
 /** `npm run bench -- scaling`: server CPU for requests whose cost should not grow with the topics or the ACL rules. */
 import { join } from 'node:path'
-import { BenchNetwork, pause } from '../processes.js'
+import { BenchCluster, pause } from '../processes.js'
 import { LineClient, publish } from './line-client.js'
 
 const token = 'the operator of this benchmark'
@@ -9,7 +9,7 @@ const measuredMs = 3_000
 const backlogJobs = 200_000
 
 type Request = () => Promise<unknown>
-type Setup = (network: BenchNetwork, size: number) => Promise<Request>
+type Setup = (cluster: BenchCluster, size: number) => Promise<Request>
 
 async function operate(port: number, path: string, body: object): Promise<void> {
   const headers = { authorization: `Bearer ${token}` }
@@ -23,8 +23,8 @@ async function operate(port: number, path: string, body: object): Promise<void> 
 }
 
 /** Adds a rule and resets it in turn, beside a subscriber that is checked against each change. */
-const aclChange: Setup = async (network, rules) => {
-  const { port } = await network.startServer(undefined, ['--operator-token', token])
+const aclChange: Setup = async (cluster, rules) => {
+  const { port } = await cluster.startServer(undefined, ['--operator-token', token])
   const change = (k: number, verdict: string): Promise<void> =>
     operate(port, '/access', { who: `user:u${k}`, may: 'subscribe', filter: `room/${k}/#`, verdict })
   for (let k = 1; k < rules; k++) await change(k, 'deny')
@@ -34,16 +34,16 @@ const aclChange: Setup = async (network, rules) => {
   return () => change(0, count++ % 2 === 0 ? 'deny' : 'default')
 }
 
-async function untilArchived(network: BenchNetwork): Promise<void> {
-  for (let before = -1; network.cpuSeconds() - before > 0.05; await pause(1_000))
-    before = network.cpuSeconds()
+async function untilArchived(cluster: BenchCluster): Promise<void> {
+  for (let before = -1; cluster.cpuSeconds() - before > 0.05; await pause(1_000))
+    before = cluster.cpuSeconds()
 }
 
 const emptyPage =
   (isArchived: boolean): Setup =>
-  async (network, topics) => {
-    const flags = ['--operator-token', token, '--data', join(network.folder, 'a')]
-    const { port } = await network.startServer(undefined, [
+  async (cluster, topics) => {
+    const flags = ['--operator-token', token, '--data', join(cluster.folder, 'a')]
+    const { port } = await cluster.startServer(undefined, [
       ...flags,
       ...(isArchived ? ['--retention-bytes', '64KiB'] : []),
     ])
@@ -53,7 +53,7 @@ const emptyPage =
       topics,
       (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"room/${id}/chat","activity":{}}\n`,
     )
-    await untilArchived(network)
+    await untilArchived(cluster)
     const reader = await LineClient.toJwp(port, ['history'])
     return () => reader.ask('{"command":"HISTORY","id":1,"filters":["room/+/typing"]}', 'HISTORY_END')
   }
@@ -64,9 +64,9 @@ const emptyPage =
  */
 const archivedJob =
   (concurrency: number): Setup =>
-  async (network, topics) => {
-    const flags = ['--data', join(network.folder, 'a'), '--retention-bytes', '1MiB']
-    const { port } = await network.startServer(undefined, flags)
+  async (cluster, topics) => {
+    const flags = ['--data', join(cluster.folder, 'a'), '--retention-bytes', '1MiB']
+    const { port } = await cluster.startServer(undefined, flags)
     const worker = await LineClient.toJwp(port, ['groups'])
     const consume = { command: 'CONSUME', id: 1, group: 'workers', filter: 'jobs/#', concurrency }
     await worker.ask(JSON.stringify(consume), 'CONSUMING')
@@ -76,7 +76,7 @@ const archivedJob =
       backlogJobs,
       (id) => `{"command":"ACTIVITY_MESSAGE","id":${id},"topic":"jobs/${id % topics}","activity":{}}\n`,
     )
-    await untilArchived(network)
+    await untilArchived(cluster)
     let [received, counted, onJobs] = [0, 0, (): void => {}]
     worker.onLine = (line) => {
       if (!line.startsWith('{"command":"JOBS"')) return
@@ -102,21 +102,21 @@ const rows: readonly (readonly [title: string, small: number, large: number, set
 ]
 
 async function cpuMsPer(setup: Setup, size: number): Promise<number> {
-  const network = new BenchNetwork(60_000)
+  const cluster = new BenchCluster(60_000)
   try {
-    await network.startClock()
-    const request = await setup(network, size)
+    await cluster.startClock()
+    const request = await setup(cluster, size)
     const run = async (): Promise<number> => {
-      const [before, untilMs] = [network.cpuSeconds(), performance.now() + measuredMs]
+      const [before, untilMs] = [cluster.cpuSeconds(), performance.now() + measuredMs]
       let count = 0
       for (; performance.now() < untilMs; count++) await request()
-      return (1_000 * (network.cpuSeconds() - before)) / count
+      return (1_000 * (cluster.cpuSeconds() - before)) / count
     }
     // The first run warms the server up.
     await run()
     return await run()
   } finally {
-    await network.end()
+    await cluster.end()
   }
 }
 

@@ -2,7 +2,7 @@
 import { field, head, packet, packetTypes, walkPackets } from './mqtt-wire.js'
 import { RawConnection, type Wire } from './raw-connection.js'
 import type { Take } from './system.js'
-import { complain } from './wires.js'
+import { reportUnexpected } from './wires.js'
 
 const { connack, publish, puback, suback } = packetTypes
 const retryMs = 200
@@ -116,7 +116,7 @@ export class Device {
         } else if (type === puback) this.#unacknowledged.delete(bytes.readUInt16BE(body))
         else if (type === suback && bytes.subarray(body + 2, next).every((qos) => qos === this.#qos))
           this.#onSuback()
-        else if (type !== connack) complain(`mqtt: ${bytes.toString('hex', body, next)}`)
+        else if (type !== connack) reportUnexpected(`mqtt: ${bytes.toString('hex', body, next)}`)
         else if (bytes[body + 1] === 0) {
           if (this.connectedMs > 0 && bytes[body] === 0) this.lostSessions++
           connection.ready()

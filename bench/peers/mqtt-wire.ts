@@ -1,7 +1,7 @@
 /** MQTT 3.1.1 with a clean session, on one topic. At QoS 1 it acknowledges every delivery. */
 import type { Wire } from './raw-connection.js'
 import type { Role } from './system.js'
-import { complain } from './wires.js'
+import { reportUnexpected } from './wires.js'
 
 export const packetTypes = { connect: 1, connack: 2, publish: 3, puback: 4, subscribe: 8, suback: 9 }
 const { connack, publish, puback, suback } = packetTypes
@@ -56,7 +56,7 @@ export function mqttWire(clientId: string, role: Role, qos: 0 | 1): Wire {
         } else if (type === connack && bytes[body + 1] === 0 && role !== 'publisher')
           connection.write(packet(0x82, Buffer.of(0, 1), topic, Buffer.of(qos)))
         else if ((type === connack && bytes[body + 1] === 0) || type === suback) connection.ready()
-        else if (type !== puback) complain(`mqtt: ${bytes.toString('hex', body, next)}`)
+        else if (type !== puback) reportUnexpected(`mqtt: ${bytes.toString('hex', body, next)}`)
       })
       if (acknowledgements.length > 0) connection.write(Buffer.from(acknowledgements))
       return used

@@ -1,5 +1,5 @@
 /** Starts, monitors and stops the server processes of one benchmark run. */
-import { Subprocess } from '@jwp/cli/dist/network/subprocess.js'
+import { Subprocess } from '@jwp/cli/dist/cluster/subprocess.js'
 import { freePorts } from '@jwp/transport'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
@@ -10,8 +10,8 @@ import { setTimeout as pause } from 'node:timers/promises'
 export const host = '127.0.0.1'
 /** The kernel counts processor time in hundredths of a second. */
 const ticksPerSecond = 100
-const patienceMs = 60_000
-const goodbyeMs = 1_500
+const timeoutMs = 60_000
+const shutdownTimeoutMs = 1_500
 
 export interface PeerProcess {
   /** The server's index, or undefined for a helper such as the clock, whose CPU time also counts. */
@@ -97,7 +97,7 @@ export class PeerProcesses {
 
   async end(): Promise<void> {
     this.#isEnding = true
-    await Promise.all(this.all.map(({ running }) => running.leave(goodbyeMs)))
+    await Promise.all(this.all.map(({ running }) => running.leave(shutdownTimeoutMs)))
     process.off('exit', this.killAll)
     rmSync(this.folder, { recursive: true, force: true })
   }
@@ -143,9 +143,9 @@ export function isOpen(port: number): Promise<boolean> {
 
 /** @throws Error if nothing listens on the port within the timeout */
 export async function untilOpen(port: number, pollMs = 30): Promise<void> {
-  const end = performance.now() + patienceMs
+  const end = performance.now() + timeoutMs
   while (!(await isOpen(port))) {
-    if (performance.now() > end) throw new Error(`nobody listens at port ${port} after ${patienceMs} ms`)
+    if (performance.now() > end) throw new Error(`nobody listens at port ${port} after ${timeoutMs} ms`)
     await pause(pollMs)
   }
 }

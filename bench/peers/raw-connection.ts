@@ -68,7 +68,7 @@ export class RawConnection implements Connection {
   /** @throws Error if the handshake fails or times out */
   static async open(port: number, wire: Wire, localAddress?: string): Promise<RawConnection> {
     const connection = new RawConnection(port, wire, localAddress)
-    const impatience = setTimeout(() => {
+    const timeout = setTimeout(() => {
       connection.#failed(new Error(`no handshake at port ${port} in ${handshakeMs} ms`))
     }, handshakeMs)
     try {
@@ -77,7 +77,7 @@ export class RawConnection implements Connection {
       connection.close()
       throw error
     } finally {
-      clearTimeout(impatience)
+      clearTimeout(timeout)
     }
     return connection
   }

@@ -17,23 +17,23 @@ export function runCell(row: Row, options: CellOptions): Promise<CellResult> {
     detached: true,
   })
   running = child
-  let said = ''
+  let output = ''
   let isLate = false
   child.stdout.on('data', (chunk: Buffer) => {
-    said += chunk.toString()
+    output += chunk.toString()
   })
   const { limitSeconds = defaultLimitSeconds } = row
   const limitMs = (limitSeconds + (options.seconds ?? 0) + (options.warmUpSeconds ?? 0)) * 1_000
-  const impatience = setTimeout(() => {
+  const timeout = setTimeout(() => {
     isLate = true
     endRunningCell()
   }, limitMs)
   return new Promise((resolve) => {
     child.once('close', () => {
-      clearTimeout(impatience)
+      clearTimeout(timeout)
       endRunningCell()
       running = undefined
-      resolve(resultOf(said, isLate ? `no result in ${limitMs / 1_000} s` : 'no result'))
+      resolve(resultOf(output, isLate ? `no result in ${limitMs / 1_000} s` : 'no result'))
     })
   })
 }
@@ -47,9 +47,9 @@ export function endRunningCell(): void {
   }
 }
 
-function resultOf(said: string, otherwise: string): CellResult {
+function resultOf(output: string, otherwise: string): CellResult {
   try {
-    return JSON.parse(said.trim().split('\n').at(-1) ?? '') as CellResult
+    return JSON.parse(output.trim().split('\n').at(-1) ?? '') as CellResult
   } catch {
     return { error: otherwise }
   }

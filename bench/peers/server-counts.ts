@@ -4,7 +4,7 @@ import { until } from '../processes.js'
 import { host, type PeerProcess, type PeerProcesses } from './peer-processes.js'
 import type { Figures } from './workloads/workload.js'
 
-const patienceMs = 60_000
+const timeoutMs = 60_000
 
 /**
  * The servers must preload `servers/allocation-counter.ts`.
@@ -52,6 +52,6 @@ async function allocatedBy({ pid, running }: PeerProcess): Promise<number> {
   const reports = (): RegExpExecArray[] => [...running.printed.matchAll(/^allocated (\d+) bytes$/gm)]
   const last = reports().at(-1)?.[0]
   process.kill(pid, 'SIGUSR2')
-  await until(() => reports().at(-1)?.[0] !== last, 'a server reports its allocations', patienceMs)
+  await until(() => reports().at(-1)?.[0] !== last, 'a server reports its allocations', timeoutMs)
   return Number(reports().at(-1)![1])
 }

@@ -34,8 +34,8 @@ const from = Buffer.from('from')
 let complaints = 0
 
 /** Prints an unexpected response, up to 20 times in total. */
-export function complain(words: string): void {
-  if (complaints++ < 20) process.stderr.write(`${words}\n`)
+export function reportUnexpected(text: string): void {
+  if (complaints++ < 20) process.stderr.write(`${text}\n`)
 }
 
 /**
@@ -43,14 +43,14 @@ export function complain(words: string): void {
  *
  * The server sets `authenticated_user`, so publishers rename that key to `authenticated_from`, which has the same
  * length. A delivered line then has 34 bytes more than in the other systems.
- * @param isDeaf discard all input, for a publish-only client. JWP still sends it every broadcast, which counts as
+ * @param discardsInput discard all input, for a publish-only client. JWP still sends it every broadcast, which counts as
  * server work.
  */
-export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
+export function jwpWire(discardsInput = false, greeting: Buffer = login): Wire {
   return {
     hello: (connection) => connection.write(greeting),
     feed: (connection, bytes, end) =>
-      isDeaf && connection.isReady
+      discardsInput && connection.isReady
         ? end
         : walkLines(bytes, end, (start, to) => {
             if (isBroadcast(bytes, start)) connection.take(bytes, start, to - start)
@@ -58,7 +58,7 @@ export function jwpWire(isDeaf = false, greeting: Buffer = login): Wire {
               const line = bytes.toString('latin1', start, to)
               if (line.startsWith('{"command":"LOGIN_SUCCESS"')) connection.ready()
               else if (line === ping) connection.write(pong)
-              else complain(`jwp: ${line}`)
+              else reportUnexpected(`jwp: ${line}`)
             }
           }),
     frame: (connection, payload, topic) => {
@@ -107,7 +107,7 @@ export function jwpWorkerWire(filter: string, concurrency: number): Wire {
           connection.write(lineOf({ command: 'CONSUME', id: 1, group: 'workers', filter, concurrency }))
         else if (command === 'CONSUMING') connection.ready()
         else if (command === 'PING') connection.write(pong)
-        else complain(`jwp: ${line}`)
+        else reportUnexpected(`jwp: ${line}`)
       })
       if (done.length > 0) connection.write(lineOf({ command: 'SETTLE', id: 1, done }))
       return used
@@ -159,7 +159,7 @@ export function natsWire({ publishes, reads, replyTo }: NatsSubjects): Wire {
         if (word === 'PING') connection.write(Buffer.from('PONG\r\n'))
         else if (word === 'PONG') connection.ready()
         else if (word === 'INFO') introduce(connection)
-        else complain(`nats: ${bytes.toString('latin1', at, to)}`)
+        else reportUnexpected(`nats: ${bytes.toString('latin1', at, to)}`)
         at = to + 1
       }
       return at

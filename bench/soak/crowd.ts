@@ -7,7 +7,7 @@ import type { Tally } from './tally.js'
 /** Padding for each message. */
 export const text = 'x'.repeat(80)
 
-const patienceMs = 300_000
+const timeoutMs = 300_000
 
 export interface Account {
   readonly username: string
@@ -53,7 +53,7 @@ export class Crowd {
 
   /** Connects with a long timeout, because the servers may be busy. */
   connect(options: ConnectOptions = {}): Promise<Connection> {
-    return connect({ servers: this.servers, withinMs: patienceMs, ...options })
+    return connect({ servers: this.servers, withinMs: timeoutMs, ...options })
   }
 
   /**
@@ -76,7 +76,7 @@ export class Crowd {
   }
 
   /** Tracks a background task, so that `end` waits for it and its failure is counted. */
-  at(what: string, doing: Promise<void>): void {
+  track(what: string, doing: Promise<void>): void {
     const busy = doing
       .catch((error: unknown) => {
         this.tally.failed(what, error)

@@ -11,8 +11,8 @@ import { Crowd } from './crowd.js'
 import { drawSoak } from './draw-soak.js'
 import { Ledger } from './ledger.js'
 import { headLine, lineOf, measure, samplesIn, type Sample } from './measure.js'
-import { shelve, witness, write } from './residents.js'
-import { SoakedNetwork } from './soaked-network.js'
+import { churnRetainedTopics, witness, write } from './residents.js'
+import { SoakCluster } from './soak-cluster.js'
 import { Tally } from './tally.js'
 import { Traveller } from './travellers.js'
 import { Visitors } from './visitors.js'
@@ -51,40 +51,40 @@ export async function runSoak(argv: readonly string[]): Promise<number> {
 }
 
 async function soak(minutes: number, churn: number, file: string): Promise<number> {
-  const network = new SoakedNetwork()
+  const cluster = new SoakCluster()
   const tally = new Tally()
   const witnesses = ['witness1', 'witness2']
   const ledger = new Ledger(witnesses)
   const samples: Sample[] = []
   writeFileSync(file, `${headLine}\n`)
   try {
-    await network.start()
-    const ports = network.servers.map(({ port }) => port)
+    await cluster.start()
+    const ports = cluster.servers.map(({ port }) => port)
     const crowd = new Crowd({ ports, ledger, tally, random: new Random(1) })
     const listening = await Promise.all(witnesses.map((name) => witness(crowd, name)))
     const visitors = new Visitors(crowd)
     for (const topic of [undefined, undefined, 'rooms/1', 'rooms/2', 'rooms/3'])
-      crowd.at('a writer', write(crowd, 50, topic))
-    crowd.at('the librarian', shelve(crowd, 2 * churn))
-    for (let k = 0; k < 6; k++) crowd.at('a traveller', Traveller.travel(crowd))
-    crowd.at('visitors', visitors.come(1.5 * churn))
+      crowd.track('a writer', write(crowd, 50, topic))
+    crowd.track('the librarian', churnRetainedTopics(crowd, 2 * churn))
+    for (let k = 0; k < 6; k++) crowd.track('a traveller', Traveller.travel(crowd))
+    crowd.track('visitors', visitors.come(1.5 * churn))
 
     const beginMs = performance.now()
     const endMs = beginMs + minutes * 60_000
     const kill = async (): Promise<void> => {
       for (let atMs = beginMs + killEveryMs; atMs < endMs; atMs += killEveryMs) {
         await pause(atMs - performance.now())
-        await network.killOne()
+        await cluster.killOne()
         tally.add('servers killed')
       }
     }
-    crowd.at('killing', kill())
+    crowd.track('killing', kill())
     for (let k = 0; beginMs + k * sampleEveryMs <= endMs; k++) {
       await pause(beginMs + k * sampleEveryMs - performance.now())
       const minute = (performance.now() - beginMs) / 60_000
       const isThorough = k % thoroughEvery === 0
       const taken = await Promise.all(
-        network.servers.map((server) => measure(network, server, minute, isThorough && server.stays)),
+        cluster.servers.map((server) => measure(cluster, server, minute, isThorough && server.stays)),
       )
       const known = taken.filter((sample) => sample !== undefined)
       samples.push(...known)
@@ -96,7 +96,7 @@ async function soak(minutes: number, churn: number, file: string): Promise<numbe
     await until(() => ledger.missing === 0, 'all messages have come', 60_000).catch(() => undefined)
     await Promise.all(listening.map((connection) => connection.close()))
   } finally {
-    await network.end()
+    await cluster.end()
   }
   draw(file, samples)
   const lost = ledger.lost + ledger.missing

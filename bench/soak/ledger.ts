@@ -15,9 +15,9 @@ interface Stream {
 }
 
 /** How long to wait for missing acknowledged messages after a stream has ended. */
-const patienceMs = 300_000
+const missingTimeoutMs = 300_000
 /** How long to keep a complete stream after its end, because unacknowledged messages may still arrive. */
-const lastWordsMs = 60_000
+const lateArrivalMs = 60_000
 
 export class Ledger {
   readonly #readers: readonly string[]
@@ -46,24 +46,24 @@ export class Ledger {
   }
 
   acknowledged({ stream, n }: Numbered): void {
-    const its = this.#streams.get(stream)
-    if (its !== undefined) its.safe = Math.max(its.safe, n)
+    const state = this.#streams.get(stream)
+    if (state !== undefined) state.safe = Math.max(state.safe, n)
   }
 
   ended(stream: string, nowMs: number): void {
-    const its = this.#streams.get(stream)
-    if (its !== undefined) its.endedMs = nowMs
+    const state = this.#streams.get(stream)
+    if (state !== undefined) state.endedMs = nowMs
   }
 
   heard(reader: string, { stream, n }: Partial<Numbered>): void {
-    const its = this.#streams.get(String(stream))
-    if (its === undefined || n === undefined) return
+    const state = this.#streams.get(String(stream))
+    if (state === undefined || n === undefined) return
     this.received++
-    const seen = its.seen.get(reader)!
+    const seen = state.seen.get(reader)!
     if (n <= seen) this.repeated++
     else {
       this.lost += n - seen - 1
-      its.seen.set(reader, n)
+      state.seen.set(reader, n)
     }
   }
 
@@ -78,9 +78,9 @@ export class Ledger {
   /** Removes streams that ended long enough ago, and counts their missing messages as lost. */
   settle(nowMs: number): void {
     for (const [name, { safe, seen, endedMs = Infinity }] of this.#streams) {
-      const owed = [...seen.values()].reduce((sum, had) => sum + Math.max(0, safe - had), 0)
-      if (nowMs - endedMs < (owed === 0 ? lastWordsMs : patienceMs)) continue
-      this.lost += owed
+      const missing = [...seen.values()].reduce((sum, had) => sum + Math.max(0, safe - had), 0)
+      if (nowMs - endedMs < (missing === 0 ? lateArrivalMs : missingTimeoutMs)) continue
+      this.lost += missing
       this.#streams.delete(name)
     }
   }

@@ -1,6 +1,6 @@
 /** Samples a server's resource use from `/metrics` and from its data folder. */
 import { liveHeapBytes } from './live-heap.js'
-import type { SoakedNetwork, SoakedServer } from './soaked-network.js'
+import type { SoakCluster, SoakedServer } from './soak-cluster.js'
 
 /** The CSV file's columns, in order. Sizes are in MiB. */
 export const columns = [
@@ -43,7 +43,7 @@ const mebibyte = 1_048_576
 
 /** @param isThorough also force a garbage collection and measure the live heap */
 export async function measure(
-  network: SoakedNetwork,
+  cluster: SoakCluster,
   server: SoakedServer,
   minute: number,
   isThorough: boolean,
@@ -63,7 +63,7 @@ export async function measure(
     ...values,
     server: server.letter,
     minute,
-    diskMiB: network.diskBytes(server) / mebibyte,
+    diskMiB: cluster.diskBytes(server) / mebibyte,
     liveHeapMiB: (liveHeap ?? NaN) / mebibyte,
   }
 }

@@ -13,12 +13,12 @@ export async function write(crowd: Crowd, perSecond: number, topic?: string): Pr
   const begin = performance.now()
   for (let sent = 0; !crowd.isOver; await pause(50))
     for (; sent < ((performance.now() - begin) / 1_000) * perSecond; sent++)
-      crowd.at('writing', crowd.publish(connection, stream, topic))
+      crowd.track('writing', crowd.publish(connection, stream, topic))
   await connection.close()
 }
 
 /** Publishes each retained message to a new topic, and clears the oldest topic once there are `keptTopics`. */
-export async function shelve(crowd: Crowd, perSecond: number): Promise<void> {
+export async function churnRetainedTopics(crowd: Crowd, perSecond: number): Promise<void> {
   const connection = await crowd.connect({ ...(await crowd.register('librarian')), broadcasts: false })
   const put = (n: number, activity: object): ReturnType<Connection['send']> =>
     connection.send({ ...activity }, { topic: `news/${n}`, retain: true })

@@ -5,7 +5,7 @@ import type { Connection, ConnectOptions } from '@jwp/client'
 import { pause } from '../processes.js'
 import type { Account, Crowd } from './crowd.js'
 
-const words = 5
+const messagesPerVisit = 5
 /** Fraction of visitors that receive broadcasts. More would burden the load generator more than the servers. */
 const readingShare = 0.15
 const devicesPerUser = 4
@@ -23,16 +23,16 @@ export class Visitors {
   async come(perSecond: number): Promise<void> {
     const crowd = this.#crowd
     for (; !crowd.isOver; await pause((1_000 / perSecond) * crowd.random.between(0.5, 1.5))) {
-      const isStranger = crowd.random.chance(0.1)
-      crowd.at('a visit', isStranger ? this.#guess() : this.#visit())
+      const hasBadCredentials = crowd.random.chance(0.1)
+      crowd.track('a visit', hasBadCredentials ? this.#guess() : this.#visit())
     }
   }
 
   async #visit(): Promise<void> {
     const { random, tally } = this.#crowd
-    const who = random.chance(0.25) ? {} : await this.#somebody()
+    const who = random.chance(0.25) ? {} : await this.#pickUser()
     const connection = await this.#crowd.connect({ ...who, broadcasts: random.chance(readingShare) })
-    await this.#speak(connection)
+    await this.#publish(connection)
     await pause(random.between(2_000, 20_000))
     tally.add('visits')
     if (random.chance(0.5)) return connection.close()
@@ -42,12 +42,12 @@ export class Visitors {
     if (saved === undefined || random.chance(0.5)) return
     await pause(random.between(1_000, 20_000))
     const again = await this.#crowd.connect({ resume: saved, broadcasts: false })
-    await this.#speak(again)
+    await this.#publish(again)
     tally.add('sessions resumed')
     await again.close()
   }
 
-  async #somebody(): Promise<ConnectOptions> {
+  async #pickUser(): Promise<ConnectOptions> {
     const { random } = this.#crowd
     let account: Account
     if (this.#accounts.length === 0 || (this.takesNewNames && random.chance(0.5))) {
@@ -57,11 +57,11 @@ export class Visitors {
     return random.chance(0.3) ? { ...account, device: `device${random.below(devicesPerUser)}` } : account
   }
 
-  async #speak(connection: Connection): Promise<void> {
+  async #publish(connection: Connection): Promise<void> {
     const { ledger } = this.#crowd
     const stream = ledger.open('visitor')
     try {
-      for (let k = 0; k < words; k++) await this.#crowd.publish(connection, stream)
+      for (let k = 0; k < messagesPerVisit; k++) await this.#crowd.publish(connection, stream)
     } finally {
       ledger.ended(stream, performance.now())
     }

@@ -21,7 +21,7 @@ import { isBundleNew } from './bin/bundle.js'
 const here = fileURLToPath(new URL('.', import.meta.url))
 
 /** Packages that are not bundled, because they contain native binaries or are needed late or never. */
-const leftOutside = ['msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
+const externalPackages = ['msgpackr-extract', 'prom-client', 'fs-native-extensions', 'typescript']
 
 /** Keeps the signal handlers in a separate file, so that they are installed before the bundle is read. */
 const earlySignals = {
@@ -69,7 +69,7 @@ const atFirstUse = {
 }
 
 /** Stub modules that forward to the bundle, because oclif loads these by file name. */
-const doors = {
+const stubModules = {
   'command-table.cjs': "module.exports = require('./jwp.cjs').commandTable()\n",
   'service-table.cjs': "module.exports = require('./jwp.cjs').serviceTable()\n",
   'help/jwp-help.cjs': "module.exports = require('../jwp.cjs').help()\n",
@@ -137,7 +137,7 @@ if (!isBundleNew()) {
     // Identifiers are not minified, to keep stack traces readable.
     minifyWhitespace: true,
     minifySyntax: true,
-    external: leftOutside,
+    external: externalPackages,
     // net-ipc would otherwise bring in a second copy of msgpackr.
     alias: { msgpackr: fileURLToPath(import.meta.resolve('msgpackr')) },
     define: {
@@ -158,7 +158,7 @@ const resolveFromBundle = (name) => require('node:url').pathToFileURL(require.re
   })
   writeFileSync(`${unfinished}jwp.cjs`, asAscii(readFileSync(`${unfinished}jwp.cjs`, 'utf8')))
   mkdirSync(`${unfinished}help`)
-  for (const [file, text] of Object.entries(doors)) writeFileSync(unfinished + file, text)
+  for (const [file, text] of Object.entries(stubModules)) writeFileSync(unfinished + file, text)
   writeFileSync(`${unfinished}made-from.json`, JSON.stringify(timesOf(Object.keys(metafile.inputs), readMs)))
   rmSync(`${here}bundle`, { recursive: true, force: true })
   renameSync(unfinished, `${here}bundle`)

@@ -8,7 +8,7 @@ import { optionOf } from './dist/flags/flags-from.js'
 const folder = fileURLToPath(new URL('dist/man/', import.meta.url))
 
 /** Escapes text for troff, which treats a leading dot or quote as a request and may break words at a dash. */
-const told = (text) =>
+const escaped = (text) =>
   text
     .replaceAll('\\', '\\e')
     .replaceAll('-', '\\-')
@@ -18,7 +18,7 @@ const paragraphs = (text) =>
   text
     .trim()
     .split(/\n{2,}/)
-    .map((part) => `.PP\n${told(part.replaceAll('\n', ' '))}`)
+    .map((part) => `.PP\n${escaped(part.replaceAll('\n', ' '))}`)
 
 function flagLines(flag) {
   const option = optionOf(flag)
@@ -31,26 +31,26 @@ function flagLines(flag) {
   ]
   return [
     '.TP',
-    `.B ${told(`${flagName(option)}${value}`)}`,
-    told(`${helpInWords(option)} (${more.join('; ')})`),
+    `.B ${escaped(`${flagName(option)}${value}`)}`,
+    escaped(`${helpInWords(option)} (${more.join('; ')})`),
   ]
 }
 
 function commandLines([name, { summary, description, usage, flags, examples = [] }]) {
   return [
     `.SS jwp ${name}`,
-    told(summary),
+    escaped(summary),
     '.PP',
-    `.B ${told(`jwp ${usage}`)}`,
+    `.B ${escaped(`jwp ${usage}`)}`,
     ...paragraphs(description),
     ...Object.values(flags).flatMap(flagLines),
     ...examples.flatMap(({ description: what, command }) => [
       '.PP',
-      `${told(what)}:`,
+      `${escaped(what)}:`,
       '.PP',
       '.RS',
       '.nf',
-      told(command),
+      escaped(command),
       '.fi',
       '.RE',
     ]),
@@ -66,7 +66,7 @@ const page = [
   '.I command',
   '[flags]',
   '.SH DESCRIPTION',
-  told(
+  escaped(
     'JWP is a clustered pub/sub broker whose servers form a self-healing tree. Clients receive messages in one order, without loss or duplicates, under the conditions in docs/reference/guarantees.md.',
   ),
   '.SH COMMANDS',

@@ -88,7 +88,7 @@ const idle = {
   'server/dist/core/broker/persistent/isolation': 'Isolation',
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
-const idleAnswers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
+const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()
   usage = Object.fromEntries(['count', 'stored', 'live', 'ids', 'memory'].map((name) => [name, new Usage()]))
   owns() { return false } has() { return false } decide() { return false } isOwnerServer() { return false }
   ownerServers() { return [] } pending() { return [] } snapshotAt() { return {} } changesFor() { return {} }
@@ -107,10 +107,10 @@ async function idleClass() {
         if (typeof value === 'function' && member !== 'constructor') names.add(member)
   }
   return `import { Usage } from ${JSON.stringify(usageFile)}
-    export class Idle extends class { ${[...names].map((name) => `${name}() {}`).join(' ')} } { ${idleAnswers} }`
+    export class Idle extends class { ${[...names].map((name) => `${name}() {}`).join(' ')} } { ${idleMembers} }`
 }
 
-const withoutThem = {
+const stubUnusedCode = {
   name: 'without-what-is-never-started',
   setup({ onLoad, onResolve }) {
     onResolve({ filter: /^idle$/ }, ({ path }) => ({ path, namespace: path }))
@@ -168,7 +168,7 @@ const without = ({ file, from, to }) => ({
 })
 
 /** The plugins that shrink the playground's servers. */
-const small = [onlyDefinitions, withoutThem, optionsAsNumbers]
+const small = [onlyDefinitions, stubUnusedCode, optionsAsNumbers]
 
 async function bundle(from, to, plugins = to.endsWith('.css') ? [] : small) {
   const { outputFiles } = await build({

@@ -1,6 +1,6 @@
 /** Several clocks over a real etcd: whatever happens to them, timestamps come once and rise, and nothing is lost. */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
-import { TimestampHunter } from '@jwp/cli/dist/chaos/timestamp-hunter.js'
+import { TimestampChecker } from '@jwp/cli/dist/chaos/timestamp-checker.js'
 import { connect } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -24,7 +24,7 @@ interface Stage {
   readonly network: RealNetwork
   readonly clocks: ClockGroup
   readonly audience: Audience
-  readonly hunter: TimestampHunter
+  readonly hunter: TimestampChecker
 }
 
 /** Three clocks, three servers, a client at each that publishes all the time, and a program that asks all clocks. */
@@ -35,7 +35,7 @@ async function busyNetwork(t: ExecutionContext, etcd: EtcdProcess): Promise<Stag
   // They learn all three from their parent: this one is nothing.
   network.clockPlaces = undefined
   await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
-  const hunter = new TimestampHunter(
+  const hunter = new TimestampChecker(
     clocks.names.map((name) => ({ hostname: '127.0.0.1', port: clocks.port(name) })),
     { askEveryMs: 2, aheadMs: 60_000 },
   )

@@ -1,5 +1,5 @@
 /** Adds a copy button to each code block. */
-export function offerCopies(pieces: Iterable<HTMLElement>): void {
+export function addCopyButtons(pieces: Iterable<HTMLElement>): void {
   // The clipboard API is available only over HTTPS or on localhost.
   if (!isSecureContext) return
   for (const code of pieces) {

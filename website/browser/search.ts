@@ -9,7 +9,7 @@ const charactersAround = 60
 /** Ranks the API reference below the guides, which are the better starting point. */
 const weightOfReference = 0.5
 
-export function offerSearch(place: HTMLElement, home: URL): void {
+export function addSearch(place: HTMLElement, home: URL): void {
   const input = document.createElement('input')
   input.type = 'search'
   input.placeholder = 'Search'
@@ -26,14 +26,14 @@ export function offerSearch(place: HTMLElement, home: URL): void {
   let index: Promise<MiniSearch<Found>> | undefined
   const begin = (): Promise<MiniSearch<Found>> => (index ??= loadIndex(home))
   const show = async (): Promise<void> => {
-    const asked = input.value.trim()
-    results.hidden = asked === ''
-    if (asked === '') return
-    const found = (await begin()).search(asked).slice(0, mostResults)
+    const query = input.value.trim()
+    results.hidden = query === ''
+    if (query === '') return
+    const found = (await begin()).search(query).slice(0, mostResults)
     // The query changed while the index was loading.
-    if (input.value.trim() !== asked) return
+    if (input.value.trim() !== query) return
     list.replaceChildren(...found.map((result) => itemOf(result, home)))
-    state.textContent = found.length === 0 ? `Nothing has “${asked}”.` : ''
+    state.textContent = found.length === 0 ? `Nothing has “${query}”.` : ''
   }
 
   input.addEventListener('focus', () => void begin())

@@ -1,12 +1,12 @@
 /** Progressive enhancements for the site's pages, which remain readable without this script. */
-import { offerCopies } from './copy-code.js'
-import { offerSearch } from './search.js'
+import { addCopyButtons } from './copy-code.js'
+import { addSearch } from './search.js'
 
 /** The URL of the site's home page, resolved against the current page. */
 const home = new URL((document.currentScript as HTMLScriptElement).dataset['home']!, location.href)
 
-offerSearch(document.querySelector('search')!, home)
-offerCopies(document.querySelectorAll('pre'))
+addSearch(document.querySelector('search')!, home)
+addCopyButtons(document.querySelectorAll('pre'))
 
 /** Make wide blocks keyboard-focusable only while they overflow. */
 const scrollers = new ResizeObserver((entries) => {

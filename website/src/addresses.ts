@@ -18,7 +18,7 @@ export function addressOf(source: string): string {
 }
 
 /** The relative URL from one page to another, so that the site works under any path and without a server. */
-export function wayTo(address: string, from: string): string {
+export function relativeUrl(address: string, from: string): string {
   return posix.relative(posix.dirname(from), address)
 }
 

@@ -1,7 +1,7 @@
 /** Builds the whole site, and returns its files by URL path. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { addressOf, isApiDescription, isPicture, linkFrom, wayTo } from './addresses.js'
+import { addressOf, isApiDescription, isPicture, linkFrom, relativeUrl } from './addresses.js'
 import { ArticleWriter, type Article } from './article.js'
 import { chaptersWith, referenceFolder, sourceOf } from './chapters.js'
 import { Checkout } from './checkout.js'
@@ -30,7 +30,7 @@ export async function buildSite(root: string): Promise<Map<string, string | Buff
       if (link === undefined) return href
       const target = checkout.sourceOf(link.source)
       wanted.add(target)
-      return encodeURI(wayTo(addressOf(target), addressOf(source))) + link.anchor
+      return encodeURI(relativeUrl(addressOf(target), addressOf(source))) + link.anchor
     }
     articles.set(source, writer.write(checkout.markdownOf(source), follow))
   }

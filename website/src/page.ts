@@ -1,6 +1,6 @@
 /** A page of the site: its text, and the menus around it. */
 import { escapeHtml } from 'markdown-it/lib/common/utils.mjs'
-import { addressOf, wayTo } from './addresses.js'
+import { addressOf, relativeUrl } from './addresses.js'
 import type { Article } from './article.js'
 import { sourceOf, type Chapter } from './chapters.js'
 
@@ -12,7 +12,7 @@ export interface Site {
 
 export function pageOf(source: string, article: Article, site: Site): string {
   const address = addressOf(source)
-  const to = (target: string): string => escapeHtml(wayTo(target, address))
+  const to = (target: string): string => escapeHtml(relativeUrl(target, address))
   const title = article.title === 'JWP' ? 'JWP' : `${article.title} · JWP`
   return `<!doctype html>
 <html lang="en">
@@ -46,13 +46,13 @@ ${article.html}${neighbours(source, site, to)}</main>
 `
 }
 
-type Way = (address: string) => string
+type UrlResolver = (address: string) => string
 
 function nameOf(page: Chapter['pages'][number], site: Site): string {
   return escapeHtml(typeof page === 'string' ? site.titleOf(page) : page[1])
 }
 
-function menu(source: string, site: Site, to: Way): string {
+function menu(source: string, site: Site, to: UrlResolver): string {
   return site.chapters
     .map((chapter) => {
       const isHere = chapter.pages.some((page) => sourceOf(page) === source)
@@ -82,7 +82,7 @@ function contents({ sections }: Article): string {
   return `<nav class="contents" aria-label="On this page"><h2>On this page</h2><ul>${items.join('')}</ul></nav>`
 }
 
-function neighbours(source: string, site: Site, to: Way): string {
+function neighbours(source: string, site: Site, to: UrlResolver): string {
   const pages = site.chapters.flatMap((chapter) => chapter.pages)
   const here = pages.findIndex((page) => sourceOf(page) === source)
   if (here === -1) return ''

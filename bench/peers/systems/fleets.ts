@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { host, type PeerProcesses } from '../peer-processes.js'
 import { whyNotOnPath, type FleetSystem } from '../system.js'
-import { startNetwork } from './jwp.js'
+import { startCluster } from './jwp.js'
 import { mosquittoCommand, startOne } from './mqtt.js'
 
 const operatorToken = 'the operator of this benchmark'
@@ -29,7 +29,7 @@ async function startJwp(servers: number, cpuProfiles?: string): Promise<PeerProc
       ...['--access', 'closed', '--operator-token', operatorToken],
     ]
   }
-  const processes = await startNetwork('jwp-fleet', servers, 'chain', flagsOf, cpuProfiles)
+  const processes = await startCluster('jwp-fleet', servers, 'chain', flagsOf, cpuProfiles)
   for (const may of ['publish', 'subscribe']) {
     const answer = await fetch(`http://${host}:${processes.portOf(servers - 1)}/access`, {
       method: 'POST',

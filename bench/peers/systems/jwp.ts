@@ -9,9 +9,9 @@ import { host, parentOf, PeerProcesses, untilOpen, type Shape } from '../peer-pr
 import { RawConnection } from '../raw-connection.js'
 import { whyNotOnPath, type ClockSystem, type Connection, type System, type Take } from '../system.js'
 import { webSocketWire } from '../web-socket-wire.js'
-import { complain, jwpTopicsWire, jwpWire, jwpWorkerWire } from '../wires.js'
+import { reportUnexpected, jwpTopicsWire, jwpWire, jwpWorkerWire } from '../wires.js'
 
-const patienceMs = 60_000
+const timeoutMs = 60_000
 
 /** An environment that keeps a JWP process's runtime files and state in the given folder. */
 export function jwpEnvironment(folder: string): NodeJS.ProcessEnv {
@@ -30,7 +30,7 @@ function makeSystem(
     name,
     note,
     whyMissing: () => undefined,
-    start: (servers, shape, cpuProfiles) => startNetwork(name, servers, shape, flagsOf, cpuProfiles),
+    start: (servers, shape, cpuProfiles) => startCluster(name, servers, shape, flagsOf, cpuProfiles),
     connect: (processes, server, _client, role) =>
       RawConnection.open(processes.portOf(server), jwpWire(role === 'publisher')),
     topics: {
@@ -92,12 +92,12 @@ export const jwpSystems: readonly System[] = [
     ...makeSystem('jwp-strict-etcd', 'the same, and the clock keeps the record in etcd', strictFlags),
     whyMissing: () => whyNotOnPath('etcd'),
     start: (servers, shape, cpuProfiles) =>
-      startNetwork('jwp-strict-etcd', servers, shape, strictFlags, cpuProfiles, startEtcd),
+      startCluster('jwp-strict-etcd', servers, shape, strictFlags, cpuProfiles, startEtcd),
   },
   makeSystem('jwp-balance', 'all defaults: clients may be sent on to servers with fewer', () => []),
 ]
 
-export async function startNetwork(
+export async function startCluster(
   name: string,
   servers: number,
   shape: Shape,
@@ -115,7 +115,7 @@ export async function startNetwork(
   await untilOpen(clockPort)
   for (const [server, port] of processes.ports.entries()) {
     const parent = parentOf(server, shape)
-    const place =
+    const joinFlags =
       parent === undefined
         ? ['--clock', `localhost:${clockPort}`]
         : ['-rp', String(processes.portOf(parent)), '-s', `secret${parent}`]
@@ -125,7 +125,7 @@ export async function startNetwork(
       [
         ...(cpuProfiles === undefined ? [] : profileFlags(cpuProfiles, server)),
         ...[jwpFile, 'server', '-lp', String(port), '-ms', `secret${server}`],
-        ...place,
+        ...joinFlags,
         // All clients of a cell come from one address.
         ...['--max-connections-per-address', '20000'],
         ...flagsOf(server, folder),
@@ -135,7 +135,7 @@ export async function startNetwork(
     await untilOpen(port)
     // A strict root is not healthy alone.
     if (server > 0 || !flagsOf(server, folder).includes('--strict'))
-      await until(() => isHealthy(port), `server ${port} is healthy`, patienceMs)
+      await until(() => isHealthy(port), `server ${port} is healthy`, timeoutMs)
   }
   return processes
 }
@@ -176,7 +176,7 @@ async function connectOwn(processes: PeerProcesses, server: number): Promise<Con
     const bytes = Buffer.from(`"authenticated_user":"${authenticated_from}","seq":"${seq}","ts":"${ts}"`)
     take(bytes, 0, bytes.length)
   })
-  connection.on('gap', (gap) => complain(`jwp: gap ${JSON.stringify(gap)}`))
+  connection.on('gap', (gap) => reportUnexpected(`jwp: gap ${JSON.stringify(gap)}`))
   return {
     publish: (payload) => {
       unacknowledged++
@@ -187,7 +187,7 @@ async function connectOwn(processes: PeerProcesses, server: number): Promise<Con
       const { authenticated_user: authenticated_from, ...rest } = activity
       connection.send({ authenticated_from, ...rest }).then(
         () => unacknowledged--,
-        (error: unknown) => complain(`jwp: send: ${String(error)}`),
+        (error: unknown) => reportUnexpected(`jwp: send: ${String(error)}`),
       )
     },
     onMessage: (handler) => {

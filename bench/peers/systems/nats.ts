@@ -19,7 +19,7 @@ import { jetstreamWorkerWire, natsWire } from '../wires.js'
 const subject = 'act'
 const stream = 'ACT'
 const consumer = 'WORKERS'
-const streamPatienceMs = 20_000
+const streamTimeoutMs = 20_000
 const heartbeatMs = 1_000
 
 async function startServers(name: string, servers: number, storesStream: boolean): Promise<PeerProcesses> {
@@ -162,7 +162,7 @@ export const jetstream: System = {
 
 const nothing = Buffer.alloc(0)
 const digits = [0x30, 0x39] as const
-let askers = 0
+let clockClients = 0
 
 /** Uses a stream's sequence numbers as unique, increasing timestamps. */
 export const jetstreamClock: ClockSystem = {
@@ -182,7 +182,7 @@ export const jetstreamClock: ClockSystem = {
     return processes
   },
   async connect(processes, onGrant): Promise<ClockConnection> {
-    const inbox = `_INBOX.c${askers++}`
+    const inbox = `_INBOX.c${clockClients++}`
     const wire = natsWire({ publishes: 'seq', reads: inbox, replyTo: inbox })
     const connection = await RawConnection.open(processes.portOf(0), wire)
     // An acknowledgement looks like {"stream":"SEQ", "seq":7}.
@@ -221,7 +221,7 @@ async function callApi(port: number, request: string, config: object): Promise<s
   connection.onMessage((bytes, offset, length) => {
     answer = bytes.toString('utf8', offset, offset + length)
   })
-  const end = performance.now() + streamPatienceMs
+  const end = performance.now() + streamTimeoutMs
   // JetStream refuses requests until it has elected a leader.
   while (!answer.includes('"created"') && !answer.includes('already in use')) {
     if (performance.now() > end) throw new Error(`${request} failed: ${answer || 'no answer'}`)

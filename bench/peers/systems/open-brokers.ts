@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { whyNotOnPath, type OpenBroker } from '../system.js'
-import { startNetwork } from './jwp.js'
+import { startCluster } from './jwp.js'
 import { mosquittoCommand, startOne } from './mqtt.js'
 import { serverFile, startOrdered } from './references.js'
 
@@ -15,7 +15,7 @@ function jwp(name: string, note: string, hasDisk: boolean): OpenBroker {
     name,
     note,
     whyMissing: () => undefined,
-    start: (servers, cpuProfiles) => startNetwork(name, servers, 'chain', flagsOf, cpuProfiles),
+    start: (servers, cpuProfiles) => startCluster(name, servers, 'chain', flagsOf, cpuProfiles),
   }
 }
 

@@ -16,7 +16,7 @@ import type { CellOptions, Outcome } from './workload.js'
 const killedServer = 1
 const stepMs = 10
 const settleMs = 5_000
-const patienceMs = 120_000
+const timeoutMs = 120_000
 
 /** Device `k` begins at server `k`, and tries the others in a changing order, so that the survivors share the load. */
 function deviceOf(system: FleetSystem, processes: PeerProcesses, k: number, options: CellOptions): Device {
@@ -120,8 +120,8 @@ async function killOne(processes: PeerProcesses, echoes: readonly Echo[], rate: 
     await pause(settleMs)
     const killedMs = performance.now()
     processes.kill(killedServer)
-    await until(() => echoes.some(({ device }) => !device.isConnected), 'a device is offline', patienceMs)
-    await until(() => echoes.every(({ device }) => device.isConnected), 'all devices are back', patienceMs)
+    await until(() => echoes.some(({ device }) => !device.isConnected), 'a device is offline', timeoutMs)
+    await until(() => echoes.every(({ device }) => device.isConnected), 'all devices are back', timeoutMs)
     return echoes.reduce((last, { device }) => Math.max(last, device.connectedMs), 0) - killedMs
   } finally {
     clearInterval(pace)

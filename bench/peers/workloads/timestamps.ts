@@ -16,7 +16,7 @@ export const modes = [
 ] as const
 /** Maximum number of samples recorded. */
 const mostKept = 3_000_000
-const patienceMs = 5_000
+const timeoutMs = 5_000
 
 export async function timestamps({ system, seconds = 2 }: CellOptions): Promise<Outcome> {
   const clock = named(clocks, system)
@@ -53,7 +53,7 @@ async function measureMode(
   const finished = new Promise<void>((resolve) => {
     finish = resolve
   })
-  const askers: { readonly connection: ClockConnection; start(): void }[] = []
+  const clients: { readonly connection: ClockConnection; start(): void }[] = []
   for (let k = 0; k < connections; k++) {
     /** A ring buffer with the start time of each outstanding request. */
     const askedMs = new Float64Array(outstanding)
@@ -78,7 +78,7 @@ async function measureMode(
       if (nowMs < stopAtMs) request(nowMs)
       else if (--open === 0) finish()
     })
-    askers.push({
+    clients.push({
       connection,
       start: () => {
         const nowMs = performance.now()
@@ -90,10 +90,10 @@ async function measureMode(
   const used = watchUse(processes)
   open = connections * outstanding
   stopAtMs = performance.now() + seconds * 1_000
-  for (const asker of askers) asker.start()
-  await Promise.race([finished, pause(seconds * 1_000 + patienceMs)])
+  for (const client of clients) client.start()
+  await Promise.race([finished, pause(seconds * 1_000 + timeoutMs)])
   const use = used()
-  for (const { connection } of askers) connection.close()
+  for (const { connection } of clients) connection.close()
   await pause(200)
   const kept = Math.min(granted, mostKept)
   const sorted = latenciesMs.slice(0, kept).sort()

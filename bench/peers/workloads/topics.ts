@@ -65,7 +65,7 @@ export async function topics(options: CellOptions): Promise<Outcome> {
     })
     const publisher = await system.topics.connect(processes, serverCount - 1, [])
     const plain = template()
-    await untilHeard(publisher, nameOf, topicCount, () => warm, perMessage)
+    await untilSubscribed(publisher, nameOf, topicCount, () => warm, perMessage)
 
     let sent = 0
     const publishBlock = (): void => {
@@ -113,11 +113,11 @@ async function connectAll(
 }
 
 /** Publishes probes until all their subscribers receive them, which shows that the subscriptions have propagated. */
-async function untilHeard(
+async function untilSubscribed(
   publisher: Connection,
   nameOf: (topic: number) => string,
   topicCount: number,
-  heard: () => number,
+  received: () => number,
   perMessage: number,
 ): Promise<void> {
   const end = performance.now() + warmUpMs
@@ -125,14 +125,14 @@ async function untilHeard(
   // A sample of topics is enough, because each reader subscribed to all its filters at once.
   const some = Math.min(topicCount, 1_000)
   for (;;) {
-    const before = heard()
+    const before = received()
     for (let k = 0; k < some; k++)
       publisher.publish(
         payload(plain, warmUpPublisher, k, nowUs()),
         nameOf(Math.floor((k * topicCount) / some)),
       )
     await pause(500)
-    if (heard() - before >= some * perMessage) break
+    if (received() - before >= some * perMessage) break
     if (performance.now() > end) throw new Error('some reader never heard of its topics')
   }
   await pause(400)

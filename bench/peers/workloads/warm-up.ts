@@ -3,7 +3,7 @@ import { pause } from '../../processes.js'
 import { findKey, nowUs, payload, probe, publisherOf, seqOf, template } from '../payload.js'
 import type { Connection } from '../system.js'
 
-const patienceMs = 60_000
+const timeoutMs = 60_000
 const plain = template()
 
 export interface Reader {
@@ -33,16 +33,16 @@ export function listen(
 
 /** @throws Error if some reader does not receive every client's probe in time */
 export async function warmUp(probers: readonly Connection[], readers: readonly Reader[]): Promise<void> {
-  const end = performance.now() + patienceMs
-  const isDeaf = ({ probers: heard }: Reader): boolean => heard.size < probers.length
+  const end = performance.now() + timeoutMs
+  const lacksProbes = ({ probers: heard }: Reader): boolean => heard.size < probers.length
   for (let round = 0; ; round++) {
     for (const [k, prober] of probers.entries())
       prober.publish(payload(plain, probe, round * probers.length + k, nowUs()))
     await pause(round < 5 ? 100 : 250)
-    if (!readers.some(isDeaf)) break
+    if (!readers.some(lacksProbes)) break
     if (performance.now() > end) {
-      const deaf = readers.filter(isDeaf).length
-      throw new Error(`${deaf} of ${readers.length} readers never heard every server`)
+      const lacking = readers.filter(lacksProbes).length
+      throw new Error(`${lacking} of ${readers.length} readers never heard every server`)
     }
   }
   await pause(400)

@@ -1,10 +1,10 @@
 /** The entry point of a `jwp` process. It installs signal handlers before loading anything slow. */
 import { watchSignalsEarly } from './run/early-signals.js'
-import { doWithoutAccount } from './run/without-account.js'
+import { setAccountFallbacks } from './run/without-account.js'
 
 export async function start(argv: readonly string[]): Promise<void> {
   watchSignalsEarly(argv[0])
-  doWithoutAccount()
+  setAccountFallbacks()
   // Exit explicitly once the event loop is empty. During Node's normal teardown the signal handlers are gone, so a late
   // signal would change the exit code.
   process.once('beforeExit', () => process.exit())

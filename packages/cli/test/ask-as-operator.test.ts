@@ -7,12 +7,12 @@ import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { askAsOperator, operatorPlace, type OperatorPlace } from '#dist/access/ask-as-operator.js'
+import { askAsOperator, operatorTarget, type OperatorTarget } from '#dist/access/ask-as-operator.js'
 import { runBackup } from '#dist/backup/run-backup.js'
-import { NewEvents } from '#dist/events/event-line.js'
+import { EventDeduplicator } from '#dist/events/event-line.js'
 import { runJwp } from './support/run-jwp.js'
 
-async function placeThat(t: ExecutionContext, answers: RequestListener): Promise<OperatorPlace> {
+async function fakeServer(t: ExecutionContext, answers: RequestListener): Promise<OperatorTarget> {
   const server = createServer(answers).listen(0, '127.0.0.1')
   t.teardown(() => server.close().closeAllConnections())
   await once(server, 'listening')
@@ -20,42 +20,42 @@ async function placeThat(t: ExecutionContext, answers: RequestListener): Promise
 }
 
 test.serial('without TLS the token does not leave this machine', async (t) => {
-  const place = await placeThat(t, (_request, response) => response.end('{}'))
+  const target = await fakeServer(t, (_request, response) => response.end('{}'))
   const moveAway = (made: unknown): void => {
     Object.defineProperty((made as { socket: object }).socket, 'remoteAddress', { value: '192.0.2.1' })
   }
   subscribe('net.client.socket', moveAway)
   t.teardown(() => void unsubscribe('net.client.socket', moveAway))
-  await t.throwsAsync(askAsOperator(place, '/users', undefined), {
+  await t.throwsAsync(askAsOperator(target, '/users', undefined), {
     message: /refusing to send the operator token/,
   })
 })
 
 test('an operator request times out if the server hangs before or during its response', async (t) => {
-  const place = await placeThat(t, ({ url }, response) => url === '/within' && response.write('{'))
+  const target = await fakeServer(t, ({ url }, response) => url === '/within' && response.write('{'))
   for (const path of ['/before', '/within'])
-    await t.throwsAsync(askAsOperator(place, path, undefined, { silenceMs: 200 }), {
+    await t.throwsAsync(askAsOperator(target, path, undefined, { silenceMs: 200 }), {
       message: /timed out after 0.2 s$/,
     })
 })
 
 test('the error for an unanswered change warns that it may still take effect', async (t) => {
-  const place = await placeThat(t, ({ socket }) => socket.destroy())
-  await t.throwsAsync(askAsOperator(place, '/users', {}), { message: /may still take effect/ })
+  const target = await fakeServer(t, ({ socket }) => socket.destroy())
+  await t.throwsAsync(askAsOperator(target, '/users', {}), { message: /may still take effect/ })
 })
 
 test('a token with characters that are invalid in an HTTP header gives a clear error', (t) => {
   const asked = { host: 'localhost', port: 1, token: '€', tls: undefined }
-  t.throws(() => operatorPlace(asked, ''), { message: /invalid in an HTTP header/ })
+  t.throws(() => operatorTarget(asked, ''), { message: /invalid in an HTTP header/ })
 })
 
 test('a server that dies during a backup leaves the previous backup file intact', async (t) => {
-  const place = await placeThat(t, ({ socket }, response) => response.write('half', () => socket.end()))
+  const target = await fakeServer(t, ({ socket }, response) => response.write('half', () => socket.end()))
   const folder = mkdtempSync(join(tmpdir(), 'jwp-test-'))
   t.teardown(() => rmSync(folder, { recursive: true }))
   const file = join(folder, 'backup')
   writeFileSync(file, 'before')
-  const failure: Error & { advice?: string } = await t.throwsAsync(runBackup(file, place), {
+  const failure: Error & { advice?: string } = await t.throwsAsync(runBackup(file, target), {
     message: /the server closed the connection/,
   })
   t.regex(failure.advice!, /disk is nearly full: check its log/)
@@ -65,18 +65,20 @@ test('a server that dies during a backup leaves the previous backup file intact'
 const login = { timestamp: '2030-01-01T00:00:00.000Z', server: 'a', event: 'login', message: 'in' }
 
 test('events that differ only in their id are each reported exactly once', (t) => {
-  const news = new NewEvents()
-  const told = ['a.1', 'a.2', 'a.1', 'a.2', 'b.1'].filter((eventId) => news.isNew({ ...login, eventId }))
-  t.deepEqual(told, ['a.1', 'a.2', 'b.1'])
+  const deduplicator = new EventDeduplicator()
+  const result = ['a.1', 'a.2', 'a.1', 'a.2', 'b.1'].filter((eventId) =>
+    deduplicator.isNew({ ...login, eventId }),
+  )
+  t.deepEqual(result, ['a.1', 'a.2', 'b.1'])
 })
 
 test("jwp events prints the other servers' events if one server is too old to report them", async (t) => {
-  const old = await placeThat(t, (_request, response) => response.writeHead(404).end())
-  const { host, port } = await placeThat(t, ({ url, socket }, response) => {
+  const old = await fakeServer(t, (_request, response) => response.writeHead(404).end())
+  const { host, port } = await fakeServer(t, ({ url, socket }, response) => {
     const servers = [old.port, socket.localPort].map((at) => ({ name: 'a', place: `localhost:${at}` }))
     response.end(`${JSON.stringify(url === '/servers' ? { servers } : { ...login, eventId: 'a.1' })}\n`)
   })
-  const told = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
-  t.regex(told.stdout, /"event":"login"/)
-  t.regex(told.stderr, new RegExp(`cannot read events from \\S+:${old.port}`))
+  const result = await runJwp(['events', '-rh', host, '-rp', String(port), '--operator-token', 'token'])
+  t.regex(result.stdout, /"event":"login"/)
+  t.regex(result.stderr, new RegExp(`cannot read events from \\S+:${old.port}`))
 })

@@ -2,7 +2,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { chooseExtras } from '#dist/chaos/choose-extras.js'
-import { drawExtras, extras, withNeeds } from '#dist/chaos/extra.js'
+import { drawExtras, extras, withDependencies } from '#dist/chaos/extra.js'
 import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/chaos/regions.js'
 
 test('a seed always selects the same extras, and each extra is on for some seeds and off for others', (t) => {
@@ -18,9 +18,9 @@ test('a seed always selects the same extras, and each extra is on for some seeds
 })
 
 test('selecting an extra also selects the extras that it depends on', async (t) => {
-  t.deepEqual(withNeeds(['devices']), ['topics', 'devices'])
-  t.deepEqual(withNeeds(['tokens']), ['users', 'tokens'])
-  t.deepEqual(withNeeds(['web']), ['web'])
+  t.deepEqual(withDependencies(['devices']), ['topics', 'devices'])
+  t.deepEqual(withDependencies(['tokens']), ['users', 'tokens'])
+  t.deepEqual(withDependencies(['web']), ['web'])
   t.deepEqual(await chooseExtras(1, ['web', 'topics']), { extras: ['topics', 'web'], leftOut: [] })
 })
 

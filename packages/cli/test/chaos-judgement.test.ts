@@ -2,23 +2,23 @@
 import test from 'ava'
 import { auditDeliveries } from '#dist/demo/delivery-audit.js'
 import { SteadyPublisher } from '#dist/demo/steady-publisher.js'
-import { CutBoard } from '#dist/chaos/cut-board.js'
-import { cutApart, cutFromClients, cutOff, cutPair } from '#dist/chaos/cuts.js'
-import { EventBook } from '#dist/chaos/event-book.js'
+import { PartitionTable } from '#dist/chaos/partition-table.js'
+import { partitionSides, partitionFromClients, isolate, partitionPair } from '#dist/chaos/partitions.js'
+import { ServerEvents } from '#dist/chaos/server-events.js'
 import type { Fault } from '#dist/chaos/fault.js'
 import { medianAndP99 } from '#dist/chaos/healing-times.js'
-import { busyMachine, FreeOrder, whyOrderIsFree } from '#dist/chaos/order-promise.js'
-import type { StruckFault } from '#dist/chaos/strike.js'
+import { busyMachine, OrderExemptions, orderExemption } from '#dist/chaos/order-guarantee.js'
+import type { InjectedFault } from '#dist/chaos/inject-fault.js'
 import { Relay, type Flow } from '@jwp/transport'
 
-const struck = (fault: Fault, fromMs: number, toMs: number, sparedSince?: string): StruckFault => ({
+const struck = (fault: Fault, fromMs: number, toMs: number, skipReason?: string): InjectedFault => ({
   fault,
   words: '',
   kind: '',
   server: 'a',
   fromMs,
   toMs,
-  ...(sparedSince === undefined ? {} : { sparedSince }),
+  ...(skipReason === undefined ? {} : { skipReason }),
 })
 const target = { server: 'a' }
 const pause: Fault = { kind: 'pause', target, forMs: 1_500 }
@@ -26,51 +26,51 @@ const cut: Fault = { kind: 'cut-off', target, way: 'both', forMs: 1_100 }
 const kill: Fault = { kind: 'kill', target, backAfterMs: 500 }
 
 test('chaos requires total order through kills, short pauses and short partitions', (t) => {
-  t.is(whyOrderIsFree([struck(kill, 0, 9_000), struck(kill, 100, 500)]), undefined)
-  t.is(whyOrderIsFree([struck(pause, 0, 1_500)]), undefined)
-  t.is(whyOrderIsFree([struck(cut, 0, 1_100)]), undefined)
-  t.is(whyOrderIsFree([struck({ kind: 'clock', how: 'kill', forMs: 3_000 }, 0, 3_000)]), undefined)
+  t.is(orderExemption([struck(kill, 0, 9_000), struck(kill, 100, 500)]), undefined)
+  t.is(orderExemption([struck(pause, 0, 1_500)]), undefined)
+  t.is(orderExemption([struck(cut, 0, 1_100)]), undefined)
+  t.is(orderExemption([struck({ kind: 'clock', how: 'kill', forMs: 3_000 }, 0, 3_000)]), undefined)
 })
 
 test('chaos waives total order for long or overlapping partitions, and for a kill during a partition', (t) => {
-  t.is(whyOrderIsFree([struck(pause, 0, 1_600)]), 'partitioned for too long')
-  t.is(whyOrderIsFree([struck(cut, 0, 1_200)]), 'partitioned for too long')
-  t.is(whyOrderIsFree([struck(cut, 0, 1_100), struck(pause, 900, 1_700)]), 'partitioned for too long')
-  t.regex(whyOrderIsFree([struck(pause, 0, 500), struck(kill, 0, 500)])!, /ended while/)
-  t.is(whyOrderIsFree([struck(pause, 0, 0, 'it is down'), struck(kill, 0, 500)]), undefined)
+  t.is(orderExemption([struck(pause, 0, 1_600)]), 'partitioned for too long')
+  t.is(orderExemption([struck(cut, 0, 1_200)]), 'partitioned for too long')
+  t.is(orderExemption([struck(cut, 0, 1_100), struck(pause, 900, 1_700)]), 'partitioned for too long')
+  t.regex(orderExemption([struck(pause, 0, 500), struck(kill, 0, 500)])!, /ended while/)
+  t.is(orderExemption([struck(pause, 0, 0, 'it is down'), struck(kill, 0, 500)]), undefined)
 })
 
 test('CPU starvation suspends the total-order check as a pause would', (t) => {
-  t.is(whyOrderIsFree([], [{ fromMs: 0, toMs: 1_500 }]), undefined)
-  t.is(whyOrderIsFree([], [{ fromMs: 0, toMs: 1_600 }]), busyMachine)
+  t.is(orderExemption([], [{ fromMs: 0, toMs: 1_500 }]), undefined)
+  t.is(orderExemption([], [{ fromMs: 0, toMs: 1_600 }]), busyMachine)
   const two = (gapMs: number) => [
     { fromMs: 0, toMs: 900 },
     { fromMs: 900 + gapMs, toMs: 1_800 },
   ]
-  t.is(whyOrderIsFree([], two(200)), busyMachine, 'no heartbeat surely came between them')
-  t.is(whyOrderIsFree([], two(400)), undefined)
-  t.is(whyOrderIsFree([struck(cut, 0, 1_100)], [{ fromMs: 1_000, toMs: 1_300 }]), busyMachine)
-  t.is(whyOrderIsFree([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 300 }]), undefined)
-  t.is(whyOrderIsFree([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 500 }]), busyMachine, 'an election')
+  t.is(orderExemption([], two(200)), busyMachine, 'no heartbeat surely came between them')
+  t.is(orderExemption([], two(400)), undefined)
+  t.is(orderExemption([struck(cut, 0, 1_100)], [{ fromMs: 1_000, toMs: 1_300 }]), busyMachine)
+  t.is(orderExemption([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 300 }]), undefined)
+  t.is(orderExemption([struck(kill, 0, 500)], [{ fromMs: 0, toMs: 500 }]), busyMachine, 'an election')
 })
 
 test('after a blackout, total order is required only if the servers restart close together', (t) => {
   const blackout: Fault = { kind: 'blackout', backAfterMs: 1_000 }
-  t.is(whyOrderIsFree([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_800 }]), undefined)
-  t.regex(whyOrderIsFree([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_900 }])!, /too far apart/)
+  t.is(orderExemption([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_800 }]), undefined)
+  t.regex(orderExemption([{ ...struck(blackout, 0, 5_000), returnSpreadMs: 1_900 }])!, /too far apart/)
 })
 
 test('messages exempt from total order are still checked for per-publisher order', (t) => {
   const publisher = new SteadyPublisher('p', 1, () => Promise.resolve())
   const other = new SteadyPublisher('q', 1, () => Promise.resolve())
-  const free = new FreeOrder([publisher, other])
+  const free = new OrderExemptions([publisher, other])
   const receiver = (name: string, words: string) => ({
     name,
     received: words.split(' ').map((word) => ({ publisher: word[0]!, number: Number(word.slice(1)) })),
   })
   const notes = [publisher, other].map(({ name }) => ({ name, sent: 2, acknowledged: [1, 2] }))
   const receivers = [receiver('x', 'p1 q1 p2 q2'), receiver('y', 'q1 p1 p2 q2')]
-  t.is(auditDeliveries(notes, receivers, free.isPromised).outOfOrder, 1, 'nothing is free yet')
+  t.is(auditDeliveries(notes, receivers, free.isGuaranteed).outOfOrder, 1, 'nothing is free yet')
   const inFreeOrder = ({ number }: { number: number }): boolean => number !== 1
   t.is(auditDeliveries(notes, receivers, inFreeOrder).outOfOrder, 0)
   const swapped = [receiver('x', 'p1 q1 p2 q2'), receiver('y', 'p2 p1 q1 q2')]
@@ -81,37 +81,37 @@ test('messages exempt from total order are still checked for per-publisher order
 test('an order exemption for a round in which nothing was sent covers no messages', (t) => {
   const sent: (() => void)[] = []
   const publisher = new SteadyPublisher('p', 10, () => new Promise<void>((resolve) => sent.push(resolve)))
-  const free = new FreeOrder([publisher])
+  const free = new OrderExemptions([publisher])
   free.end(free.begin())
   t.is(free.count, 0)
-  t.true(free.isPromised({ publisher: 'p', number: 1 }))
-  t.true(free.isPromised({ publisher: 'unknown', number: 1 }))
+  t.true(free.isGuaranteed({ publisher: 'p', number: 1 }))
+  t.true(free.isGuaranteed({ publisher: 'unknown', number: 1 }))
 })
 
 test('each kind of partition blocks the right senders and receivers', (t) => {
-  const off = cutOff('a', 'both')
+  const off = isolate('a', 'both')
   t.deepEqual([off('a', 'b'), off('b', 'a'), off('client', 'a'), off('b', 'c')], [true, true, true, false])
-  const deaf = cutOff('a', 'deaf')
+  const deaf = isolate('a', 'deaf')
   t.deepEqual([deaf('a', 'b'), deaf('b', 'a')], [false, true])
-  const mute = cutPair('a', 'b', 'mute')
+  const mute = partitionPair('a', 'b', 'mute')
   t.deepEqual([mute('a', 'b'), mute('b', 'a'), mute('a', 'c')], [true, false, false])
-  const apart = cutApart(['a', 'b'], ['a', 'b', 'c'])
+  const apart = partitionSides(['a', 'b'], ['a', 'b', 'c'])
   t.deepEqual(
     [apart('a', 'b'), apart('a', 'c'), apart('c', 'b'), apart('client', 'a'), apart('clock', 'c')],
     [false, true, true, false, false],
   )
-  const clients = cutFromClients('a')
+  const clients = partitionFromClients('a')
   t.deepEqual([clients('client', 'a'), clients('a', 'client'), clients('b', 'a')], [true, true, false])
 })
 
 test('relays block traffic by source address until each partition is removed', (t) => {
-  const board = new CutBoard()
+  const partitionTable = new PartitionTable()
   let flowFor: (from: string) => Flow = () => ({ toTarget: true, fromTarget: true })
   const relay = { setFlow: (told: typeof flowFor) => void (flowFor = told) } as unknown as Relay
-  board.add('a', relay, '127.7.0.1')
-  board.add('b', { setFlow: () => undefined } as unknown as Relay, '127.7.0.2')
-  const first = board.cut(cutPair('b', 'a', 'mute'))
-  const second = board.cut(cutFromClients('a'))
+  partitionTable.add('a', relay, '127.7.0.1')
+  partitionTable.add('b', { setFlow: () => undefined } as unknown as Relay, '127.7.0.2')
+  const first = partitionTable.cut(partitionPair('b', 'a', 'mute'))
+  const second = partitionTable.cut(partitionFromClients('a'))
   t.deepEqual(flowFor('127.7.0.2'), { toTarget: false, fromTarget: true })
   t.deepEqual(flowFor('127.0.0.1'), { toTarget: false, fromTarget: false })
   first()
@@ -121,21 +121,21 @@ test('relays block traffic by source address until each partition is removed', (
 })
 
 test('topology changes and stalls are read from server logs, and other lines are ignored', (t) => {
-  const book = new EventBook()
+  const serverEvents = new ServerEvents()
   const beforeMs = performance.now()
-  book.read('a', '{"event":"orphaned","parent":"b"}', false)
-  book.read('b', '{"event":"became-child"}', false)
-  book.read('c', '{"event":"child-joined"}', false)
-  book.read('c', 'no JSON {', false)
-  book.read('c', '{broken', false)
-  book.read('d', '{"event":"late-timers","lateMs":600}', false)
-  book.read('e', '{"event":"late-timers","lateMs":900}', true)
+  serverEvents.read('a', '{"event":"orphaned","parent":"b"}', false)
+  serverEvents.read('b', '{"event":"became-child"}', false)
+  serverEvents.read('c', '{"event":"child-joined"}', false)
+  serverEvents.read('c', 'no JSON {', false)
+  serverEvents.read('c', '{broken', false)
+  serverEvents.read('d', '{"event":"late-timers","lateMs":600}', false)
+  serverEvents.read('e', '{"event":"late-timers","lateMs":900}', true)
   const nowMs = performance.now()
-  t.deepEqual(book.movedBetween(beforeMs, nowMs, 'x'), ['a', 'b'])
-  t.deepEqual(book.movedBetween(beforeMs, nowMs, 'a'), ['b'])
-  t.deepEqual(book.orphanedBetween(beforeMs, nowMs, 'x'), ['a'])
-  t.deepEqual(book.movedBetween(nowMs + 1, nowMs + 2, 'x'), [])
-  t.deepEqual(book.stalls, { count: 1, longestMs: 600 })
+  t.deepEqual(serverEvents.movedBetween(beforeMs, nowMs, 'x'), ['a', 'b'])
+  t.deepEqual(serverEvents.movedBetween(beforeMs, nowMs, 'a'), ['b'])
+  t.deepEqual(serverEvents.orphanedBetween(beforeMs, nowMs, 'x'), ['a'])
+  t.deepEqual(serverEvents.movedBetween(nowMs + 1, nowMs + 2, 'x'), [])
+  t.deepEqual(serverEvents.stalls, { count: 1, longestMs: 600 })
 })
 
 test('medianAndP99 handles empty, small and large samples', (t) => {

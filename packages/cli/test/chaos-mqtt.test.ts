@@ -1,15 +1,15 @@
 /** The checker for MQTT deliveries in a chaos run. */
 import test from 'ava'
-import { judgeMqtt, type MqttNotes } from '#dist/chaos/mqtt/mqtt-promise.js'
+import { judgeMqtt, type MqttNotes } from '#dist/chaos/mqtt/mqtt-guarantee.js'
 
 /** m1 has published 1, 2 and 3, and gets them all; m2 gets `numbers`. */
-function judged([from, to]: readonly [1 | 2, 1 | 2], numbers: readonly number[], hasOneOrder = true) {
+function judged([from, to]: readonly [1 | 2, 1 | 2], numbers: readonly number[], hasTotalOrder = true) {
   const receipts = (all: readonly number[]) => all.map((number) => ({ publisher: 'm1', number }))
   const clients: MqttNotes[] = [
     { name: 'm1', qos: from, visits: 1, sent: 3, acknowledged: [1, 2, 3], received: receipts([1, 2, 3]) },
     { name: 'm2', qos: to, visits: 1, sent: 0, acknowledged: [], received: receipts(numbers) },
   ]
-  return judgeMqtt(clients, () => hasOneOrder)
+  return judgeMqtt(clients, () => hasTotalOrder)
 }
 
 test('an MQTT duplicate is a violation only if both ends use QoS 2', (t) => {

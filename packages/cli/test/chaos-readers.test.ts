@@ -2,14 +2,14 @@
 import test from 'ava'
 import {
   judgeReading,
-  placesOf,
+  referenceOrder,
   type ReadingResult,
   type TopicReader,
   type Visit,
-} from '#dist/chaos/readers/reading-promise.js'
-import { isMeant } from '#dist/chaos/readers/topic-filter.js'
-import { mayRepeatFrom } from '#dist/chaos/readers/what-may-repeat.js'
-import { timestampFaults } from '#dist/chaos/timestamp-promise.js'
+} from '#dist/chaos/readers/topic-guarantee.js'
+import { matches } from '#dist/chaos/readers/topic-filter.js'
+import { mayRepeatFrom } from '#dist/chaos/readers/allowed-redelivery.js'
+import { timestampFaults } from '#dist/chaos/timestamp-guarantee.js'
 
 test('the chaos checker matches filters as docs/build/topics.md specifies', (t) => {
   const meant: readonly [filter: string, topics: string, others: string][] = [
@@ -20,9 +20,9 @@ test('the chaos checker matches filters as docs/build/topics.md specifies', (t) 
     ['#', 'team team/red', ''],
   ]
   for (const [filter, topics, others] of meant) {
-    for (const topic of topics.split(' ')) t.true(isMeant(filter, topic), `${filter} means ${topic}`)
+    for (const topic of topics.split(' ')) t.true(matches(filter, topic), `${filter} means ${topic}`)
     for (const topic of others.split(' ').filter(Boolean))
-      t.false(isMeant(filter, topic), `${filter}: ${topic}`)
+      t.false(matches(filter, topic), `${filter}: ${topic}`)
   }
 })
 
@@ -46,7 +46,7 @@ const publishers = [
 
 function judge(filter: string, ...visits: Visit[]): Partial<ReadingResult> {
   const reader = { name: 'x', filters: [filter], visits }
-  const rules = { topicOf, hasOneOrder: () => true, places: placesOf([all, reader]) }
+  const rules = { topicOf, hasTotalOrder: () => true, positions: referenceOrder([all, reader]) }
   const { lost, twice, outOfOrder, unasked, repeated } = judgeReading(publishers, [reader], rules)
   const flaws = { lost, twice, outOfOrder, unasked, repeated }
   return Object.fromEntries(Object.entries(flaws).filter(([, count]) => count > 0))

@@ -41,7 +41,7 @@ test('a clock warns and starts afresh if its file has vanished, and refuses to s
   const data = join(jwp.folder, 'clock')
   const file = join(data, 'clock.json')
   const line = `clock -lp ${port} --data ${data}`
-  const wordsOfALife = async (): Promise<string> => {
+  const logOfOneRun = async (): Promise<string> => {
     const clock = await jwp.startUntil(line, /listening on port/)
     clock.child.kill('SIGTERM')
     const { exitCode, stderr } = await clock.ended
@@ -49,11 +49,11 @@ test('a clock warns and starts afresh if its file has vanished, and refuses to s
     t.true(existsSync(file))
     return stderr
   }
-  t.notRegex(await wordsOfALife(), /is missing/)
-  t.notRegex(await wordsOfALife(), /is missing/)
+  t.notRegex(await logOfOneRun(), /is missing/)
+  t.notRegex(await logOfOneRun(), /is missing/)
   rmSync(file)
-  t.regex(await wordsOfALife(), /! clock .*clock\.json is missing but was used before/)
-  t.notRegex(await wordsOfALife(), /is missing/)
+  t.regex(await logOfOneRun(), /! clock .*clock\.json is missing but was used before/)
+  t.notRegex(await logOfOneRun(), /is missing/)
 
   writeFileSync(file, '')
   const refused = await jwp.run(line)

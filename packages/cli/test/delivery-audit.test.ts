@@ -1,18 +1,18 @@
 import test from 'ava'
 import {
   auditDeliveries,
-  isFlawless,
-  type PublisherNotes,
-  type ReceiverNotes,
+  isClean,
+  type PublisherRecord,
+  type ReceiverRecord,
 } from '#dist/demo/delivery-audit.js'
 
 /** Parses deliveries such as `"p1 q1 p2"` (publisher letter, message number). */
-function receiver(name: string, text: string): ReceiverNotes {
+function receiver(name: string, text: string): ReceiverRecord {
   const received = text.split(' ').map((word) => ({ publisher: word[0]!, number: Number(word.slice(1)) }))
   return { name, received }
 }
 
-function publisher(name: string, acknowledged: number[], sent = acknowledged.length): PublisherNotes {
+function publisher(name: string, acknowledged: number[], sent = acknowledged.length): PublisherRecord {
   return { name, sent, acknowledged }
 }
 
@@ -31,21 +31,21 @@ test('the audit passes if all receivers get every message in the same order', (t
     outOfOrder: 0,
     examples: [],
   })
-  t.true(isFlawless(result))
+  t.true(isClean(result))
 })
 
 test('an acknowledged message is lost once per receiver that lacks it', (t) => {
   const result = auditDeliveries([p, q], [receiver('x', 'p1 q1 p2 q2'), receiver('y', 'p1 q1 p2')])
   t.is(result.lost, 3)
   t.is(result.outOfOrder, 0)
-  t.false(isFlawless(result))
+  t.false(isClean(result))
 })
 
 test('the audit counts an unacknowledged message separately, and never as lost', (t) => {
   const result = auditDeliveries([publisher('p', [1], 2)], [receiver('x', 'p1 p2'), receiver('y', 'p1')])
   t.is(result.lost, 0)
   t.is(result.unacknowledged, 1)
-  t.false(isFlawless(result))
+  t.false(isClean(result))
 })
 
 test('the audit counts a repeated delivery as a duplicate, not as out of order', (t) => {

@@ -80,9 +80,9 @@ test('the report of a successful demo is a table that fits 80 columns', (t) => {
   )
 })
 
-for (const flaw of ['lost', 'twice', 'outOfOrder', 'unacknowledged'] as const) {
-  test(`the demo fails if the audit counts one message as ${flaw}`, (t) => {
-    const flawed = { ...flawless, audit: { ...flawless.audit, [flaw]: 1 } }
+for (const problem of ['lost', 'twice', 'outOfOrder', 'unacknowledged'] as const) {
+  test(`the demo fails if the audit counts one message as ${problem}`, (t) => {
+    const flawed = { ...flawless, audit: { ...flawless.audit, [problem]: 1 } }
     t.false(isSuccess(flawed))
     t.regex(drawReport(flawed, plain).at(-1)!, /A guarantee was violated/)
   })

@@ -4,8 +4,8 @@ import { asClientId, asServerId, type ServerStatus } from '@jwp/protocol'
 import { plain } from '#dist/terminal/palette.js'
 import { short } from '#dist/terminal/readable-numbers.js'
 import { drawLoad, sortKeyOf } from '#dist/top/draw-load.js'
-import type { Load, Look } from '#dist/top/load-walk.js'
-import { networkLoad } from '#dist/top/network-load.js'
+import type { Load, LoadPoll } from '#dist/top/load-walk.js'
+import { clusterLoad } from '#dist/top/cluster-load.js'
 import { silentServer, status } from './support/statuses.js'
 
 interface Sketch {
@@ -35,7 +35,7 @@ function load(
   }
 }
 
-const look = (...loads: Load[]): Look => ({
+const look = (...loads: Load[]): LoadPoll => ({
   loads: new Map(loads.map((each) => [each.status.id, each])),
   silent: [],
 })
@@ -65,7 +65,7 @@ const now = look(
 )
 
 test('jwp top shows the rates between two polls, busiest first', (t) => {
-  t.deepEqual(drawLoad(networkLoad(before, now), 'o', { columns: 80, rows: 40, palette: plain }), [
+  t.deepEqual(drawLoad(clusterLoad(before, now), 'o', { columns: 80, rows: 40, palette: plain }), [
     '2 servers · 32 clients · 205 messages/s in, 12.0k out',
     'log: 1,200 entries, 0B, retained by the retention policy',
     '',
@@ -85,7 +85,7 @@ test('jwp top shows the rates between two polls, busiest first', (t) => {
 
 test('each sort key of jwp top sorts by its column', (t) => {
   const drawn = (key: 's' | 'c' | 'p'): string[] =>
-    drawLoad(networkLoad(before, now), key, { columns: 80, rows: 40, palette: plain }).slice(4, 6)
+    drawLoad(clusterLoad(before, now), key, { columns: 80, rows: 40, palette: plain }).slice(4, 6)
   t.deepEqual(
     drawn('s').map((line) => line[0]),
     ['a', 'b'],
@@ -109,7 +109,7 @@ test('jwp top truncates wide lines, and counts the rows omitted from the longest
     const each = { ...child, id: asServerId(`s${k}#1`), name: `a server with a long name ${k}` }
     return load(each as ServerStatus, { atMs: 3_000, report: { busy: topics(1) } })
   })
-  const all = networkLoad(before, look(load(root, { atMs: 3_000, report: { busy: topics(1) } }), ...servers))
+  const all = clusterLoad(before, look(load(root, { atMs: 3_000, report: { busy: topics(1) } }), ...servers))
   const lines = drawLoad(all, 's', { columns: 72, rows: 20, palette: plain })
   t.is(lines.length, 20)
   t.true(lines.every((line) => line.length <= 72))
@@ -121,7 +121,7 @@ test('jwp top names the lagging server or offline subscriber that the log is ret
   const line = (hold: Load['report']['hold']): string => {
     const held = load(root, { atMs: 3_000, report: { hold } })
     const lagging = load({ ...child, log: { ...child.log, applied: 200 } }, { atMs: 3_000 })
-    const seen = networkLoad(
+    const seen = clusterLoad(
       before,
       look({ ...held, status: { ...root, log: { ...root.log, bytes: 9 } } }, lagging),
     )
@@ -136,7 +136,7 @@ test('jwp top names the lagging server or offline subscriber that the log is ret
 
 test('jwp top lists unreachable servers, even if none is reachable', (t) => {
   const silent = { loads: new Map(), silent: [silentServer('b', 'connection refused')] }
-  const lines = drawLoad(networkLoad(before, silent), 'o', { columns: 80, rows: 40, palette: plain })
+  const lines = drawLoad(clusterLoad(before, silent), 'o', { columns: 80, rows: 40, palette: plain })
   t.is(lines[1], 'no server reachable')
   t.true(lines.includes('localhost:3702 is unreachable: connection refused'))
 })

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { isFlawless } from '#dist/demo/delivery-audit.js'
+import { isClean } from '#dist/demo/delivery-audit.js'
 import { FleetUnderTest } from './support/fleet-under-test.js'
 
 /** The heartbeat timeout minus one heartbeat and a margin. A pause that overran this on a busy machine is retried. */
@@ -19,7 +19,7 @@ for (const [name, role] of [
   test.serial(`pausing ${role} for 0.6 s moves no server`, async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
-    await six.talk('c', 'd', 'e', 'f')
+    await six.startClients('c', 'd', 'e', 'f')
     const paused = six.fleet.process(name!)
     for (let tried = 1; ; tried++) {
       const fromMs = performance.now()
@@ -28,13 +28,13 @@ for (const [name, role] of [
       paused.resume()
       const tookMs = performance.now() - fromMs
       await six.untilWhole()
-      await six.untilTheyHear(40)
+      await six.untilReceived(40)
       if (tookMs > unnoticedMs && tried < 5) continue
-      t.deepEqual(six.book.movedBetween(fromMs, performance.now(), ''), [])
+      t.deepEqual(six.serverEvents.movedBetween(fromMs, performance.now(), ''), [])
       break
     }
     const audit = await six.judge()
-    t.true(isFlawless(audit), audit.examples.join('\n'))
+    t.true(isClean(audit), audit.examples.join('\n'))
   })
 }
 
@@ -43,22 +43,22 @@ test.serial(
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
-    await six.talk('a', 'c', 'd', 'e', 'f')
+    await six.startClients('a', 'c', 'd', 'e', 'f')
     const paused = six.fleet.process('b')
     const fromMs = performance.now()
     paused.pause()
-    await six.untilPlace('d', 'a')
+    await six.untilParent('d', 'a')
     await sleep(Math.max(0, fromMs + 3_000 - performance.now()))
-    t.deepEqual(six.book.movedBetween(fromMs, performance.now(), 'b'), ['d'], 'e and f stay below d')
+    t.deepEqual(six.serverEvents.movedBetween(fromMs, performance.now(), 'b'), ['d'], 'e and f stay below d')
 
     const wokeMs = performance.now()
     paused.resume()
     await six.untilWhole()
-    await six.untilTheyHear(40)
-    t.deepEqual(six.book.movedBetween(wokeMs, performance.now(), 'b'), [], 'only itself moves')
-    t.is(await six.placeOf('d'), 'a')
+    await six.untilReceived(40)
+    t.deepEqual(six.serverEvents.movedBetween(wokeMs, performance.now(), 'b'), [], 'only itself moves')
+    t.is(await six.parentOf('d'), 'a')
     const audit = await six.judge()
-    t.true(isFlawless(audit), audit.examples.join('\n'))
+    t.true(isClean(audit), audit.examples.join('\n'))
   },
 )
 
@@ -67,11 +67,11 @@ test.serial(
   async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
-    await six.talk('b', 'c', 'd', 'e', 'f')
+    await six.startClients('b', 'c', 'd', 'e', 'f')
     const paused = six.fleet.process('a')
     const fromMs = performance.now()
     paused.pause()
-    const orphaned = (): string[] => six.book.orphanedBetween(fromMs, performance.now(), 'a').sort()
+    const orphaned = (): string[] => six.serverEvents.orphanedBetween(fromMs, performance.now(), 'a').sort()
     await eventually('its children find it dead', () => orphaned().length >= 2)
     // On a busy machine the election outlasts the three seconds. The loser attaches to the first server that accepts
     // it: the new root, or d, e or f.
@@ -85,8 +85,8 @@ test.serial(
     const wokeMs = performance.now()
     paused.resume()
     await six.untilWhole()
-    await six.untilTheyHear(40)
-    t.deepEqual(six.book.movedBetween(wokeMs, performance.now(), 'a'), [], 'only itself moves')
+    await six.untilReceived(40)
+    t.deepEqual(six.serverEvents.movedBetween(wokeMs, performance.now(), 'a'), [], 'only itself moves')
     const audit = await six.judge()
     t.deepEqual([audit.lost, audit.twice, audit.unacknowledged], [0, 0, 0], audit.examples.join('\n'))
   },

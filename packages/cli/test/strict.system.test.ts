@@ -2,7 +2,7 @@
 import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import { cutOff } from '#dist/chaos/cuts.js'
+import { isolate } from '#dist/chaos/partitions.js'
 import { connect, MessageRefused, type Connection } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import { FleetUnderTest } from './support/fleet-under-test.js'
@@ -44,15 +44,15 @@ test.serial(
     const under = await FleetUnderTest.start(t, { ...strict, hasSeveralClocks: true })
     const { fleet } = under
     const first = await under.untilHealed()
-    await under.talk('a', 'b', 'c')
+    await under.startClients('a', 'b', 'c')
 
-    const reconnect = fleet.cut(cutOff(first, 'both'))
+    const reconnect = fleet.cut(isolate(first, 'both'))
     await eventually('the isolated root stops serving', async () => (await healthOf(under, first)) === 503)
-    await under.untilTheyHear(30)
+    await under.untilReceived(30)
     await fleet.process(first).kill()
     await fleet.startAgain(first)
     await untilTrouble(under, first, /cannot use the record/)
-    t.is(await under.placeOf(first), 'orphan')
+    t.is(await under.parentOf(first), 'orphan')
     reconnect()
 
     const second = await under.untilHealed()
@@ -60,12 +60,12 @@ test.serial(
     fleet.process(second).pause()
     const others = fleet.names.filter((name) => name !== second)
     await eventually('another root', async () => others.includes((await under.rootsOf(others[0]!))[0]!))
-    await under.untilTheyHear(30)
+    await under.untilReceived(30)
     fleet.process(second).resume()
 
     const third = await under.untilHealed()
     await fleet.process(third).kill()
-    await under.untilTheyHear(30)
+    await under.untilReceived(30)
     await assertOneOrder(t, under)
   },
 )
@@ -79,10 +79,10 @@ test.serial(
     const folder = join(under.folder, 'data', 'clock')
     const [record, old] = [join(folder, 'clock.json.cluster'), join(under.folder, 'old-record')]
     await under.untilHealed()
-    await under.talk('b', 'c')
+    await under.startClients('b', 'c')
     copyFileSync(record, old)
     await fleet.process('a').kill()
-    await under.untilTheyHear(10)
+    await under.untilReceived(10)
     await fleet.startAgain('a')
     const root = await under.untilHealed()
     const others = fleet.names.filter((name) => name !== root)
@@ -101,7 +101,7 @@ test.serial(
     rmSync(record)
     await fleet.startClock('clock')
     for (const name of others) await untilTrouble(under, name, /has no record of this cluster/)
-    for (const name of others) t.not(await under.placeOf(name), 'root')
+    for (const name of others) t.not(await under.parentOf(name), 'root')
     t.regex((await under.jwp('doctor')).stdout, /is not committing: .* no record/)
 
     const file = join(under.folder, 'backup.jwp')
@@ -122,7 +122,7 @@ test.serial(
     t.regex(promoted.stdout, /is the root in term/, promoted.stderr)
     await fleet.startAgain(root)
     await under.untilHealed()
-    await under.untilTheyHear(10)
+    await under.untilReceived(10)
     await assertOneOrder(t, under)
   },
 )
@@ -226,11 +226,11 @@ test.serial("a strict server does not start a new cluster on another cluster's c
 test.serial('in default mode, a paused root that has most publishers keeps total order', async (t) => {
   t.timeout(300_000)
   const under = await FleetUnderTest.start(t, {})
-  await under.talk('a', 'a', 'a', 'a', 'b', 'c')
+  await under.startClients('a', 'a', 'a', 'a', 'b', 'c')
   under.fleet.process('a').pause()
   await eventually('another root', async () => ['b', 'c'].includes((await under.rootsOf('b'))[0]!))
   under.fleet.process('a').resume()
   t.not(await under.untilHealed(), 'a')
-  await under.untilTheyHear(30)
+  await under.untilReceived(30)
   await assertOneOrder(t, under)
 })

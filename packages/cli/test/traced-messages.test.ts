@@ -6,7 +6,7 @@ import { plain } from '#dist/terminal/palette.js'
 import { drawMessage } from '#dist/trace/draw-message.js'
 import { Timelines } from '#dist/trace/timelines.js'
 import { tracedMessage } from '#dist/trace/traced-message.js'
-import { Watches } from '#dist/trace/watches.js'
+import { ClockOffsets } from '#dist/trace/clock-offsets.js'
 
 const [a, b, c] = [asServerId('a#1'), asServerId('b#1'), asServerId('c#1')]
 
@@ -28,17 +28,17 @@ const passage = (more: Partial<Passage>): Passage => ({
 function following(...from: number[]): Timelines {
   const timelines = new Timelines()
   for (const [k, id] of [a, b, c].slice(0, from.length).entries())
-    timelines.follows({ id, name: id[0]!, from: from[k]! })
+    timelines.addServer({ id, name: id[0]!, from: from[k]! })
   return timelines
 }
 
 test("a message's timeline is complete once all servers have reported it", (t) => {
   const timelines = following(0, 0)
   const atA = { isPlacedHere: true, loggedMs: 12, committedMs: 13, deliveredMs: 13 }
-  timelines.heard(a, passage({ ...atA, arrived: { atMs: 11, from: 'server' } }), 0)
+  timelines.addReport(a, passage({ ...atA, arrived: { atMs: 11, from: 'server' } }), 0)
   t.deepEqual(timelines.take(1), [])
   const atB = { loggedMs: 13, committedMs: 13.5, deliveredMs: 14, clients: 3, stuck: 1, passedOver: 1_200 }
-  timelines.heard(b, passage({ ...atB, arrived: { atMs: 10, from: 'client' } }), 2)
+  timelines.addReport(b, passage({ ...atB, arrived: { atMs: 10, from: 'client' } }), 2)
   const [timeline, ...others] = timelines.take(2)
   t.deepEqual(others, [])
   const message = tracedMessage(timeline!)
@@ -58,7 +58,7 @@ test("a message's timeline is complete once all servers have reported it", (t) =
 test("a traced message's steps are drawn on a timeline if the terminal is wide enough", (t) => {
   const timelines = following(0)
   const steps = { loggedMs: 15, committedMs: 20, deliveredMs: 20, clients: 1 }
-  timelines.heard(
+  timelines.addReport(
     a,
     passage({ ...steps, arrived: { atMs: 10, from: 'client' }, activity: '{"text":"hi"}' }),
     0,
@@ -71,31 +71,31 @@ test("a traced message's steps are drawn on a timeline if the terminal is wide e
 
 test('a dead or silent server is listed as missing, and does not hold up a timeline forever', (t) => {
   const timelines = following(0, 0, 0)
-  timelines.heard(a, passage({}), 0)
-  timelines.lost(b)
+  timelines.addReport(a, passage({}), 0)
+  timelines.removeServer(b)
   t.deepEqual(timelines.take(2_999), [])
   t.deepEqual(timelines.take(3_000)[0]!.missing, ['b', 'c'])
-  t.is(timelines.heard(c, passage({}), 3_500)?.server, 'c', 'what comes later is late')
-  timelines.heard(a, passage({ index: 13 }), 4_000)
-  timelines.lost(c)
+  t.is(timelines.addReport(c, passage({}), 3_500)?.server, 'c', 'what comes later is late')
+  timelines.addReport(a, passage({ index: 13 }), 4_000)
+  timelines.removeServer(c)
   t.deepEqual(timelines.take(4_000)[0]!.missing, ['c'], 'nobody waits for the dead')
 })
 
 test('messages from before a server began tracing are skipped', (t) => {
   const timelines = following(0, passage({}).timestamp + 1)
-  timelines.heard(a, passage({}), 0)
+  timelines.addReport(a, passage({}), 0)
   t.deepEqual(timelines.take(10_000), [])
 })
 
 test("a server's clock offset is estimated from its fastest response", (t) => {
-  const watches = new Watches()
-  watches.showed(a, 1_000.2, 1_000, 1_001)
-  t.is(watches.of(a).aheadMs, 0, 'nothing speaks against it')
-  watches.showed(b, 4_010, 1_000, 1_020)
-  watches.showed(b, 5_004, 2_000, 2_002)
-  const { aheadMs, uncertainMs } = watches.of(b)
+  const offsets = new ClockOffsets()
+  offsets.addSample(a, 1_000.2, 1_000, 1_001)
+  t.is(offsets.of(a).aheadMs, 0, 'nothing speaks against it')
+  offsets.addSample(b, 4_010, 1_000, 1_020)
+  offsets.addSample(b, 5_004, 2_000, 2_002)
+  const { aheadMs, uncertainMs } = offsets.of(b)
   t.is(aheadMs, 3_003)
   t.true(uncertainMs <= 1)
-  watches.showed(b, 9_000, 3_000, 3_002)
-  t.is(watches.of(b).aheadMs, 5_999, 'its machine has slept')
+  offsets.addSample(b, 9_000, 3_000, 3_002)
+  t.is(offsets.of(b).aheadMs, 5_999, 'its machine has slept')
 })

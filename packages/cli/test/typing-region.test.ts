@@ -2,8 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import { PassThrough } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { TypingRegion } from '#dist/terminal/typing-region.js'
-import { rowsAbove } from '#dist/terminal/text-rows.js'
+import { rowsAbove, TypingRegion } from '#dist/terminal/typing-region.js'
 import { VirtualTerminal } from './support/virtual-terminal.js'
 
 const columns = 20

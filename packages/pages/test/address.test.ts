@@ -1,8 +1,8 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { deeds, type Act, type Deed, type Scene } from '@jwp/simulator/play'
-import { addressOf, placeAt } from '#dist/play/plan/address.js'
-import { usualScene, type Place } from '#dist/play/plan/place.js'
+import { urlOf, parseUrl } from '#dist/play/plan/address.js'
+import { defaultScene, type Scenario } from '#dist/play/plan/scenario.js'
 
 const names = fc.stringMatching(/^[a-z0-9]{1,12}$/)
 const acts: fc.Arbitrary<Act> = fc
@@ -16,7 +16,7 @@ const scenes: fc.Arbitrary<Scene> = fc.record({
   messagesPerSecond: fc.integer({ min: 0, max: 500 }),
   acts: fc.array(acts, { maxLength: 20 }).map((list) => list.sort((a, b) => a.atMs - b.atMs)),
 })
-const places: fc.Arbitrary<Place> = fc.record({
+const places: fc.Arbitrary<Scenario> = fc.record({
   scene: scenes,
   atMs: fc.option(fc.integer({ min: 0, max: 1_800_000 }), { nil: undefined }),
   without: fc.constantFrom(undefined, 'most-wins'),
@@ -25,20 +25,20 @@ const places: fc.Arbitrary<Place> = fc.record({
 
 test('a playground scenario survives a round trip through its URL', (t) => {
   fc.assert(
-    fc.property(places, (place) => {
-      t.deepEqual(placeAt(addressOf(place)), { place, trouble: [] })
+    fc.property(places, (scenario) => {
+      t.deepEqual(parseUrl(urlOf(scenario)), { scenario, trouble: [] })
     }),
   )
 })
 
 test('a playground URL is human-readable', (t) => {
-  const scene = { ...usualScene, acts: [{ atMs: 500, does: 'kill', to: ['b'] } as const] }
-  const address = addressOf({ scene, atMs: 900, without: undefined, step: undefined })
+  const scene = { ...defaultScene, acts: [{ atMs: 500, does: 'kill', to: ['b'] } as const] }
+  const address = urlOf({ scene, atMs: 900, without: undefined, step: undefined })
   t.is(address, '#seed=1&servers=7&rate=10&acts=500.kill.b&at=900')
 })
 
 test('the invalid parts of a playground URL are reported, and the valid ones are used', (t) => {
-  const { place, trouble } = placeAt(
+  const { scenario, trouble } = parseUrl(
     '#seed=1&servers=900&acts=5.kill.b_x_7.kill_9.toString.a&tour=99&without=x',
   )
   t.deepEqual(trouble, [
@@ -49,20 +49,20 @@ test('the invalid parts of a playground URL are reported, and the valid ones are
     'tour must be an integer from 1 to 7, not “99”',
     'unknown rule “x”',
   ])
-  t.is(place.scene.servers, 7)
-  t.deepEqual(place.scene.acts, [{ atMs: 5, does: 'kill', to: ['b'] }])
+  t.is(scenario.scene.servers, 7)
+  t.deepEqual(scenario.scene.acts, [{ atMs: 5, does: 'kill', to: ['b'] }])
 })
 
 test('a playground URL preserves strict mode, and an unknown mode is reported', (t) => {
-  const scene = { ...usualScene, isStrict: true }
-  const address = addressOf({ scene, atMs: undefined, without: undefined, step: undefined })
+  const scene = { ...defaultScene, isStrict: true }
+  const address = urlOf({ scene, atMs: undefined, without: undefined, step: undefined })
   t.is(address, '#seed=1&servers=7&rate=10&mode=strict')
-  t.deepEqual(placeAt(address).place.scene, scene)
-  t.deepEqual(placeAt('#seed=1&mode=lax').trouble, ['mode must be default or strict, not “lax”'])
+  t.deepEqual(parseUrl(address).scenario.scene, scene)
+  t.deepEqual(parseUrl('#seed=1&mode=lax').trouble, ['mode must be default or strict, not “lax”'])
 })
 
 test('parsing arbitrary text as a playground URL never throws', (t) => {
   t.notThrows(() => {
-    fc.assert(fc.property(fc.string(), (text) => void placeAt(text)))
+    fc.assert(fc.property(fc.string(), (text) => void parseUrl(text)))
   })
 })

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs'
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld } from '@jwp/simulator/play'
-import { placeAt } from '#dist/play/plan/address.js'
-import type { Place } from '#dist/play/plan/place.js'
-import { exercisesOf, isSo, type Moment, type Seen } from './support/claims.js'
+import { parseUrl } from '#dist/play/plan/address.js'
+import type { Scenario } from '#dist/play/plan/scenario.js'
+import { exercisesOf, evaluateClaim, type Moment, type Seen } from './support/claims.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
 const folder = new URL('../../../../docs/course/', import.meta.url)
@@ -16,14 +16,14 @@ const sheets = readdirSync(folder)
 for (const { name, exercises } of sheets.filter(({ exercises }) => exercises.length > 0))
   test(`the playground links in ${name} show what the sheet claims`, async (t) => {
     for (const { address, moments } of exercises) {
-      const { place, trouble } = placeAt(address)
+      const { scenario, trouble } = parseUrl(address)
       t.deepEqual(trouble, [], address)
-      t.is(place.atMs, 0, `${address} stands still at its beginning`)
+      t.is(scenario.atMs, 0, `${address} stands still at its beginning`)
       t.true(moments.length > 0, `${address}: it is said what is seen there`)
-      for await (const [{ atMs, claims }, seen] of watch(place, moments)) {
+      for await (const [{ atMs, claims }, seen] of watch(scenario, moments)) {
         t.is(seen.picture.atMs, atMs, `${address}: one moment after the other`)
         for (const claim of claims)
-          t.true(isSo(claim, seen), `${address}\nAt ${atMs} ms: ${claim}\n${inWords(seen)}`)
+          t.true(evaluateClaim(claim, seen), `${address}\nAt ${atMs} ms: ${claim}\n${inWords(seen)}`)
       }
     }
   })
@@ -36,10 +36,10 @@ test('the lab sheet checker detects a false claim and an unrecognised one', (t) 
   const [exercise] = exercisesOf(
     '<http://localhost:3781/play#seed=1&at=0>\n\n- At 0 s: one root, a; b and c\n  are below d; all is well.\n',
   )
-  const world = new PlayWorld(placeAt(exercise!.address).place.scene, nodePlatform)
+  const world = new PlayWorld(parseUrl(exercise!.address).scenario.scene, nodePlatform)
   const seen = { picture: world.takePicture(), look: () => undefined }
   t.deepEqual(
-    exercise!.moments[0]!.claims.map((claim) => [claim, isSo(claim, seen)]),
+    exercise!.moments[0]!.claims.map((claim) => [claim, evaluateClaim(claim, seen)]),
     [
       ['one root, a', true],
       ['b and c are below d', false],
@@ -50,7 +50,7 @@ test('the lab sheet checker detects a false claim and an unrecognised one', (t) 
 
 /** Yields the state at each moment. A disabled rule exists only in the browser bundles, so that case runs them. */
 async function* watch(
-  { scene, without }: Place,
+  { scene, without }: Scenario,
   moments: readonly Moment[],
 ): AsyncGenerator<readonly [Moment, Seen]> {
   const world = new PlayWorld(scene, nodePlatform)

@@ -5,12 +5,12 @@ import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld } from '@jwp/simulator/play'
 import { missingRules } from '#dist/play/plan/missing-rules.js'
-import { usualScene } from '#dist/play/plan/place.js'
-import { isBroken } from '#dist/play/plan/words.js'
+import { defaultScene } from '#dist/play/plan/scenario.js'
+import { isBroken } from '#dist/play/plan/descriptions.js'
 
 for (const { rule, acts } of missingRules)
   test(`no guarantee is violated while this rule is enabled: ${rule}`, (t) => {
-    const world = new PlayWorld({ ...usualScene, messagesPerSecond: 20, acts }, nodePlatform)
+    const world = new PlayWorld({ ...defaultScene, messagesPerSecond: 20, acts }, nodePlatform)
     while (world.atMs < 13_000) {
       world.advanceTo(world.atMs + 250)
       const picture = world.takePicture()

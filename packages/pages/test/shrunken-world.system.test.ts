@@ -4,7 +4,7 @@
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { PlayWorld, type Act } from '@jwp/simulator/play'
-import { usualScene } from '#dist/play/plan/place.js'
+import { defaultScene } from '#dist/play/plan/scenario.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
 const endMs = 12_000
@@ -21,8 +21,8 @@ const acts: readonly Act[] = [
 ]
 
 for (const scene of [
-  { ...usualScene, acts },
-  { ...usualScene, seed: 2, servers: 15 },
+  { ...defaultScene, acts },
+  { ...defaultScene, seed: 2, servers: 15 },
 ])
   test(`the minified playground simulates ${scene.servers} servers exactly as the full code does`, async (t) => {
     const { picture, closer } = await seenInThePage(scene, { atMs: endMs, closer: 'b' })

@@ -1,10 +1,10 @@
 import test from 'ava'
-import { placeOfStep, tour, tourStateOf } from '#dist/play/plan/tour.js'
+import { scenarioOfStep, tour, tourStateOf } from '#dist/play/plan/tour.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
 test("the tour's violation also appears if the user acts while the step is still fast-forwarding", async (t) => {
   const step = tour.find(({ without }) => without !== undefined)!
-  const { scene, without, atMs } = placeOfStep(tour.indexOf(step) + 1)
+  const { scene, without, atMs } = scenarioOfStep(tour.indexOf(step) + 1)
   const { does, to } = step.tasks[0]!
   const { acts } = await seenInThePage(scene, { atMs: atMs!, without, atOnce: [{ say: 'act', does, to }] })
   t.deepEqual(acts, [{ atMs, does, to }])

@@ -11,12 +11,12 @@ import { contextOf, isFromThisMachine, type TlsIdentity } from '@jwp/lines'
 import { defaultHost, defaultServerPort } from '@jwp/protocol/options'
 import { listLocalServers, type LocalServer } from '@jwp/server'
 import { CliFailure } from '../failure/cli-failure.js'
-import { Silence, unanswered } from './unanswered.js'
+import { ResponseTimeout, unanswered } from './unanswered.js'
 
 /** Default timeout. A server waits at most 10 s for a commit, so a longer silence means it is hung or unreachable. */
-const usualSilenceMs = 15_000
+const defaultTimeoutMs = 15_000
 
-export interface AskedPlace {
+export interface TargetOptions {
   readonly host: string
   /** The server's port, or undefined for the first local server. */
   readonly port: number | undefined
@@ -24,7 +24,7 @@ export interface AskedPlace {
   readonly tls: TlsIdentity | undefined
 }
 
-export interface OperatorPlace extends AskedPlace {
+export interface OperatorTarget extends TargetOptions {
   readonly port: number
   readonly token: string
 }
@@ -33,7 +33,7 @@ export interface OperatorPlace extends AskedPlace {
  * @param elsewhere example command for a remote server, shown if there is no local one
  * @throws CliFailure if no server or no token is found
  */
-export function operatorPlace({ host, port, token, tls }: AskedPlace, elsewhere: string): OperatorPlace {
+export function operatorTarget({ host, port, token, tls }: TargetOptions, elsewhere: string): OperatorTarget {
   const isHere = isLoopbackHost(host)
   const server = findLocalServer(host, port)
   const place = port ?? server?.port ?? (host === defaultHost ? undefined : defaultServerPort)
@@ -82,7 +82,7 @@ export interface OperatorRequest {
   readonly silenceMs?: number
 }
 
-export interface Said {
+export interface OperatorResponse {
   readonly code: number
   readonly text: string
 }
@@ -92,18 +92,18 @@ export interface Said {
  * @throws CliFailure if no complete response arrives
  */
 export async function askAsOperator(
-  place: OperatorPlace,
+  place: OperatorTarget,
   path: string,
   value: object | undefined,
   limits: Omit<OperatorRequest, 'value'> = {},
-): Promise<Said> {
+): Promise<OperatorResponse> {
   const response = await requestAsOperator(place, path, { ...limits, value })
-  return saidIn(response).catch((error: Error) => {
+  return readResponse(response).catch((error: Error) => {
     throw unanswered(place, error, { mayHaveChanged: value !== undefined })
   })
 }
 
-export async function saidIn(response: IncomingMessage): Promise<Said> {
+export async function readResponse(response: IncomingMessage): Promise<OperatorResponse> {
   let text = ''
   for await (const part of response.setEncoding('utf8')) text += part
   return { code: response.statusCode ?? 0, text }
@@ -114,16 +114,16 @@ export async function saidIn(response: IncomingMessage): Promise<Said> {
  * @throws CliFailure if the server does not answer
  */
 export function requestAsOperator(
-  place: OperatorPlace,
+  place: OperatorTarget,
   path: string,
-  { value, signal, silenceMs = usualSilenceMs }: OperatorRequest = {},
+  { value, signal, silenceMs = defaultTimeoutMs }: OperatorRequest = {},
 ): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
     const method = value === undefined ? 'GET' : 'POST'
     const asked = unsentRequest(place, { path, method, timeout: silenceMs, ...(signal && { signal }) })
     let response: IncomingMessage | undefined
     asked.on('response', (begun) => resolve((response = begun)))
-    asked.on('timeout', () => (response ?? asked).destroy(new Silence(silenceMs)))
+    asked.on('timeout', () => (response ?? asked).destroy(new ResponseTimeout(silenceMs)))
     asked.on('error', (error) => {
       reject(unanswered(place, error, { mayHaveChanged: value !== undefined && asked.writableEnded }))
     })
@@ -140,14 +140,14 @@ export function requestAsOperator(
   })
 }
 
-function unsentRequest({ host, port, token, tls }: OperatorPlace, more: RequestOptions): ClientRequest {
+function unsentRequest({ host, port, token, tls }: OperatorTarget, more: RequestOptions): ClientRequest {
   const options = { ...more, host, port, headers: { authorization: `Bearer ${token}` } }
   // As on links between servers, verify the signature of the cluster's CA but not the hostname.
   const secure = tls && { secureContext: contextOf(tls), checkServerIdentity: () => undefined }
   return secure === undefined ? plainRequest(options) : tlsRequest({ ...options, ...secure })
 }
 
-const inTheClear = ({ host, port }: OperatorPlace): CliFailure =>
+const inTheClear = ({ host, port }: OperatorTarget): CliFailure =>
   CliFailure.refused(
     `refusing to send the operator token to ${host}:${port} without TLS`,
     'pass --tls-cert, --tls-key and --tls-ca, or run the command on that host',

@@ -2,8 +2,8 @@
 import type { TlsIdentity } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 import { parseEndpoint } from '../options/parse-endpoint.js'
-import { allPlaces } from './all-places.js'
-import { localServers, operatorPlace, type OperatorPlace } from './ask-as-operator.js'
+import { allTargets } from './all-targets.js'
+import { localServers, operatorTarget, type OperatorTarget } from './ask-as-operator.js'
 
 export interface NamedServer {
   readonly server: string
@@ -14,12 +14,12 @@ export interface NamedServer {
 const advice = 'give its address as <host:port>'
 
 /** @throws CliFailure when there is no such server, or its token is not known */
-export async function findServer({ server, token, tls }: NamedServer): Promise<OperatorPlace> {
-  const place = here(server) ?? endpointIn(server)
-  if (place !== undefined) return operatorPlace({ ...place, token, tls }, advice)
+export async function findServer({ server, token, tls }: NamedServer): Promise<OperatorTarget> {
+  const address = localAddress(server) ?? endpointIn(server)
+  if (address !== undefined) return operatorTarget({ ...address, token, tls }, advice)
   // Look the name up in a local server's list of cluster members.
   const asked = { host: 'localhost', port: undefined, token, tls }
-  const found = (await allPlaces(operatorPlace(asked, advice), asked)).find(({ name }) => name === server)
+  const found = (await allTargets(operatorTarget(asked, advice), asked)).find(({ name }) => name === server)
   if (found === undefined)
     throw CliFailure.unreachable(
       `no reachable server is named ${JSON.stringify(server)}`,
@@ -29,20 +29,20 @@ export async function findServer({ server, token, tls }: NamedServer): Promise<O
   return found.place
 }
 
-interface Place {
+interface Address {
   readonly host: string
   readonly port: number
 }
 
 /** Finds a local server by name or advertised address, and returns the address that it is bound to. */
-function here(server: string): Place | undefined {
+function localAddress(server: string): Address | undefined {
   const found = localServers().find(
     ({ name, hostname, port }) => name === server || `${hostname}:${port}` === server,
   )
   return found && { host: found.bindHost ?? 'localhost', port: found.port }
 }
 
-function endpointIn(server: string): Place | undefined {
+function endpointIn(server: string): Address | undefined {
   try {
     const { hostname, port } = parseEndpoint(server)
     return { host: hostname, port }

@@ -4,28 +4,28 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import {
   askAsOperator,
-  operatorPlace,
+  operatorTarget,
   requestAsOperator,
-  saidIn,
-  type AskedPlace,
-  type OperatorPlace,
-  type Said,
+  readResponse,
+  type TargetOptions,
+  type OperatorTarget,
+  type OperatorResponse,
 } from './ask-as-operator.js'
 
 /** A client for the server that a command's flags select. The server is looked up at the first request. */
 export class OperatorClient {
-  readonly #asked: AskedPlace
+  readonly #options: TargetOptions
   readonly #hints: { readonly command: string; readonly advice?: string; readonly shortest?: string }
-  #place: OperatorPlace | undefined
+  #target: OperatorTarget | undefined
 
-  constructor(asked: AskedPlace, hints: { command: string; advice?: string; shortest?: string }) {
-    this.#asked = asked
+  constructor(asked: TargetOptions, hints: { command: string; advice?: string; shortest?: string }) {
+    this.#options = asked
     this.#hints = hints
   }
 
-  get place(): OperatorPlace {
+  get place(): OperatorTarget {
     const { command, shortest = command } = this.#hints
-    return (this.#place ??= operatorPlace(this.#asked, `${shortest} -rh <host> -rp <port>`))
+    return (this.#target ??= operatorTarget(this.#options, `${shortest} -rh <host> -rp <port>`))
   }
 
   /** GET, or POST with a change. A committed change is answered with its log index. @throws CliFailure */
@@ -40,10 +40,14 @@ export class OperatorClient {
  * @param advice hint to show if the request is rejected
  * @throws CliFailure
  */
-export function operatorAnswer(said: Said, command: string, advice?: string): Record<string, unknown> {
-  const answer = objectIn(said.text)
-  if (said.code === 200 && answer !== undefined) return answer
-  throw refusal(said, command, advice)
+export function operatorAnswer(
+  response: OperatorResponse,
+  command: string,
+  advice?: string,
+): Record<string, unknown> {
+  const answer = objectIn(response.text)
+  if (response.code === 200 && answer !== undefined) return answer
+  throw refusal(response, command, advice)
 }
 
 /**
@@ -51,14 +55,14 @@ export function operatorAnswer(said: Said, command: string, advice?: string): Re
  * @throws CliFailure
  */
 export async function operatorStream(
-  place: OperatorPlace,
+  place: OperatorTarget,
   path: string,
   command: string,
   { signal, advice }: { readonly signal?: AbortSignal | undefined; readonly advice?: string } = {},
 ): Promise<IncomingMessage> {
   const response = await requestAsOperator(place, path, { signal })
   if (response.statusCode === 200) return response
-  throw refusal(await saidIn(response), command, advice)
+  throw refusal(await readResponse(response), command, advice)
 }
 
 /** An error from a server that accepted the token. Its answer may hold more than the message. */
@@ -77,7 +81,11 @@ class TokenRefused extends CliFailure {}
 /** Whether the server refused the operator token, in which case retrying is pointless. */
 export const isRefusal = (failure: unknown): failure is CliFailure => failure instanceof TokenRefused
 
-function refusal({ code, text }: Said, command: string, advice = `${command} --help`): CliFailure {
+function refusal(
+  { code, text }: OperatorResponse,
+  command: string,
+  advice = `${command} --help`,
+): CliFailure {
   const answer = objectIn(text) ?? {}
   const { error } = answer
   if (typeof error === 'string')

@@ -2,7 +2,7 @@
 import { tlsFailureInfo } from '@jwp/lines'
 import { CliFailure } from '../failure/cli-failure.js'
 
-export class Silence extends Error {
+export class ResponseTimeout extends Error {
   constructor(forMs: number) {
     super(`the server timed out after ${forMs / 1_000} s`)
   }

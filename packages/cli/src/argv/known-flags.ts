@@ -19,3 +19,14 @@ export function singleDashFlagsOf(command: Pick<Command.Class, 'flags'>): string
   const flags = Object.entries(command.flags ?? {})
   return flags.filter(([, flag]) => optionOf(flag)?.singleDash === true).map(([name]) => name)
 }
+
+/**
+ * Selects the arguments that set these flags, to forward them to a child process.
+ * @param argv arguments in which each flag is already joined with its value (see `argv-rewriting.ts`)
+ */
+export function argumentsForFlags(flags: KnownFlags, argv: readonly string[]): string[] {
+  return argv.filter((word) => {
+    const name = /^--([\w-]+)(?:=|$)/.exec(word)?.[1]
+    return name !== undefined && flags.has(name)
+  })
+}

@@ -6,7 +6,7 @@ import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { pipeline } from 'node:stream/promises'
 import { checkBackup, describeTrouble, NoBackup } from '@jwp/server'
-import { operatorPlace, type AskedPlace } from '../access/ask-as-operator.js'
+import { operatorTarget, type TargetOptions } from '../access/ask-as-operator.js'
 import { operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -16,9 +16,9 @@ import { print } from '../terminal/print.js'
 /** @throws CliFailure */
 export async function runBackup(
   file: string,
-  asked: AskedPlace & { readonly allowStale?: boolean },
+  asked: TargetOptions & { readonly allowStale?: boolean },
 ): Promise<void> {
-  const place = operatorPlace(asked, 'jwp backup <file> -rh <host> -rp <port>')
+  const place = operatorTarget(asked, 'jwp backup <file> -rh <host> -rp <port>')
   const response = await operatorStream(
     place,
     asked.allowStale === true ? '/backup?allow-stale' : '/backup',

@@ -1,7 +1,7 @@
 /** The results of a chaos run, and the guarantees that were violated. */
-import { isFlawless } from '../demo/delivery-audit.js'
+import { isClean } from '../demo/delivery-audit.js'
 import { grouped } from '../terminal/readable-numbers.js'
-import type { Verdict } from './cast.js'
+import type { Verdict } from './chaos-clients.js'
 import type { ChosenExtras } from './choose-extras.js'
 import type { Drill } from './fault.js'
 import type { HealingFigure } from './healing-times.js'
@@ -83,44 +83,44 @@ export interface ChaosReport extends ChosenExtras, Verdict {
 }
 
 /** Describes each violated guarantee. The list is empty if all held. */
-export function brokenPromises(report: ChaosReport): string[] {
+export function violations(report: ChaosReport): string[] {
   const { audit, topics, devices, mqtt, rounds, pauses } = report
   const broken: string[] = []
-  const tell = (count: number, words: string): void => {
-    if (count > 0) broken.push(`${grouped(count)} ${words}`)
+  const add = (count: number, label: string): void => {
+    if (count > 0) broken.push(`${grouped(count)} ${label}`)
   }
-  tell(audit.lost, 'lost')
-  tell(audit.twice, 'twice')
-  tell(audit.outOfOrder, 'out of order')
-  tell(audit.unacknowledged, 'never acknowledged')
+  add(audit.lost, 'lost')
+  add(audit.twice, 'twice')
+  add(audit.outOfOrder, 'out of order')
+  add(audit.unacknowledged, 'never acknowledged')
   for (const [who, result] of Object.entries({
     'topic subscribers': topics,
     devices,
     'MQTT clients': mqtt,
   })) {
     if (result === undefined) continue
-    tell(result.lost, `lost for ${who}`)
-    tell(result.twice, `duplicated for ${who}`)
-    tell(result.outOfOrder, `out of order for ${who}`)
-    tell(result.unasked, `not matching any filter, for ${who}`)
+    add(result.lost, `lost for ${who}`)
+    add(result.twice, `duplicated for ${who}`)
+    add(result.outOfOrder, `out of order for ${who}`)
+    add(result.unasked, `not matching any filter, for ${who}`)
   }
-  tell(mqtt?.unacknowledged ?? 0, 'MQTT messages never acknowledged')
-  tell(report.missed, 'missed within retention')
-  tell(report.refusedLogins, 'device logins rejected')
-  tell(report.timestampFaults.length, 'non-increasing timestamps')
-  tell(report.clocks?.faults.length ?? 0, 'duplicate or stale timestamps')
-  tell(rounds.filter(({ wholeAfterMs }) => wholeAfterMs === undefined).length, 'recoveries that timed out')
+  add(mqtt?.unacknowledged ?? 0, 'MQTT messages never acknowledged')
+  add(report.missed, 'missed within retention')
+  add(report.refusedLogins, 'device logins rejected')
+  add(report.timestampFaults.length, 'non-increasing timestamps')
+  add(report.clocks?.faults.length ?? 0, 'duplicate or stale timestamps')
+  add(rounds.filter(({ wholeAfterMs }) => wholeAfterMs === undefined).length, 'recoveries that timed out')
   for (const { drill } of rounds) {
     if (drill === undefined || drill.excuse !== undefined) continue
     if (drill.commitGapMs > drill.limitMs)
-      tell(Math.round(drill.commitGapMs), `ms without a commit (${drill.name})`)
-    tell(drill.flapped.length, `moved (${drill.name})`)
+      add(Math.round(drill.commitGapMs), `ms without a commit (${drill.name})`)
+    add(drill.flapped.length, `moved (${drill.name})`)
   }
-  tell(pauses.movesInShort, 'moved during a short pause')
-  tell(pauses.movesAfterLong, 'lost their parent after a paused server resumed')
+  add(pauses.movesInShort, 'moved during a short pause')
+  add(pauses.movesAfterLong, 'lost their parent after a paused server resumed')
   for (const end of report.unexpectedEnds) broken.push(`${end} exited unexpectedly`)
   return broken
 }
 
-export const heldItsPromises = (report: ChaosReport): boolean =>
-  isFlawless(report.audit) && brokenPromises(report).length === 0
+export const guaranteesHeld = (report: ChaosReport): boolean =>
+  isClean(report.audit) && violations(report).length === 0

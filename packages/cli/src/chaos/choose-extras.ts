@@ -1,7 +1,7 @@
 /** Chooses the optional features of a chaos run from those that this machine supports. */
 import { CliFailure } from '../failure/cli-failure.js'
 import { EtcdProcess } from './etcd-process.js'
-import { drawExtras, withNeeds, type Extra } from './extra.js'
+import { drawExtras, withDependencies, type Extra } from './extra.js'
 import { loopbackAddresses } from './loopback-addresses.js'
 
 export interface ChosenExtras {
@@ -15,7 +15,7 @@ export interface ChosenExtras {
  * @throws CliFailure if this machine does not support a requested feature
  */
 export async function chooseExtras(seed: number, asked?: readonly Extra[]): Promise<ChosenExtras> {
-  const wanted = asked === undefined ? drawExtras(seed) : withNeeds(asked)
+  const wanted = asked === undefined ? drawExtras(seed) : withDependencies(asked)
   const leftOut: { extra: Extra; why: string }[] = []
   for (const extra of wanted) {
     const why = await whyNot(extra)

@@ -1,5 +1,5 @@
 /** Formats faults for the printed schedule and the progress output. */
-import type { ClockTarget, Fault, Target, Way } from './fault.js'
+import type { ClockTarget, Fault, Target, Direction } from './fault.js'
 
 /** @param who name of the server that the fault's target resolved to, if known */
 export function describeFault(fault: Fault, who?: string): string {
@@ -11,9 +11,9 @@ export function describeFault(fault: Fault, who?: string): string {
     case 'pause':
       return `pause ${subject(fault.target, who)} for ${seconds(fault.forMs)}`
     case 'cut-off':
-      return `isolate ${subject(fault.target, who)}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
+      return `isolate ${subject(fault.target, who)}${describeDirection(fault.way)} for ${seconds(fault.forMs)}`
     case 'cut-pair':
-      return `partition ${subject(fault.target, who)} from ${fault.other}${wayWords(fault.way)} for ${seconds(fault.forMs)}`
+      return `partition ${subject(fault.target, who)} from ${fault.other}${describeDirection(fault.way)} for ${seconds(fault.forMs)}`
     case 'cut-heir':
       return `partition ${subject(fault.target, who)} from the heir${fault.andClocks ? ' and the clocks' : ''} for ${seconds(fault.forMs)}`
     case 'disk':
@@ -27,7 +27,7 @@ export function describeFault(fault: Fault, who?: string): string {
     case 'hang-up':
       return `reset all connections to ${subject(fault.target, who)}`
     case 'clock':
-      return `${fault.how === 'kill' ? 'kill -9' : fault.how} ${clockWords(fault.whom)} for ${seconds(fault.forMs)}`
+      return `${fault.how === 'kill' ? 'kill -9' : fault.how} ${describeClock(fault.whom)} for ${seconds(fault.forMs)}`
     case 'blackout':
       return `kill -9 all servers and clocks, back after ${seconds(fault.backAfterMs)}`
   }
@@ -55,13 +55,13 @@ export function kindOf(fault: Fault, isRoot: boolean): string {
     case 'hang-up':
       return 'break connections'
     case 'clock':
-      return `${fault.how} ${typeof fault.whom === 'number' ? 'one of the clocks' : clockWords(fault.whom)}`
+      return `${fault.how} ${typeof fault.whom === 'number' ? 'one of the clocks' : describeClock(fault.whom)}`
     case 'blackout':
       return 'kill all'
   }
 }
 
-function clockWords(whom: ClockTarget | undefined): string {
+function describeClock(whom: ClockTarget | undefined): string {
   if (whom === undefined) return 'the clock'
   if (whom === 'leader') return 'the clock leader'
   return whom === 'etcd' ? 'etcd' : `clock ${whom + 1}`
@@ -75,4 +75,5 @@ function subject(target: Target, who: string | undefined): string {
   return who === undefined ? role : `${role} (${who})`
 }
 
-const wayWords = (way: Way) => (way === 'both' ? '' : way === 'deaf' ? ' (inbound only)' : ' (outbound only)')
+const describeDirection = (way: Direction) =>
+  way === 'both' ? '' : way === 'deaf' ? ' (inbound only)' : ' (outbound only)'

@@ -3,10 +3,10 @@ import { visibleText } from '@jwp/protocol'
 import type { Palette } from '../terminal/palette.js'
 import { counted, grouped, milliseconds } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
-import { brokenPromises, type ChaosReport } from './chaos-report.js'
+import { violations, type ChaosReport } from './chaos-report.js'
 import { medianAndP99, type HealingFigure } from './healing-times.js'
-import { busyMachine } from './order-promise.js'
-import type { ReadingResult } from './readers/reading-promise.js'
+import { busyMachine } from './order-guarantee.js'
+import type { ReadingResult } from './readers/topic-guarantee.js'
 import { lengthOf } from './span.js'
 
 export function drawChaosReport(report: ChaosReport, palette: Palette): string[] {
@@ -179,7 +179,7 @@ function notes(report: ChaosReport): string[] {
 
 function verdict(report: ChaosReport, palette: Palette): string {
   const lasted = `${(report.faultsMs / 1_000).toFixed(0)} s, ${counted(report.struck, 'fault')}, seed ${report.seed}`
-  const broken = brokenPromises(report)
+  const broken = violations(report)
   return broken.length === 0
     ? palette('green', `All guarantees held. (${lasted})`)
     : palette('red', `Violated: ${visibleText(broken.join('; '))}. (${lasted})`)

@@ -9,14 +9,14 @@ import {
   durationOf,
   endsServers,
   isPartition,
-  severalClocks,
+  replicatedClockCount,
   type ClockTarget,
   type DrillFamily,
   type Fault,
   type FaultFamily,
   type Round,
   type Target,
-  type Way,
+  type Direction,
 } from './fault.js'
 
 export interface ScheduleOptions {
@@ -142,12 +142,12 @@ function drawFault(
 /** Picks a clock to fault. It favours the leader, because followers issue no timestamps. */
 function drawClock(random: Random): ClockTarget {
   if (random.chance(0.5)) return 'leader'
-  return random.chance(0.5) ? 'etcd' : random.below(severalClocks)
+  return random.chance(0.5) ? 'etcd' : random.below(replicatedClockCount)
 }
 
 function drawCut(random: Random, names: readonly string[], target: Target): Fault {
   const forMs = drawLengthMs(random)
-  const way: Way = random.pick(['both', 'both', 'deaf', 'mute'])
+  const way: Direction = random.pick(['both', 'both', 'deaf', 'mute'])
   const shape = random.next()
   if (shape < 0.3) return { kind: 'cut-off', target, way, forMs }
   if (shape < 0.55)

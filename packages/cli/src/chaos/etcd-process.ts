@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
-import { Subprocess } from '../network/subprocess.js'
+import { Subprocess } from '../cluster/subprocess.js'
 
 export class EtcdProcess {
   readonly #folder = mkdtempSync(join(tmpdir(), 'jwp-etcd-'))

@@ -4,7 +4,7 @@ import { Random } from '@jwp/protocol'
 export const extras = ['clocks', 'topics', 'devices', 'web', 'far', 'users', 'tokens', 'mqtt'] as const
 export type Extra = (typeof extras)[number]
 
-export const extraInWords: Readonly<Record<Extra, string>> = {
+export const extraLabels: Readonly<Record<Extra, string>> = {
   clocks: 'three clocks over etcd',
   topics: 'topics',
   devices: 'reconnecting devices',
@@ -16,15 +16,15 @@ export const extraInWords: Readonly<Record<Extra, string>> = {
 }
 
 /** An arbitrary salt that makes the choice of features independent of the same seed's fault schedule. */
-const apart = 0x5eed
+const seedSalt = 0x5eed
 
 export function drawExtras(seed: number): Extra[] {
-  const random = new Random(seed ^ apart)
-  return withNeeds(extras.filter(() => random.chance(0.5)))
+  const random = new Random(seed ^ seedSalt)
+  return withDependencies(extras.filter(() => random.chance(0.5)))
 }
 
 /** Dependencies between features: devices need topics, and tokens need named users. */
 const neededBy: Readonly<Partial<Record<Extra, Extra>>> = { topics: 'devices', users: 'tokens' }
 
-export const withNeeds = (chosen: readonly Extra[]): Extra[] =>
+export const withDependencies = (chosen: readonly Extra[]): Extra[] =>
   extras.filter((extra) => chosen.some((each) => each === extra || each === neededBy[extra]))

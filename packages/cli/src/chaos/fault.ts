@@ -4,10 +4,10 @@
 export type Target = { readonly server: string } | { readonly role: 'root' | 'heir' }
 
 /** The blocked direction, relative to the target: both, inbound (`deaf`) or outbound (`mute`). */
-export type Way = 'both' | 'deaf' | 'mute'
+export type Direction = 'both' | 'deaf' | 'mute'
 
 /** Number of clocks when the clock is replicated. */
-export const severalClocks = 3
+export const replicatedClockCount = 3
 
 /** The part of a replicated clock to fault: the current leader, etcd, or a clock by index. */
 export type ClockTarget = 'leader' | 'etcd' | number
@@ -20,13 +20,13 @@ export type Fault =
   /** SIGSTOP, followed by SIGCONT after `forMs`. */
   | { readonly kind: 'pause'; readonly target: Target; readonly forMs: number }
   /** Isolates a server from everything, including its clients and the clock. */
-  | { readonly kind: 'cut-off'; readonly target: Target; readonly way: Way; readonly forMs: number }
+  | { readonly kind: 'cut-off'; readonly target: Target; readonly way: Direction; readonly forMs: number }
   /** Blocks traffic between two servers, both of which still reach all others. */
   | {
       readonly kind: 'cut-pair'
       readonly target: Target
       readonly other: string
-      readonly way: Way
+      readonly way: Direction
       readonly forMs: number
     }
   /** Blocks traffic between a server and the root's first heir, and optionally between that server and the clocks. */

@@ -10,13 +10,13 @@ import type { Endpoint } from '@jwp/protocol'
 import { argvOf } from '@jwp/protocol/options'
 import { dataOptions, remoteOptions, serverOptions } from '@jwp/server/options'
 import { freePorts, Relay } from '@jwp/transport'
-import type { JwpProcessOptions } from '../network/jwp-process.js'
+import type { JwpProcessOptions } from '../cluster/jwp-process.js'
 import { clockCommandOptions } from '../options/clock-command-options.js'
-import { placeOptions, logOptions } from '../options/server-command-options.js'
+import { addressOptions, logOptions } from '../options/server-command-options.js'
 import type { StatusTarget } from '@jwp/server'
-import { CutBoard, type Cut, type Party } from './cut-board.js'
+import { PartitionTable, type Partition, type Party } from './partition-table.js'
 import { EtcdProcess } from './etcd-process.js'
-import { severalClocks } from './fault.js'
+import { replicatedClockCount } from './fault.js'
 import { loopbackAddresses } from './loopback-addresses.js'
 import { RelayedProcess } from './relayed-process.js'
 
@@ -54,7 +54,7 @@ interface Member {
 }
 
 const clockNamesOf = ({ hasSeveralClocks = false }: FleetOptions): readonly string[] =>
-  hasSeveralClocks ? Array.from({ length: severalClocks }, (_, at) => `clock${at + 1}`) : ['clock']
+  hasSeveralClocks ? Array.from({ length: replicatedClockCount }, (_, at) => `clock${at + 1}`) : ['clock']
 /** The name that identifies etcd in partitions. */
 export const etcdName = 'etcd'
 /** Timeout for a clock's status request, because a paused clock never answers. */
@@ -67,7 +67,7 @@ export class Fleet {
   readonly cutsKnowSpeakers: boolean
   readonly #options: FleetOptions
   readonly #members: ReadonlyMap<string, Member>
-  readonly #board: CutBoard
+  readonly #partitionTable: PartitionTable
   /** The etcd process, if the clock is replicated. */
   readonly etcd: EtcdProcess | undefined
   readonly #etcdRelay: Relay | undefined
@@ -77,7 +77,7 @@ export class Fleet {
     const all = [...options.names, ...clockNamesOf(options)]
     const ports = await freePorts(all.length * 2)
     mkdirSync(join(options.folder, 'logs'), { recursive: true })
-    const board = new CutBoard(options.oneWayMs)
+    const partitionTable = new PartitionTable(options.oneWayMs)
     const members = new Map<string, Member>()
     for (const [at, name] of all.entries()) {
       const listens = { hostname: addresses.process(at), port: ports[at]! }
@@ -87,7 +87,7 @@ export class Fleet {
         target: { host: listens.hostname, port: listens.port },
       })
       relay.refuse()
-      board.add(name, relay, addresses.areOwn ? listens.hostname : undefined)
+      partitionTable.add(name, relay, addresses.areOwn ? listens.hostname : undefined)
       members.set(name, {
         process: new RelayedProcess(name, relay, options.onUnexpectedEnd),
         secret: randomBytes(16).toString('hex'),
@@ -98,16 +98,16 @@ export class Fleet {
     }
     const etcd = options.hasSeveralClocks === true ? await EtcdProcess.start() : undefined
     const etcdRelay = etcd && (await Relay.listen({ target: { host: '127.0.0.1', port: etcd.port } }))
-    if (etcdRelay !== undefined) board.add(etcdName, etcdRelay, undefined)
+    if (etcdRelay !== undefined) partitionTable.add(etcdName, etcdRelay, undefined)
     // Apply the configured latencies before any process starts.
-    board.clear()
-    return new Fleet(options, members, board, addresses.areOwn, etcd, etcdRelay)
+    partitionTable.clear()
+    return new Fleet(options, members, partitionTable, addresses.areOwn, etcd, etcdRelay)
   }
 
   private constructor(
     options: FleetOptions,
     members: ReadonlyMap<string, Member>,
-    board: CutBoard,
+    partitionTable: PartitionTable,
     knowsSpeakers: boolean,
     etcd: EtcdProcess | undefined,
     etcdRelay: Relay | undefined,
@@ -118,7 +118,7 @@ export class Fleet {
     this.etcd = etcd
     this.#etcdRelay = etcdRelay
     this.#members = members
-    this.#board = board
+    this.#partitionTable = partitionTable
     this.cutsKnowSpeakers = knowsSpeakers
   }
 
@@ -191,8 +191,8 @@ export class Fleet {
     return this.#startServer(name, via === -1 ? undefined : via)
   }
 
-  cut(cut: Cut): () => void {
-    return this.#board.cut(cut)
+  cut(cut: Partition): () => void {
+    return this.#partitionTable.cut(cut)
   }
 
   /** Delays each journal write of this server, until the returned function is called. */
@@ -204,12 +204,12 @@ export class Fleet {
   /** Drops every second client connection of this server, so that those clients fail over. */
   scatterClients(name: string): void {
     let seen = 0
-    this.process(name).dropConnections((from) => this.#board.isClient(from) && seen++ % 2 === 0)
+    this.process(name).dropConnections((from) => this.#partitionTable.isClient(from) && seen++ % 2 === 0)
   }
 
   /** Shuts all processes down gracefully. */
   async end(): Promise<void> {
-    this.#board.clear()
+    this.#partitionTable.clear()
     this.etcd?.resume()
     const allProcesses = [...this.names, ...this.clockNames].map((name) => this.process(name))
     for (const each of allProcesses) each.resume()
@@ -240,7 +240,7 @@ export class Fleet {
         strict: this.isStrict,
         authJwtKey: this.#options.authJwtKey,
       }),
-      ...argvOf(placeOptions, {
+      ...argvOf(addressOptions, {
         advertise: advertised,
         clocks: this.clockNames.map((clock) => this.endpoint(clock)),
       }),

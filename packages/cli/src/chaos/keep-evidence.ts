@@ -1,7 +1,7 @@
 /** Saves logs, deliveries and the report under the working directory after a guarantee was violated. */
 import { cp, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Witness } from './cast.js'
+import type { ClientRecord } from './chaos-clients.js'
 import type { ChaosReport } from './chaos-report.js'
 
 /**
@@ -11,16 +11,16 @@ import type { ChaosReport } from './chaos-report.js'
 export async function keepEvidence(
   folder: string,
   report: ChaosReport,
-  witnesses: readonly Witness[],
+  records: readonly ClientRecord[],
 ): Promise<string> {
   const kept = await keepLogs(folder, report.seed)
   await mkdir(join(kept, 'deliveries'), { recursive: true })
   const began = `# in milliseconds since ${new Date(performance.timeOrigin).toISOString()}`
-  for (const { name, story, received } of witnesses) {
+  for (const { name, eventLog, received } of records) {
     const lines = received.map(
       ({ publisher, number, atMs }) => `${Math.round(atMs ?? 0)} ${publisher}/${number}`,
     )
-    const text = [began, ...story.map((line) => `# ${line}`), ...lines].join('\n')
+    const text = [began, ...eventLog.map((line) => `# ${line}`), ...lines].join('\n')
     await writeFile(join(kept, 'deliveries', `${name.replaceAll(/\W+/g, '-')}.txt`), `${text}\n`)
   }
   await writeFile(join(kept, 'report.json'), `${JSON.stringify(report, null, 2)}\n`)

@@ -4,8 +4,8 @@
  */
 import type { PauseFigures } from './chaos-report.js'
 import { unnoticedMs } from './draw-schedule.js'
-import type { EventBook } from './event-book.js'
-import type { StruckFault } from './strike.js'
+import type { ServerEvents } from './server-events.js'
+import type { InjectedFault } from './inject-fault.js'
 
 /**
  * Margin over the heartbeat timeout, above one heartbeat (0.25 s), after which all neighbours have detected a pause.
@@ -18,7 +18,7 @@ const [heartbeatMs, shortestSilenceLimitMs] = [250, 1_000]
 const stillUnnoticedMs = unnoticedMs + 50
 
 export class PauseMoves {
-  readonly #book: EventBook
+  readonly #serverEvents: ServerEvents
   readonly #surelyNoticedMs: number
   #short = 0
   #long = 0
@@ -26,25 +26,25 @@ export class PauseMoves {
   #movesAfterLong = 0
 
   /** @param longestRoundTripMs the highest latency between two servers, which lengthens their heartbeat timeout */
-  constructor(book: EventBook, longestRoundTripMs = 0) {
-    this.#book = book
+  constructor(serverEvents: ServerEvents, longestRoundTripMs = 0) {
+    this.#serverEvents = serverEvents
     const silenceLimitMs = Math.max(shortestSilenceLimitMs, 4 * longestRoundTripMs + heartbeatMs)
     this.#surelyNoticedMs = silenceLimitMs + surelyNoticedAfterMs + longestRoundTripMs
   }
 
   /** Records a finished round. `wasCalm` means that no process was starved of CPU, so any move was due to the pause. */
-  count(struck: readonly StruckFault[], wasCalm = true): void {
+  count(struck: readonly InjectedFault[], wasCalm = true): void {
     const [pause] = struck
     if (!wasCalm || struck.length !== 1 || pause?.fault.kind !== 'pause') return
-    if (pause.sparedSince !== undefined) return
+    if (pause.skipReason !== undefined) return
     const { fromMs, toMs, server } = pause
     const nowMs = performance.now()
     if (toMs - fromMs <= stillUnnoticedMs) {
       this.#short += 1
-      this.#movesInShort += this.#book.movedBetween(fromMs, nowMs, server).length
+      this.#movesInShort += this.#serverEvents.movedBetween(fromMs, nowMs, server).length
     } else if (toMs - fromMs >= this.#surelyNoticedMs) {
       this.#long += 1
-      this.#movesAfterLong += this.#book.orphanedBetween(toMs, nowMs, server!).length
+      this.#movesAfterLong += this.#serverEvents.orphanedBetween(toMs, nowMs, server!).length
     }
   }
 

@@ -1,6 +1,6 @@
 /** Assigns servers to simulated regions, with high latency between regions. */
 import { Random } from '@jwp/protocol'
-import type { Party } from './cut-board.js'
+import type { Party } from './partition-table.js'
 
 export interface Region {
   readonly servers: readonly Party[]
@@ -10,15 +10,15 @@ export interface Region {
 
 const [nearestMs, farthestMs] = [5, 100]
 /** An arbitrary salt that makes the regions independent of other choices from the same seed. */
-const apart = 0xfa4
+const seedSalt = 0xfa4
 
 /** Splits the servers into two or three non-empty regions. */
 export function drawRegions(seed: number, names: readonly string[]): Region[] {
-  const random = new Random(seed ^ apart)
+  const random = new Random(seed ^ seedSalt)
   const count = names.length > 2 && random.chance(0.5) ? 3 : 2
-  const places = names.map((_, at) => (at < count ? at : random.below(count)))
+  const regionOfServer = names.map((_, at) => (at < count ? at : random.below(count)))
   return Array.from({ length: count }, (_, region) => ({
-    servers: names.filter((_name, at) => places[at] === region),
+    servers: names.filter((_name, at) => regionOfServer[at] === region),
     awayMs: Math.round(random.between(nearestMs, farthestMs)),
   }))
 }
@@ -34,5 +34,5 @@ export function longestRoundTripMs(regions: readonly Region[]): number {
   return regions.length < 2 ? 0 : 2 * (farthest + next)
 }
 
-export const regionsInWords = (regions: readonly Region[]): string =>
+export const describeRegions = (regions: readonly Region[]): string =>
   regions.map(({ servers, awayMs }) => `${servers.join(' ')} (${awayMs} ms away)`).join(', ')

@@ -1,7 +1,7 @@
 /** A server or clock process that can be killed and restarted behind the same relay. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Relay } from '@jwp/transport'
-import { JwpProcess, type JwpProcessOptions } from '../network/jwp-process.js'
+import { JwpProcess, type JwpProcessOptions } from '../cluster/jwp-process.js'
 
 /** Timeout for a graceful exit. It exceeds the server's own shutdown timeout. */
 const leaveLimitMs = 6_000

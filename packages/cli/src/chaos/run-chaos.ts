@@ -9,15 +9,15 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { canPause } from '../network/subprocess.js'
+import { canPause } from '../cluster/subprocess.js'
 import { endRequests } from '../run/end-request.js'
-import { heldItsPromises } from './chaos-report.js'
+import { guaranteesHeld } from './chaos-report.js'
 import type { ChaosSettings } from '../options/chaos-options.js'
-import { openChaosStage } from './chaos-stage.js'
-import { tellStory, type ChaosRun } from './chaos-story.js'
+import { openChaosReporter } from './chaos-reporter.js'
+import { runScenario, type ChaosRun } from './chaos-scenario.js'
 import { chooseExtras } from './choose-extras.js'
 import { drawSchedule } from './draw-schedule.js'
-import { EventBook } from './event-book.js'
+import { ServerEvents } from './server-events.js'
 import { FleetWatch } from './fleet-watch.js'
 import { Fleet } from './fleet.js'
 import { MachineWatch } from './machine-watch.js'
@@ -32,13 +32,13 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
   if (!canPause)
     throw CliFailure.usage('jwp chaos needs signals that Windows lacks', 'run it in WSL, or use jwp sim')
   const chosen = await chooseExtras(settings.seed, settings.extras)
-  const stage = await openChaosStage(settings.json)
+  const reporter = await openChaosReporter(settings.json)
   const hasSeveralClocks = chosen.extras.includes('clocks')
   const schedule = drawSchedule({ ...settings, hasSeveralClocks })
   const regions = chosen.extras.includes('far') ? drawRegions(settings.seed, schedule.names) : []
-  stage.schedule(schedule, settings.seed, chosen, regions)
+  reporter.schedule(schedule, settings.seed, chosen, regions)
   const folder = await mkdtemp(join(tmpdir(), 'jwp-chaos-'))
-  const book = new EventBook()
+  const serverEvents = new ServerEvents()
   const unexpectedEnds: string[] = []
   const issuer = chosen.extras.includes('tokens') ? tokenIssuerIn(folder) : undefined
   const fleet = await Fleet.prepare({
@@ -51,33 +51,45 @@ export async function runChaos(settings: ChaosSettings): Promise<void> {
     authJwtKey: issuer?.keyFile,
     hasSeveralClocks,
     oneWayMs: (one, other) => oneWayMs(regions, one, other),
-    onLine: (name, line) => book.read(name, line, run.scene?.wasPaused.has(name) ?? false),
+    onLine: (name, line) => serverEvents.read(name, line, run.roundState?.wasPaused.has(name) ?? false),
     onUnexpectedEnd: (name) => {
       unexpectedEnds.push(name)
-      stage.say(`${name} exited unexpectedly`)
+      reporter.say(`${name} exited unexpectedly`)
     },
   })
   const watch = new FleetWatch(fleet)
   const machine = new MachineWatch(() => fleet.names.map((name) => [name, fleet.process(name).pid]))
   const run: ChaosRun = {
-    ...{ settings, chosen, schedule, regions, folder, fleet, watch, machine, stage, book, unexpectedEnds },
+    ...{
+      settings,
+      chosen,
+      schedule,
+      regions,
+      folder,
+      fleet,
+      watch,
+      machine,
+      reporter,
+      serverEvents,
+      unexpectedEnds,
+    },
     createUser: issuer?.createUser ?? createPasswordUser,
-    scene: undefined,
+    roundState: undefined,
   }
   process.once('exit', () => fleet.endAtOnce())
-  const requests = endRequests(() => stage.say('ending'))
+  const requests = endRequests(() => reporter.say('ending'))
   let isInterrupted = false
   try {
-    const story = tellStory(run)
-    story.catch(() => undefined)
-    const ending = await Promise.race([story, requests.first])
+    const scenario = runScenario(run)
+    scenario.catch(() => undefined)
+    const ending = await Promise.race([scenario, requests.first])
     if (typeof ending === 'string') isInterrupted = true
     else {
-      stage.report(ending)
-      if (!heldItsPromises(ending)) process.exitCode = exitCodes.failed
+      reporter.report(ending)
+      if (!guaranteesHeld(ending)) process.exitCode = exitCodes.failed
     }
   } finally {
-    stage.close()
+    reporter.close()
     watch.close()
     machine.close()
     if (isInterrupted) fleet.endAtOnce()

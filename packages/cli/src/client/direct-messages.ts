@@ -28,11 +28,11 @@ export function messageIn(
  * Subscribes to the user's inbox. A durable subscription includes messages sent while the device was offline. Anonymous
  * clients have no inbox.
  */
-export async function hearDirectMessages(
+export async function receiveDirectMessages(
   connection: Connection,
-  hear: (broadcast: Broadcast) => void,
-  isKept: boolean,
+  onMessage: (broadcast: Broadcast) => void,
+  isDurable: boolean,
 ): Promise<void> {
-  for await (const broadcast of connection.subscribe(inboxOf(connection.username), { durable: isKept }))
-    hear({ ...broadcast, topic: 'to you' })
+  for await (const broadcast of connection.subscribe(inboxOf(connection.username), { durable: isDurable }))
+    onMessage({ ...broadcast, topic: 'to you' })
 }

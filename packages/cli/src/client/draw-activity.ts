@@ -1,5 +1,6 @@
 /** Formats a message as one human-readable line: time, topic, user and content. */
-import { visibleText, type Activity } from '@jwp/protocol'
+import type { Broadcast } from '@jwp/client'
+import { unixMsOfTimestamp, visibleText, type Activity } from '@jwp/protocol'
 import { exactJsonOf } from './exact-json.js'
 import type { Palette } from '../terminal/palette.js'
 
@@ -24,4 +25,13 @@ function textOf(activity: Activity): string {
   const keys = Object.keys(activity).filter((key) => key !== 'authenticated_user')
   const { text } = activity
   return keys.length === 1 && typeof text === 'string' ? text : exactJsonOf(activity, false)
+}
+
+/** A dead letter's failure reason, as a suffix for its line. Empty for any other message. */
+export function drawDeadLetter({ deadLetter }: Broadcast): string {
+  if (deadLetter === undefined) return ''
+  const { reason, error, attempts, publisher, n, timestamp } = deadLetter
+  const why = error === undefined ? reason : `${reason}: ${error}`
+  const original = `message ${n} of ${publisher}, ${new Date(unixMsOfTimestamp(timestamp)).toISOString()}`
+  return visibleText(` (${why}; ${attempts} ${attempts === 1 ? 'attempt' : 'attempts'}; ${original})`)
 }

@@ -3,7 +3,7 @@ import { LoginFailed, Refused, RegisterFailed, type RefusalCode } from '@jwp/cli
 import { CliFailure } from '../failure/cli-failure.js'
 
 /** The credentials used in the failed attempt. */
-export interface Who {
+export interface Credentials {
   readonly username: string | undefined
   /** A password generated for a new user, which has not been printed yet. */
   readonly newSecret: string | undefined
@@ -11,7 +11,7 @@ export interface Who {
 }
 
 /** Converts a login or registration error into a CliFailure with advice. Other errors are returned unchanged. */
-export function explainLogin(error: unknown, who: Who): unknown {
+export function explainLogin(error: unknown, credentials: Credentials): unknown {
   const isOurs = error instanceof RegisterFailed || error instanceof LoginFailed || error instanceof Refused
   if (!isOurs) return error
   const { message, code } = error
@@ -30,11 +30,12 @@ export function explainLogin(error: unknown, who: Who): unknown {
       "pass a server's port as -rp; jwp tree lists local servers",
     )
   }
-  const advice = error instanceof RegisterFailed ? afterRegister(code, who) : afterLogin(code, who)
+  const advice =
+    error instanceof RegisterFailed ? afterRegister(code, credentials) : afterLogin(code, credentials)
   return CliFailure.refused(message, advice)
 }
 
-function afterRegister(code: RefusalCode | undefined, { username, newSecret }: Who): string {
+function afterRegister(code: RefusalCode | undefined, { username, newSecret }: Credentials): string {
   if (code === 'name-taken')
     return `log in with -u ${username} -s <password> if you are ${username}, or choose another name (-u)`
   // The registration may have succeeded, so show the generated password, which would otherwise be lost.
@@ -49,7 +50,7 @@ function afterRegister(code: RefusalCode | undefined, { username, newSecret }: W
   return 'retry; jwp tree shows the state of the cluster'
 }
 
-function afterLogin(code: RefusalCode | undefined, { username, hasCertificate }: Who): string {
+function afterLogin(code: RefusalCode | undefined, { username, hasCertificate }: Credentials): string {
   if (code === 'banned') return "contact the cluster's operator"
   if (code === 'not-logged-in') return 'log in with -u <name> -s <password>, --token-file or --tls-cert'
   if (hasCertificate === true && (code === 'bad-credentials' || code === 'bad-name'))

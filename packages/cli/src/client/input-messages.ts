@@ -17,7 +17,7 @@ interface OpenDocument {
   text: string
   depth: number
   expectsValue: boolean
-  flaw: string | undefined
+  problem: string | undefined
 }
 
 /** Indentation does not count against the size of a message, so a document may be larger. */
@@ -65,7 +65,7 @@ export async function* inputMessages(
         text: '',
         depth: 0,
         expectsValue: true,
-        flaw: undefined,
+        problem: undefined,
       }
     }
     extend(open, text, whyNot && `line ${number} is ${whyNot}`)
@@ -78,23 +78,23 @@ export async function* inputMessages(
   if (open !== undefined) yield messageOf(open, number)
 }
 
-function extend(document: OpenDocument, text: string, flaw: string | undefined): void {
-  document.flaw ??= document.text.length > maxDocumentLength ? 'the document is too large' : flaw
-  if (document.flaw === undefined) document.text += `${text}\n`
+function extend(document: OpenDocument, text: string, problem: string | undefined): void {
+  document.problem ??= document.text.length > maxDocumentLength ? 'the document is too large' : problem
+  if (document.problem === undefined) document.text += `${text}\n`
   document.depth += depthChangeOf(text)
   if (text.trim() !== '') document.expectsValue = /[:,[]$/.test(withoutStrings(text).trimEnd())
 }
 
-function messageOf({ firstLine, text, flaw }: OpenDocument, lastLine: number): InputMessage {
-  const activity = flaw === undefined ? activityOfPipedLine(text) : undefined
+function messageOf({ firstLine, text, problem }: OpenDocument, lastLine: number): InputMessage {
+  const activity = problem === undefined ? activityOfPipedLine(text) : undefined
   if (activity !== undefined) return { line: firstLine, text, activity }
   if (firstLine === lastLine)
-    return { error: `${flaw ?? `line ${firstLine} is not a JSON object`} and was not published` }
+    return { error: `${problem ?? `line ${firstLine} is not a JSON object`} and was not published` }
   const syntax = findJsonError(Buffer.from(text))?.replace(
     /(?<=at line )\d+/,
     (line) => `${firstLine - 1 + Number(line)}`,
   )
-  const why = flaw ?? syntax ?? 'they are not a JSON object (--raw publishes any file as it is)'
+  const why = problem ?? syntax ?? 'they are not a JSON object (--raw publishes any file as it is)'
   return { error: `lines ${firstLine} to ${lastLine} were not published: ${why}` }
 }
 

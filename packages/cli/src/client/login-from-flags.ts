@@ -3,7 +3,7 @@ import { statSync } from 'node:fs'
 import type { ClientTls } from '@jwp/client'
 import type { Settings } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
-import { loginOptions, type usualPort } from '../options/login-options.js'
+import { loginOptions, type portOption } from '../options/login-options.js'
 import { givenSecret } from '../secrets/given-secret.js'
 import { readPem } from '../secrets/tls-files.js'
 import type { LoginSettings } from './log-in.js'
@@ -19,7 +19,7 @@ export function loginFromFlags(
     tlsCaFile,
     tlsCertFile,
     tlsKeyFile,
-  }: Settings<typeof loginOptions & typeof usualPort>,
+  }: Settings<typeof loginOptions & typeof portOption>,
   flags: Readonly<Record<string, unknown>>,
 ): Pick<LoginSettings, 'server' | 'username' | 'secret' | 'token' | 'device' | 'tls' | 'rereadTls'> {
   const token = givenSecret(loginOptions.token, flags)

@@ -5,11 +5,10 @@
 import type { Broadcast, Connection } from '@jwp/client'
 import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { endRequests } from '../run/end-request.js'
-import { checkCount } from '../run/unmet-count.js'
+import { checkCount, endRequests } from '../run/end-request.js'
 import { broadcastLine } from './broadcast-line.js'
 import { printPresence } from './presence-lines.js'
-import { complain, publishInput } from './publish-input.js'
+import { reportError, publishInput } from './publish-input.js'
 
 export interface PipeSettings {
   readonly listen: boolean
@@ -31,19 +30,19 @@ export async function pipe(
   const finish = (): void => done.abort()
   const requests = endRequests(finish)
   connection.once('closed', finish)
-  connection.on('gap', ({ missed }) => complain(`missed ${missed} messages: they are past log retention`))
+  connection.on('gap', ({ missed }) => reportError(`missed ${missed} messages: they are past log retention`))
 
   printPresence(connection)
   const source =
     topic === undefined ? connection : connection.subscribe(topic, { durable: device !== undefined })
   const printed = print(source, count, done)
-  const { underWay, ownPublished } = await publishInput(
+  const { inFlight, ownPublished } = await publishInput(
     connection,
     topic === undefined ? {} : { topic },
     done.signal,
   )
   if (!done.signal.aborted) {
-    await Promise.all(underWay)
+    await Promise.all(inFlight)
     if (listen || Number.isFinite(count)) await aborted(done.signal)
     else await printed.ownUpTo(ownPublished(), echoLimitMs)
   }

@@ -12,7 +12,7 @@ export const standardInput = (stop: AbortSignal): AsyncIterable<InputMessage> =>
   inputMessages(inputLines(process.stdin, stop), process.stdin.isTTY)
 
 /** Maximum number of unacknowledged messages. */
-const mostUnderWay = 1_000
+const maxInFlight = 1_000
 
 /**
  * Publishes until the input ends or `stop` aborts. Messages still in flight may fail later, which sets the exit code.
@@ -23,12 +23,12 @@ export async function publishInput(
   stop: AbortSignal,
   onPublished?: (receipt: Receipt) => void,
 ) {
-  const underWay = new Set<Promise<void>>()
+  const inFlight = new Set<Promise<void>>()
   let published = 0
   for await (const message of standardInput(stop)) {
     if (stop.aborted) break
     if ('error' in message) {
-      complain(message.error)
+      reportError(message.error)
       continue
     }
     const sending: Promise<void> = sendExactly(connection, message.activity, message.text, options).then(
@@ -36,13 +36,13 @@ export async function publishInput(
         published += 1
         onPublished?.(receipt)
       },
-      (error: Error) => complain(`line ${message.line}: ${error.message}`),
+      (error: Error) => reportError(`line ${message.line}: ${error.message}`),
     )
-    const tracked = sending.finally(() => underWay.delete(tracked))
-    underWay.add(tracked)
-    if (underWay.size >= mostUnderWay) await Promise.race(underWay)
+    const tracked = sending.finally(() => inFlight.delete(tracked))
+    inFlight.add(tracked)
+    if (inFlight.size >= maxInFlight) await Promise.race(inFlight)
   }
-  return { underWay, ownPublished: () => published }
+  return { inFlight, ownPublished: () => published }
 }
 
 /** Sends the activity parsed from this line. If parsing rounded a number, sends the original text instead. */
@@ -62,7 +62,7 @@ export function sendExactly(
 }
 
 /** Reports a non-fatal error, and sets the exit code to failure. */
-export function complain(text: string): void {
+export function reportError(text: string): void {
   process.stderr.write(`${visibleText(text)}\n`)
   process.exitCode = exitCodes.failed
 }

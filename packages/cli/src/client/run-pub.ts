@@ -7,7 +7,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from '../run/end-request.js'
 import { logIn, type LoginSettings } from './log-in.js'
-import { complain, publishInput, sendExactly, standardInput } from './publish-input.js'
+import { reportError, publishInput, sendExactly, standardInput } from './publish-input.js'
 import { activityOfTypedLine } from './typed-line.js'
 
 export interface PubSettings extends Omit<LoginSettings, 'presence'> {
@@ -54,8 +54,8 @@ export async function runPub({
   }
   if (payload !== undefined) await connection.sendRaw(topic, payload, options).then(show, fail)
   else if (single === undefined) {
-    const { underWay } = await publishInput(connection, { topic, ...options }, requests.signal, show)
-    if (!requests.signal.aborted) await Promise.all(underWay)
+    const { inFlight } = await publishInput(connection, { topic, ...options }, requests.signal, show)
+    if (!requests.signal.aborted) await Promise.all(inFlight)
   } else await sendExactly(connection, single.activity, single.text, { topic, ...options }).then(show, fail)
   await connection.close()
   requests.ignore()
@@ -86,8 +86,8 @@ async function singleMessage(
 
 function fail(error: Error): void {
   const text = error.message.replace('ifLast', '--if-last')
-  if (!(error instanceof MessageRefused && error.reason === 'conflict')) return complain(text)
-  complain(error.cursor === undefined ? text : `${text}; the current cursor is ${error.cursor ?? 'none'}`)
+  if (!(error instanceof MessageRefused && error.reason === 'conflict')) return reportError(text)
+  reportError(error.cursor === undefined ? text : `${text}; the current cursor is ${error.cursor ?? 'none'}`)
   process.exitCode = exitCodes.conflict
 }
 

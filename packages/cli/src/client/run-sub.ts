@@ -3,15 +3,13 @@ import { NotAllowed, payloadOf, type Broadcast, type PastStart } from '@jwp/clie
 import { visibleText } from '@jwp/protocol'
 import { once } from 'node:events'
 import { CliFailure } from '../failure/cli-failure.js'
-import { endRequests } from '../run/end-request.js'
-import { checkCount } from '../run/unmet-count.js'
+import { checkCount, endRequests } from '../run/end-request.js'
 import { paletteFor } from '../terminal/palette.js'
 import { broadcastLine } from './broadcast-line.js'
-import { drawActivity } from './draw-activity.js'
-import { drawDeadLetter } from './draw-dead-letter.js'
+import { drawDeadLetter, drawActivity } from './draw-activity.js'
 import { logIn, type LoginSettings } from './log-in.js'
 import { printJobs } from './print-jobs.js'
-import { complain } from './publish-input.js'
+import { reportError } from './publish-input.js'
 
 export interface SubSettings extends Omit<LoginSettings, 'presence'> {
   readonly filters: readonly string[]
@@ -49,9 +47,9 @@ export async function runSub({
   void requests.first.then(finish)
   connection.once('closed', finish)
   connection.on('gap', ({ missed }) =>
-    complain(`missed up to ${missed} messages: they are past log retention`),
+    reportError(`missed up to ${missed} messages: they are past log retention`),
   )
-  connection.on('warning', complain)
+  connection.on('warning', reportError)
   const palette = paletteFor(process.stdout, process.env)
   const lineOf = (broadcast: Broadcast): string | Uint8Array => {
     if (raw) return rawLine(removals && broadcast.removed ? new Uint8Array() : payloadOf(broadcast))

@@ -1,6 +1,6 @@
 import { count, toggle } from '@jwp/protocol/options'
 import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, usualPort } from '../options/login-options.js'
+import { loginOptions, portOption } from '../options/login-options.js'
 import { topic } from '../options/topic-kind.js'
 
 export default defineCommand({
@@ -18,7 +18,7 @@ export default defineCommand({
     'Print all broadcasts': 'jwp client -rp 3781 --listen </dev/null | jq .activity',
   },
   options: {
-    ...usualPort,
+    ...portOption,
     ...loginOptions,
     topic: {
       flag: 'topic',
@@ -46,7 +46,7 @@ export default defineCommand({
   async run(settings, { flags }) {
     const { loginFromFlags } = await import('../client/login-from-flags.js')
     const { logIn } = await import('../client/log-in.js')
-    const { converse } = await import('../client/converse.js')
+    const { runInteractive } = await import('../client/interactive.js')
     const { pipe } = await import('../client/pipe.js')
     const { presence, topic, device } = settings
     const isTerminal = process.stdin.isTTY && process.stdout.isTTY
@@ -55,7 +55,7 @@ export default defineCommand({
       presence: presence || isTerminal,
       broadcasts: isTerminal || topic === undefined,
     })
-    if (isTerminal) await converse(connection, { tellsPresence: presence, topic, device })
+    if (isTerminal) await runInteractive(connection, { showsPresence: presence, topic, device })
     else await pipe(connection, settings)
   },
 })

@@ -3,7 +3,7 @@ import { toggle } from '@jwp/protocol/options'
 import { CliFailure } from '../failure/cli-failure.js'
 import { argument } from '../flags/argument.js'
 import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, usualPort } from '../options/login-options.js'
+import { loginOptions, portOption } from '../options/login-options.js'
 
 export default defineCommand({
   summary: "Print a topic's retained message and exit.",
@@ -16,7 +16,7 @@ export default defineCommand({
   },
   args: { topic: argument({ required: true, description: 'Topic to read, such as lamp/kitchen' }) },
   options: {
-    ...usualPort,
+    ...portOption,
     ...loginOptions,
     json: { flag: 'json', kind: toggle, help: 'Print the message as a line of JSON' },
   },

@@ -5,7 +5,7 @@ import { argument } from '../flags/argument.js'
 import { defineCommand } from '../flags/define-command.js'
 import { pageBound } from '../options/history-kinds.js'
 import { warnIfLiteral } from '../options/literal-filter.js'
-import { loginOptions, usualPort } from '../options/login-options.js'
+import { loginOptions, portOption } from '../options/login-options.js'
 
 export default defineCommand({
   summary: 'Print past messages of topics and exit.',
@@ -20,7 +20,7 @@ export default defineCommand({
   strict: false,
   args: { filter: argument({ required: true, description: 'Topic filter, such as chat/#, or $broadcast' }) },
   options: {
-    ...usualPort,
+    ...portOption,
     ...loginOptions,
     before: {
       flag: 'before',

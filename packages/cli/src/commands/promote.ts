@@ -32,10 +32,10 @@ export default operatorCommand({
     if (server === undefined) throw CliFailure.usage('name the server to promote', 'jwp tree')
     if (!settings.acceptLoss)
       throw CliFailure.usage('a promotion may lose committed messages', 'jwp doctor, then add --accept-loss')
-    const said = await askAsOperator(await findServer({ ...settings, server }), '/promote', {
+    const response = await askAsOperator(await findServer({ ...settings, server }), '/promote', {
       acceptLoss: true,
     })
-    const answer = operatorAnswer(said, 'jwp promote', 'jwp doctor') as Partial<StrictStatus> & {
+    const answer = operatorAnswer(response, 'jwp promote', 'jwp doctor') as Partial<StrictStatus> & {
       server?: string
     }
     if (settings.json) printJson(answer)

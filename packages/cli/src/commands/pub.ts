@@ -4,7 +4,7 @@ import { parseCursor, whyNoExpiry } from '@jwp/protocol/internal'
 import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, usualPort } from '../options/login-options.js'
+import { loginOptions, portOption } from '../options/login-options.js'
 
 export default defineCommand({
   summary: 'Publish messages to a topic.',
@@ -25,7 +25,7 @@ export default defineCommand({
     activity: argument({ description: 'A JSON object or text; - reads standard input' }),
   },
   options: {
-    ...usualPort,
+    ...portOption,
     ...loginOptions,
     retain: {
       flag: 'retain',

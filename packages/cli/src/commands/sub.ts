@@ -3,7 +3,7 @@ import { whyNoFilter, whyNoGroupName } from '@jwp/protocol'
 import { argument } from '../flags/argument.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { defineCommand } from '../flags/define-command.js'
-import { loginOptions, usualPort } from '../options/login-options.js'
+import { loginOptions, portOption } from '../options/login-options.js'
 import { moment } from '../options/moment-kind.js'
 
 export default defineCommand({
@@ -27,7 +27,7 @@ jwp sub 'team/#' -u ann --device laptop --forget`,
     filter: argument({ required: true, description: 'Topic filter, such as team/red or team/#' }),
   },
   options: {
-    ...usualPort,
+    ...portOption,
     ...loginOptions,
     json: { flag: 'json', kind: toggle, help: 'Print each message as a line of JSON' },
     raw: { flag: 'raw', kind: toggle, help: 'Print only the bytes of each payload, followed by a newline' },

@@ -4,38 +4,38 @@ import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { TlsIdentity } from '@jwp/lines'
 import type { LocalServer } from '@jwp/server'
-import { askAsOperator, findLocalServer, type Said } from '../access/ask-as-operator.js'
+import { askAsOperator, findLocalServer, type OperatorResponse } from '../access/ask-as-operator.js'
 import { settingsOf, type FlagValues } from '../flags/flags-from.js'
-import type { LocalNetwork } from '../network/local-network.js'
-import type { NetworkPlan, ServerPlan } from '../network/network-plan.js'
+import type { LocalCluster } from '../cluster/local-cluster.js'
+import type { ClusterPlan, ServerPlan } from '../cluster/cluster-plan.js'
 import { operatorOptions } from '../options/operator-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { givenSecret } from '../secrets/given-secret.js'
 import { tlsIdentityFrom } from '../secrets/tls-files.js'
 
 export function askRunningServer(
-  network: LocalNetwork,
-): (url: string, body: object | undefined) => Promise<Said> {
-  const { plan } = network
+  cluster: LocalCluster,
+): (url: string, body: object | undefined) => Promise<OperatorResponse> {
+  const { plan } = cluster
   const tls = tlsOf(plan)
   // A restarted server may still be catching up, so the one that answered last stays the first choice.
   let preferred: ServerPlan | undefined
   return async (url, body) => {
-    const servers = network
+    const servers = cluster
       .runningServers()
-      .filter(({ name }) => !network.isPaused(name))
+      .filter(({ name }) => !cluster.isPaused(name))
       .sort((a, b) => Number(b === preferred) - Number(a === preferred))
     let failure = new Error('no server is running')
     for (const server of servers) {
       const token = tokenOf(plan, server)
       if (token === undefined) continue
       try {
-        const said = await askAsOperator({ host: plan.host, port: server.port, token, tls }, url, body)
+        const response = await askAsOperator({ host: plan.host, port: server.port, token, tls }, url, body)
         // Do not forward a 403, which the page would mistake for a refusal of its own credentials.
-        if (said.code === 403) failure = new Error(`${server.name} refused its operator token`)
+        if (response.code === 403) failure = new Error(`${server.name} refused its operator token`)
         else {
           preferred = server
-          return said
+          return response
         }
       } catch (error) {
         failure = error as Error
@@ -55,7 +55,7 @@ export function askRunningServer(
  * A server's operator token, or undefined if it is not listening yet. It is read per request, because a restart changes
  * it.
  */
-function tokenOf({ host, runtimeFolder }: NetworkPlan, { port }: ServerPlan): string | undefined {
+function tokenOf({ host, runtimeFolder }: ClusterPlan, { port }: ServerPlan): string | undefined {
   const entry = runtimeFolder === undefined ? findLocalServer(host, port) : entryIn(runtimeFolder, port)
   // A token from the environment, which the servers inherit, is not in the keyring.
   return entry && (entry.operatorToken ?? givenSecret(operatorOptions.operatorToken, {}))
@@ -71,7 +71,7 @@ function entryIn(folder: string, port: number): LocalServer | undefined {
 }
 
 /** The certificate that the servers were started with. */
-function tlsOf({ serverFlags = [] }: NetworkPlan): TlsIdentity | undefined {
+function tlsOf({ serverFlags = [] }: ClusterPlan): TlsIdentity | undefined {
   const options = Object.fromEntries(
     Object.values(tlsOptions).map(({ flag }) => [flag, { type: 'string' } as const]),
   )

@@ -4,7 +4,7 @@
  */
 
 /** What one publisher sent. */
-export interface PublisherNotes {
+export interface PublisherRecord {
   readonly name: string
   /** Numbers 1 to `sent` were given to `send()`. */
   readonly sent: number
@@ -13,7 +13,7 @@ export interface PublisherNotes {
 }
 
 /** What one client received, in the order in which it received it. */
-export interface ReceiverNotes {
+export interface ReceiverRecord {
   readonly name: string
   readonly received: readonly Receipt[]
 }
@@ -48,12 +48,12 @@ const mostExamples = 20
 
 /**
  * Every receiver must have been connected before the first message. Per-publisher order is always checked.
- * @param hasOneOrder whether the total-order guarantee covers a message (default: always)
+ * @param hasTotalOrder whether the total-order guarantee covers a message (default: always)
  */
 export function auditDeliveries(
-  publishers: readonly PublisherNotes[],
-  receivers: readonly ReceiverNotes[],
-  hasOneOrder: (receipt: Receipt) => boolean = () => true,
+  publishers: readonly PublisherRecord[],
+  receivers: readonly ReceiverRecord[],
+  hasTotalOrder: (receipt: Receipt) => boolean = () => true,
 ): AuditResult {
   const acknowledged = publishers.flatMap(({ name, acknowledged }) =>
     acknowledged.map((number) => keyOf({ publisher: name, number })),
@@ -64,8 +64,8 @@ export function auditDeliveries(
   let twice = 0
   let outOfOrder = 0
   const examples: string[] = []
-  const note = (flaw: string): void => {
-    if (examples.length < mostExamples) examples.push(flaw)
+  const note = (violation: string): void => {
+    if (examples.length < mostExamples) examples.push(violation)
   }
   for (const { name, received } of receivers) {
     const had = new Set<string>()
@@ -79,14 +79,14 @@ export function auditDeliveries(
         continue
       }
       had.add(key)
-      const place = hasOneOrder(receipt) ? reference.get(key) : undefined
-      const breaksOneOrder = place !== undefined && place < latestPosition
+      const position = hasTotalOrder(receipt) ? reference.get(key) : undefined
+      const breaksOneOrder = position !== undefined && position < latestPosition
       const breaksSenderOrder = receipt.number < (latestNumber.get(receipt.publisher) ?? 0)
       if (breaksOneOrder || breaksSenderOrder) {
         outOfOrder += 1
         note(`${name} received ${key} out of ${breaksSenderOrder ? 'publisher' : 'total'} order`)
       }
-      if (place !== undefined) latestPosition = Math.max(latestPosition, place)
+      if (position !== undefined) latestPosition = Math.max(latestPosition, position)
       latestNumber.set(receipt.publisher, Math.max(receipt.number, latestNumber.get(receipt.publisher) ?? 0))
     }
     const missing = acknowledged.filter((key) => !had.has(key))
@@ -105,22 +105,22 @@ export function auditDeliveries(
   }
 }
 
-export const isFlawless = (result: AuditResult): boolean =>
+export const isClean = (result: AuditResult): boolean =>
   result.lost === 0 && result.twice === 0 && result.outOfOrder === 0 && result.unacknowledged === 0
 
 /**
  * Each message's position at the receiver with the most messages. Any receiver would do as the reference for total
  * order.
  */
-function referenceOrder(receivers: readonly ReceiverNotes[]): Map<string, number> {
+function referenceOrder(receivers: readonly ReceiverRecord[]): Map<string, number> {
   let reference = new Map<string, number>()
   for (const { received } of receivers) {
-    const places = new Map<string, number>()
+    const positions = new Map<string, number>()
     for (const receipt of received) {
       const key = keyOf(receipt)
-      if (!places.has(key)) places.set(key, places.size)
+      if (!positions.has(key)) positions.set(key, positions.size)
     }
-    if (places.size > reference.size) reference = places
+    if (positions.size > reference.size) reference = positions
   }
   return reference
 }

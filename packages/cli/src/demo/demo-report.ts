@@ -2,7 +2,7 @@
 import type { Palette } from '../terminal/palette.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
 import { grouped, milliseconds } from '../terminal/readable-numbers.js'
-import { isFlawless, type AuditResult } from './delivery-audit.js'
+import { isClean, type AuditResult } from './delivery-audit.js'
 
 export interface KillReport {
   /** Name of the server that was killed. */
@@ -34,7 +34,7 @@ export interface DemoReport {
  * Whether all guarantees held: every message was acknowledged, none was lost, duplicated or reordered, and the tree
  * healed. Timings are not checked, because they depend on the machine's load.
  */
-export const isSuccess = (report: DemoReport): boolean => isFlawless(report.audit) && report.isHealed
+export const isSuccess = (report: DemoReport): boolean => isClean(report.audit) && report.isHealed
 
 export function drawReport(report: DemoReport, palette: Palette): string[] {
   return [

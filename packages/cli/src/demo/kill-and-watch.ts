@@ -1,9 +1,9 @@
 /** Kills one server, and measures the healing time and the clients' delivery gaps. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { LocalNetwork } from '../network/local-network.js'
-import type { NetworkWatch } from '../network/network-watch.js'
+import type { LocalCluster } from '../cluster/local-cluster.js'
+import type { ClusterWatch } from '../cluster/cluster-watch.js'
 import { isWhole, type NetworkView } from '@jwp/server'
-import type { AudienceMember } from './audience-member.js'
+import type { BroadcastClient } from './broadcast-client.js'
 import type { KillReport } from './demo-report.js'
 import { waitUntil } from '@jwp/transport'
 
@@ -22,24 +22,24 @@ export interface Killing {
 }
 
 export async function killAndWatch(
-  network: LocalNetwork,
-  watch: NetworkWatch,
-  audience: readonly AudienceMember[],
+  cluster: LocalCluster,
+  watch: ClusterWatch,
+  broadcastClients: readonly BroadcastClient[],
   victim: string,
   onKilled: (role: KillReport['role']) => void,
 ): Promise<Killing> {
-  restartAll(audience)
+  restartAll(broadcastClients)
   await sleep(steadyMs)
-  const usualSilenceMs = longestOf(audience)
+  const usualSilenceMs = longestOf(broadcastClients)
   const role = roleOf(await watch.look(), victim)
-  const port = network.plan.servers.find((server) => server.name === victim)!.port
-  const moving = audience.filter((member) => member.server?.port === port)
-  const staying = audience.filter((member) => !moving.includes(member))
+  const port = cluster.plan.servers.find((server) => server.name === victim)!.port
+  const moving = broadcastClients.filter((member) => member.server?.port === port)
+  const staying = broadcastClients.filter((member) => !moving.includes(member))
 
-  restartAll(audience)
-  network.kill(victim)
+  restartAll(broadcastClients)
+  cluster.kill(victim)
   onKilled(role)
-  const survivors = network.runningServers().length
+  const survivors = cluster.runningServers().length
   const wholeAfterMs = await waitUntil(async () => isWhole(await watch.look(), survivors), {
     everyMs: lookEveryMs,
     limitMs: wholeLimitMs,
@@ -64,11 +64,11 @@ function roleOf(view: NetworkView, name: string): KillReport['role'] {
   return status && status.children.length > 0 ? 'inner server' : 'leaf'
 }
 
-function restartAll(audience: readonly AudienceMember[]): void {
-  for (const member of audience) member.silence.restart()
+function restartAll(broadcastClients: readonly BroadcastClient[]): void {
+  for (const member of broadcastClients) member.silence.restart()
 }
 
-function longestOf(audience: readonly AudienceMember[]): number {
+function longestOf(broadcastClients: readonly BroadcastClient[]): number {
   const nowMs = performance.now()
-  return Math.max(0, ...audience.map((member) => member.silence.longestMs(nowMs)))
+  return Math.max(0, ...broadcastClients.map((member) => member.silence.longestMs(nowMs)))
 }

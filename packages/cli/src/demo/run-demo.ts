@@ -11,16 +11,16 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { freePorts, waitUntil } from '@jwp/transport'
-import { openNetworkPage } from '../dashboard/network-page.js'
-import { LocalNetwork } from '../network/local-network.js'
-import { NetworkWatch } from '../network/network-watch.js'
-import { sixServerPlan } from '../network/network-plan.js'
+import { openClusterPage } from '../dashboard/cluster-page.js'
+import { LocalCluster } from '../cluster/local-cluster.js'
+import { ClusterWatch } from '../cluster/cluster-watch.js'
+import { sixServerPlan } from '../cluster/cluster-plan.js'
 import { endRequests } from '../run/end-request.js'
 import { isWhole, type LocalPage } from '@jwp/server'
-import { AudienceMember } from './audience-member.js'
+import { BroadcastClient } from './broadcast-client.js'
 import { auditDeliveries, type AuditResult } from './delivery-audit.js'
 import { isSuccess, type DemoReport, type KillReport } from './demo-report.js'
-import { openDemoStage, type DemoStage } from './demo-stage.js'
+import { openDemoReporter, type DemoReporter } from './demo-reporter.js'
 import { killAndWatch } from './kill-and-watch.js'
 
 export interface DemoSettings {
@@ -42,32 +42,32 @@ const drainLimitMs = 30_000
  */
 export async function runDemo(settings: DemoSettings): Promise<void> {
   const startedMs = performance.now()
-  const stage = await openDemoStage(settings.json)
+  const reporter = await openDemoReporter(settings.json)
   const folder = await mkdtemp(join(tmpdir(), 'jwp-demo-'))
   // Disable rebalancing, so that only the clients of killed servers move.
   const plan = { ...sixServerPlan(await freePorts(7)), runtimeFolder: folder, serverFlags: ['--no-balance'] }
-  const network = new LocalNetwork(plan, {
-    onUnexpectedEnd: (label) => stage.say(`server ${label} exited unexpectedly`),
+  const cluster = new LocalCluster(plan, {
+    onUnexpectedEnd: (label) => reporter.say(`server ${label} exited unexpectedly`),
   })
-  const watch = new NetworkWatch(network)
-  process.once('exit', () => network.endAtOnce())
-  const requests = endRequests(() => stage.say('ending'))
+  const watch = new ClusterWatch(cluster)
+  process.once('exit', () => cluster.endAtOnce())
+  const requests = endRequests(() => reporter.say('ending'))
   let isInterrupted = false
   let page: LocalPage | undefined
   try {
     let isOver = false
     if (settings.open) {
-      await network.listening()
-      const whyNoDeed = (): string | undefined =>
+      await cluster.listening()
+      const whyDisabled = (): string | undefined =>
         isOver ? undefined : 'wait until the demo finishes before killing servers'
-      page = await openNetworkPage({ network, watch, whyNoDeed, say: (line) => stage.say(line) })
+      page = await openClusterPage({ cluster, watch, whyDisabled, say: (line) => reporter.say(line) })
     }
-    const story = tellStory(network, watch, stage, settings, startedMs)
-    story.catch(() => undefined)
-    const ending = await Promise.race([story, requests.first])
+    const scenario = runScenario(cluster, watch, reporter, settings, startedMs)
+    scenario.catch(() => undefined)
+    const ending = await Promise.race([scenario, requests.first])
     if (typeof ending === 'string') isInterrupted = true
     else {
-      stage.report(ending)
+      reporter.report(ending)
       if (!isSuccess(ending)) process.exitCode = exitCodes.failed
       if (page !== undefined) {
         isOver = true
@@ -78,9 +78,9 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
     }
   } finally {
     page?.close()
-    stage.close()
+    reporter.close()
     watch.close()
-    await network.end()
+    await cluster.end()
     await rm(folder, { recursive: true, force: true })
     requests.ignore()
   }
@@ -88,95 +88,98 @@ export async function runDemo(settings: DemoSettings): Promise<void> {
   if (isInterrupted) process.exit(exitCodes.interrupted)
 }
 
-async function tellStory(
-  network: LocalNetwork,
-  watch: NetworkWatch,
-  stage: DemoStage,
+async function runScenario(
+  cluster: LocalCluster,
+  watch: ClusterWatch,
+  reporter: DemoReporter,
   settings: DemoSettings,
   startedMs: number,
 ): Promise<DemoReport> {
-  stage.say('Starting a clock and six servers as separate processes.')
-  await network.listening()
-  const count = network.plan.servers.length
+  reporter.say('Starting a clock and six servers as separate processes.')
+  await cluster.listening()
+  const count = cluster.plan.servers.length
   await until('the six servers did not form one tree', startLimitMs, async () =>
     isWhole(await watch.look(), count),
   )
-  stage.picture(await watch.look())
+  reporter.picture(await watch.look())
 
-  const audience = await connectAudience(network, settings.perSecond)
+  const broadcastClients = await connectClients(cluster, settings.perSecond)
   try {
-    stage.watch(watch, audience)
-    stage.say(
-      `${audience.length} clients, one per server, publish ${settings.perSecond} messages per second in total.`,
+    reporter.watch(watch, broadcastClients)
+    reporter.say(
+      `${broadcastClients.length} clients, one per server, publish ${settings.perSecond} messages per second in total.`,
     )
-    for (const [at, member] of audience.entries()) member.publisher.start(at / audience.length)
+    for (const [at, member] of broadcastClients.entries())
+      member.publisher.start(at / broadcastClients.length)
     await until('no message arrived', drainLimitMs, () =>
-      audience.every((member) => member.receivedCount > 0),
+      broadcastClients.every((member) => member.receivedCount > 0),
     )
-    const kills = await killAll(network, watch, stage, audience)
-    for (const member of audience) member.publisher.stop()
-    stage.say('Waiting for the last messages, then comparing what each client received.')
-    const audit = await auditWhenQuiet(audience)
+    const kills = await killAll(cluster, watch, reporter, broadcastClients)
+    for (const member of broadcastClients) member.publisher.stop()
+    reporter.say('Waiting for the last messages, then comparing what each client received.')
+    const audit = await auditWhenQuiet(broadcastClients)
     return {
       servers: count,
-      clients: audience.length,
+      clients: broadcastClients.length,
       perSecond: settings.perSecond,
       kills,
       audit,
-      isHealed: await becomesWhole(network, watch),
+      isHealed: await healsInTime(cluster, watch),
       durationMs: performance.now() - startedMs,
     }
   } finally {
-    for (const member of audience) member.leave()
+    for (const member of broadcastClients) member.leave()
   }
 }
 
 async function killAll(
-  network: LocalNetwork,
-  watch: NetworkWatch,
-  stage: DemoStage,
-  audience: readonly AudienceMember[],
+  cluster: LocalCluster,
+  watch: ClusterWatch,
+  reporter: DemoReporter,
+  broadcastClients: readonly BroadcastClient[],
 ): Promise<KillReport[]> {
   const kills: KillReport[] = []
   for (const victim of victims) {
-    const { report, view } = await killAndWatch(network, watch, audience, victim, (role) =>
-      stage.say(`kill -9 ${victim} (${role})`),
+    const { report, view } = await killAndWatch(cluster, watch, broadcastClients, victim, (role) =>
+      reporter.say(`kill -9 ${victim} (${role})`),
     )
     kills.push(report)
-    stage.killed(report)
-    stage.picture(view)
+    reporter.killed(report)
+    reporter.picture(view)
   }
   return kills
 }
 
 /** Whether the surviving servers form one tree within the timeout. */
-async function becomesWhole(network: LocalNetwork, watch: NetworkWatch): Promise<boolean> {
-  const survivors = network.runningServers().length
+async function healsInTime(cluster: LocalCluster, watch: ClusterWatch): Promise<boolean> {
+  const survivors = cluster.runningServers().length
   const isOne = async (): Promise<boolean> => isWhole(await watch.look(), survivors)
   return (await waitUntil(isOne, { everyMs: 20, limitMs: drainLimitMs })) !== undefined
 }
 
-async function connectAudience(network: LocalNetwork, perSecond: number): Promise<AudienceMember[]> {
-  const { host, servers } = network.plan
+async function connectClients(cluster: LocalCluster, perSecond: number): Promise<BroadcastClient[]> {
+  const { host, servers } = cluster.plan
   return Promise.all(
     servers.map(({ name, port }) =>
-      AudienceMember.join(`at ${name}`, { hostname: host, port }, perSecond / servers.length),
+      BroadcastClient.join(`at ${name}`, { hostname: host, port }, perSecond / servers.length),
     ),
   )
 }
 
 /** Runs the audit once all messages are acknowledged and delivered, or after the timeout. */
-async function auditWhenQuiet(audience: readonly AudienceMember[]): Promise<AuditResult> {
+async function auditWhenQuiet(broadcastClients: readonly BroadcastClient[]): Promise<AuditResult> {
   const isComplete = (): boolean => {
-    const sent = audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
-    return audience.every((member) => member.publisher.unacknowledged === 0 && member.receivedCount >= sent)
+    const sent = broadcastClients.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
+    return broadcastClients.every(
+      (member) => member.publisher.unacknowledged === 0 && member.receivedCount >= sent,
+    )
   }
   await waitUntil(isComplete, { everyMs: 20, limitMs: drainLimitMs })
   // Wait for late duplicates.
   await sleep(200)
   return auditDeliveries(
-    audience.map((member) => member.publisher.notes()),
-    audience.map((member) => member.notes()),
+    broadcastClients.map((member) => member.publisher.notes()),
+    broadcastClients.map((member) => member.notes()),
   )
 }
 

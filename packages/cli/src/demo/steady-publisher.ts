@@ -2,7 +2,7 @@
  * Publishes numbered messages at a steady rate, and records which are acknowledged. It never waits for
  * acknowledgements, so the load continues during a failover.
  */
-import type { PublisherNotes } from './delivery-audit.js'
+import type { PublisherRecord } from './delivery-audit.js'
 
 /** A demo message's payload, which identifies it without relying on the broker's metadata. */
 export interface DemoActivity {
@@ -47,7 +47,7 @@ export class SteadyPublisher {
     clearInterval(this.#timer)
   }
 
-  notes(): PublisherNotes {
+  notes(): PublisherRecord {
     return { name: this.name, sent: this.#sent, acknowledged: this.#acknowledged }
   }
 

@@ -1,7 +1,7 @@
 /** Whether a server holds the only copy of pending messages, because all others have dropped theirs. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import { allPlaces, type NamedPlace } from '../access/all-places.js'
-import { askAsOperator, type OperatorPlace } from '../access/ask-as-operator.js'
+import { allTargets, type NamedTarget } from '../access/all-targets.js'
+import { askAsOperator, type OperatorTarget } from '../access/ask-as-operator.js'
 import type { NamedServer } from '../access/find-server.js'
 import { operatorAnswer } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
@@ -19,16 +19,18 @@ const lookEveryMs = 500
  * fails, which must not prevent a drain.
  */
 export async function onlyCopyAt(
-  place: OperatorPlace,
+  target: OperatorTarget,
   name: string,
   { token, tls }: NamedServer,
 ): Promise<string | undefined> {
   const signal = AbortSignal.timeout(askWithinMs)
   try {
-    const others = (await allPlaces(place, { ...place, token, tls }, signal)).filter((it) => it.name !== name)
+    const others = (await allTargets(target, { ...target, token, tls }, signal)).filter(
+      (it) => it.name !== name,
+    )
     const theirs = await Promise.all(others.map((other) => lackingAt(other.place, signal)))
     for (let look = 1; ; look++) {
-      const own = await lackingAt(place, signal)
+      const own = await lackingAt(target, signal)
       const only = [...(theirs[0]?.keys() ?? [])].find((topic) =>
         theirs.every((other) => (other.get(topic) ?? 0) > (own.get(topic) ?? 0)),
       )
@@ -41,8 +43,8 @@ export async function onlyCopyAt(
   }
 }
 
-async function lackingAt(place: NamedPlace['place'], signal: AbortSignal): Promise<Lacking> {
-  if (place instanceof CliFailure) throw place
-  const said = await askAsOperator(place, '/drain?lacking', undefined, { signal })
-  return new Map(operatorAnswer(said, 'GET /drain')['lacking'] as [string, number][] | undefined)
+async function lackingAt(target: NamedTarget['place'], signal: AbortSignal): Promise<Lacking> {
+  if (target instanceof CliFailure) throw target
+  const response = await askAsOperator(target, '/drain?lacking', undefined, { signal })
+  return new Map(operatorAnswer(response, 'GET /drain')['lacking'] as [string, number][] | undefined)
 }

@@ -2,9 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleText } from '@jwp/protocol'
 import type { DrainAnswer } from '@jwp/server'
-import { askAsOperator, type OperatorPlace } from '../access/ask-as-operator.js'
+import { askAsOperator, type OperatorTarget } from '../access/ask-as-operator.js'
 import { operatorAnswer } from '../access/operator-answer.js'
-import { Silence } from '../access/unanswered.js'
+import { ResponseTimeout } from '../access/unanswered.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { counted } from '../terminal/readable-numbers.js'
@@ -28,15 +28,15 @@ const endsWithinMs = 15_000
 export async function runDrain(settings: DrainSettings): Promise<void> {
   if (settings.exit && settings.undo)
     throw CliFailure.usage('--exit and --undo cannot be used together', 'jwp drain --help')
-  const place = await findServer(settings)
+  const target = await findServer(settings)
   const wish = settings.undo ? 'undo' : 'drain'
-  const begun = await ask(place, { wish })
+  const begun = await ask(target, { wish })
   if (settings.undo)
     return settings.json
       ? printJson(begun)
       : print(`${visibleText(begun.server)} accepts clients and children again`)
-  const { server } = await untilDrained(place, begun, settings)
-  const only = await onlyCopyAt(place, server, settings)
+  const { server } = await untilDrained(target, begun, settings)
+  const only = await onlyCopyAt(target, server, settings)
   if (!settings.json)
     print(visibleText(`${server} is drained${settings.exit || only !== undefined ? '' : ': safe to stop'}`))
   if (only !== undefined) {
@@ -49,45 +49,45 @@ export async function runDrain(settings: DrainSettings): Promise<void> {
   }
   if (!settings.exit) return
   await ask(
-    place,
+    target,
     { wish: 'leave', afterDrain: true },
     'the server keeps running; check jwp tree, then repeat this command or cancel with --undo',
   )
-  await untilGone(place, server)
+  await untilGone(target, server)
   if (settings.json) printJson({ server, isStopped: true })
   else print(`${visibleText(server)} has stopped`)
 }
 
 async function untilDrained(
-  place: OperatorPlace,
+  target: OperatorTarget,
   begun: DrainAnswer,
   settings: DrainSettings,
 ): Promise<DrainAnswer> {
   const untilMs = performance.now() + settings.withinMs
   const region = await openLiveRegion(process.stdout)
   let now = begun
-  let told = ''
+  let lastPrinted = ''
   for (;;) {
     if (settings.json) {
       const line = JSON.stringify(now)
-      if (line !== told) printJson(now)
-      told = line
-    } else region.show([visibleText(`${now.server}: ${inWords(now)}`)])
+      if (line !== lastPrinted) printJson(now)
+      lastPrinted = line
+    } else region.show([visibleText(`${now.server}: ${describeProgress(now)}`)])
     if (now.isDone || performance.now() >= untilMs) break
     await sleep(lookEveryMs)
-    now = await ask(place, undefined)
+    now = await ask(target, undefined)
   }
   region.end('clear')
   if (!now.isDone)
     throw CliFailure.failed(
-      `${now.server} is not drained yet: ${inWords(now)}`,
+      `${now.server} is not drained yet: ${describeProgress(now)}`,
       `draining continues; check with jwp drain ${settings.server}, or cancel with --undo`,
     )
   return now
 }
 
 /** Describes what remains on the server, and what the drain is waiting for. */
-function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
+function describeProgress({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
   const left = [
     ...(clients > 0 ? [counted(clients, 'client')] : []),
     ...(children > 0 ? [counted(children, 'child', 'children')] : []),
@@ -98,20 +98,20 @@ function inWords({ clients, children, isRoot, waitsFor }: DrainAnswer): string {
 }
 
 async function ask(
-  place: OperatorPlace,
+  target: OperatorTarget,
   value: object | undefined,
   advice = 'jwp tree',
 ): Promise<DrainAnswer> {
-  const answer = await askAsOperator(place, '/drain', value)
+  const answer = await askAsOperator(target, '/drain', value)
   return operatorAnswer(answer, 'jwp drain', advice) as unknown as DrainAnswer
 }
 
-async function untilGone(place: OperatorPlace, server: string): Promise<void> {
+async function untilGone(target: OperatorTarget, server: string): Promise<void> {
   const untilMs = performance.now() + endsWithinMs
   for (;;) {
-    const isThere = await askAsOperator(place, '/drain', undefined).then(
+    const isThere = await askAsOperator(target, '/drain', undefined).then(
       () => true,
-      ({ cause }: Error) => cause instanceof Silence,
+      ({ cause }: Error) => cause instanceof ResponseTimeout,
     )
     if (!isThere) return
     if (performance.now() >= untilMs)

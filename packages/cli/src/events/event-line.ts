@@ -12,7 +12,7 @@ export interface EventLine {
 }
 
 /** Filters out the events that a server repeats after a reconnect. */
-export class NewEvents {
+export class EventDeduplicator {
   /** Highest event number seen, by server process. Timestamps would not work: they can be equal or go backwards. */
   readonly #newest = new Map<string, number>()
 

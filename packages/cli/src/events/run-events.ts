@@ -1,16 +1,16 @@
 /** `jwp events`: prints the servers' recent events, and optionally follows new ones. */
 import { setMaxListeners } from 'node:events'
 import { visibleJson, visibleText } from '@jwp/protocol'
-import { allPlaces } from '../access/all-places.js'
-import { operatorPlace, type AskedPlace, type OperatorPlace } from '../access/ask-as-operator.js'
+import { allTargets } from '../access/all-targets.js'
+import { operatorTarget, type TargetOptions, type OperatorTarget } from '../access/ask-as-operator.js'
 import { findServer } from '../access/find-server.js'
 import { readJsonLines } from '../access/json-lines.js'
 import { isRefusal, operatorStream } from '../access/operator-answer.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { endRequests } from '../run/end-request.js'
-import { NewEvents, type EventLine } from './event-line.js'
+import { EventDeduplicator, type EventLine } from './event-line.js'
 
-export interface EventsSettings extends AskedPlace {
+export interface EventsSettings extends TargetOptions {
   /** The server to read from, or undefined for the whole cluster. */
   readonly server: string | undefined
   readonly follow: boolean
@@ -25,46 +25,46 @@ const elsewhere = 'jwp events -rh <host> -rp <port>'
 /** @throws CliFailure when no server can be asked */
 export async function runEvents(settings: EventsSettings): Promise<void> {
   const isJson = settings.json || !process.stdout.isTTY
-  const say = (event: EventLine): void => {
-    process.stdout.write(`${isJson ? visibleJson(JSON.stringify(event)) : inWords(event)}\n`)
+  const printEvent = (event: EventLine): void => {
+    process.stdout.write(`${isJson ? visibleJson(JSON.stringify(event)) : formatEvent(event)}\n`)
   }
-  const places = await placesOf(settings)
-  const told = await lastOfAll(places, settings.last)
-  const news = new NewEvents()
-  const all = told.sort((a, b) => Date.parse(a.timestamp) - Date.parse(b.timestamp))
-  for (const event of all) news.isNew(event)
-  for (const event of all.slice(Math.max(0, all.length - settings.last))) say(event)
+  const targets = await targetsOf(settings)
+  const recent = await lastOfAll(targets, settings.last)
+  const deduplicator = new EventDeduplicator()
+  const all = recent.sort((a, b) => Date.parse(a.timestamp) - Date.parse(b.timestamp))
+  for (const event of all) deduplicator.isNew(event)
+  for (const event of all.slice(Math.max(0, all.length - settings.last))) printEvent(event)
   if (!settings.follow) return
-  await follow(settings, places, (event) => {
-    if (news.isNew(event)) say(event)
+  await follow(settings, targets, (event) => {
+    if (deduplicator.isNew(event)) printEvent(event)
   })
 }
 
 /** @throws CliFailure */
-async function placesOf(settings: EventsSettings): Promise<OperatorPlace[]> {
+async function targetsOf(settings: EventsSettings): Promise<OperatorTarget[]> {
   if (settings.server !== undefined) return [await findServer({ ...settings, server: settings.server })]
-  const named = await allPlaces(operatorPlace(settings, elsewhere), settings)
-  const places = named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
+  const named = await allTargets(operatorTarget(settings, elsewhere), settings)
+  const targets = named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
   const others = named.filter(({ place }) => place instanceof CliFailure).map(({ name }) => visibleText(name))
   if (others.length > 0) process.stderr.write(`skipped (operator token unknown): ${others.join(', ')}\n`)
-  return places
+  return targets
 }
 
 /**
  * Fetches each server's recent events, skipping servers that are too old or unreachable.
  * @throws CliFailure if all servers fail
  */
-async function lastOfAll(places: readonly OperatorPlace[], last: number): Promise<EventLine[]> {
+async function lastOfAll(targets: readonly OperatorTarget[], last: number): Promise<EventLine[]> {
   const events: EventLine[] = []
   const failures = new Map<string, Error>()
-  const ask = (place: OperatorPlace): Promise<void> =>
-    hear(place, `last=${last}`, (event) => events.push(event)).catch((failure: Error) => {
+  const ask = (place: OperatorTarget): Promise<void> =>
+    readEvents(place, `last=${last}`, (event) => events.push(event)).catch((failure: Error) => {
       failures.set(keyOf(place), failure)
     })
-  await Promise.all(places.map(ask))
+  await Promise.all(targets.map(ask))
   for (const [key, failure] of failures) {
-    if (failures.size === places.length) throw failure
-    tellMissing(key, failure)
+    if (failures.size === targets.length) throw failure
+    warnUnreadable(key, failure)
   }
   return events
 }
@@ -73,8 +73,8 @@ async function lastOfAll(places: readonly OperatorPlace[], last: number): Promis
  * Reads one server's event stream until it ends.
  * @throws CliFailure if the stream cannot be opened
  */
-async function hear(
-  place: OperatorPlace,
+async function readEvents(
+  place: OperatorTarget,
   query: string,
   onEvent: (event: EventLine) => void,
   signal?: AbortSignal,
@@ -91,7 +91,7 @@ async function hear(
  */
 async function follow(
   settings: EventsSettings,
-  places: readonly OperatorPlace[],
+  targets: readonly OperatorTarget[],
   onEvent: (event: EventLine) => void,
 ): Promise<void> {
   const requests = endRequests()
@@ -100,59 +100,60 @@ async function follow(
   setMaxListeners(0, signal)
   const followed = new Set<string>()
   const refusing = new Set<string>()
-  let known = places
-  const followOne = async (place: OperatorPlace): Promise<void> => {
+  let known = targets
+  const followOne = async (place: OperatorTarget): Promise<void> => {
     const key = keyOf(place)
     followed.add(key)
-    const heard = (event: EventLine): void => {
+    const handleEvent = (event: EventLine): void => {
       refusing.delete(key)
       onEvent(event)
     }
-    await hear(place, 'follow=true', heard, signal).catch((failure: unknown) => {
+    await readEvents(place, 'follow=true', handleEvent, signal).catch((failure: unknown) => {
       if (!isRefusal(failure) || refusing.has(key)) return
       refusing.add(key)
       if (known.every((each) => refusing.has(keyOf(each)))) requests.end(failure)
-      else tellMissing(key, failure)
+      else warnUnreadable(key, failure)
     })
     followed.delete(key)
   }
   while (!signal.aborted) {
     for (const place of known) if (!followed.has(keyOf(place))) void followOne(place)
     await requests.pause(lookEveryMs)
-    known = known.map((place) => withTokenOfNow(place, settings))
-    if (settings.server === undefined && !signal.aborted) known = await nowKnown(settings, known, signal)
+    known = known.map((place) => withCurrentToken(place, settings))
+    if (settings.server === undefined && !signal.aborted)
+      known = await refreshTargets(settings, known, signal)
   }
   requests.ignore()
   if (isRefusal(signal.reason)) throw signal.reason
 }
 
 /** Looks the token up again, because a server without a configured token generates a new one at each start. */
-function withTokenOfNow(place: OperatorPlace, { token }: AskedPlace): OperatorPlace {
+function withCurrentToken(place: OperatorTarget, { token }: TargetOptions): OperatorTarget {
   try {
-    return operatorPlace({ ...place, token }, elsewhere)
+    return operatorTarget({ ...place, token }, elsewhere)
   } catch {
     return place
   }
 }
 
 /** Refreshes the server list from the first server that answers. Keeps the old list if none does. */
-async function nowKnown(
+async function refreshTargets(
   settings: EventsSettings,
-  before: readonly OperatorPlace[],
+  before: readonly OperatorTarget[],
   signal: AbortSignal,
-): Promise<readonly OperatorPlace[]> {
+): Promise<readonly OperatorTarget[]> {
   for (const place of before) {
-    const named = await allPlaces(place, settings, signal).catch(() => undefined)
+    const named = await allTargets(place, settings, signal).catch(() => undefined)
     if (named !== undefined) return named.flatMap(({ place }) => (place instanceof CliFailure ? [] : [place]))
   }
   return before
 }
 
-const keyOf = ({ host, port }: OperatorPlace): string => `${host}:${port}`
+const keyOf = ({ host, port }: OperatorTarget): string => `${host}:${port}`
 
-function tellMissing(key: string, { message }: Error): void {
+function warnUnreadable(key: string, { message }: Error): void {
   process.stderr.write(`${visibleText(`cannot read events from ${key}: ${message}`)}\n`)
 }
 
-const inWords = ({ timestamp, server, message }: EventLine): string =>
+const formatEvent = ({ timestamp, server, message }: EventLine): string =>
   visibleText(`${timestamp.slice(11, 23)}  ${server}  ${message}`)

@@ -7,7 +7,7 @@ import { exitCodes, type ExitCode } from './exit-codes.js'
 export function explainFailure(
   thrown: unknown,
   command: string | undefined,
-  known: KnownWords = { commands: [], flags: [], singleDash: [] },
+  known: KnownNames = { commands: [], flags: [], singleDash: [] },
 ): CliFailure | undefined {
   if (thrown instanceof CliFailure) return thrown
   if (!(thrown instanceof Error)) return CliFailure.failed(String(thrown))
@@ -27,7 +27,7 @@ const unexpectedFailure = (thrown: Error) =>
   CliFailure.failed(thrown.message, 'rerun with JWP_DEBUG=1 for a stack trace, and please report it', thrown)
 
 /** Condenses oclif's multi-line usage error into one line, without its headline and hint. */
-function usageFailure(thrown: Error, command: string | undefined, known: KnownWords): CliFailure {
+function usageFailure(thrown: Error, command: string | undefined, known: KnownNames): CliFailure {
   const message = thrown.message
     .split('\n')
     .map((line) => line.trim())
@@ -37,20 +37,20 @@ function usageFailure(thrown: Error, command: string | undefined, known: KnownWo
   const [, unknownCommand] = /command (\S+) not found/i.exec(message) ?? []
   const help = unknownCommand !== undefined || command === undefined ? 'jwp --help' : `jwp ${command} --help`
   const meant =
-    unknownCommand === undefined ? meantFlag(message, known) : didYouMean(unknownCommand, known.commands)
+    unknownCommand === undefined ? suggestFlag(message, known) : didYouMean(unknownCommand, known.commands)
   const advice = meant === undefined ? help : `did you mean ${meant}? See ${help}`
   return CliFailure.usage(asTyped(message, known), advice)
 }
 
 /** The valid command and flag names, for "did you mean" suggestions. */
-export interface KnownWords {
+export interface KnownNames {
   readonly commands: readonly string[]
   readonly flags: readonly string[]
   /** The flags that are documented with a single dash. */
   readonly singleDash: readonly string[]
 }
 
-function meantFlag(message: string, known: KnownWords): string | undefined {
+function suggestFlag(message: string, known: KnownNames): string | undefined {
   const [, unknown] = /Nonexistent flags?: --?([\w-]+)/.exec(message) ?? []
   if (unknown === undefined) return undefined
   const meant = didYouMean(unknown, known.flags)
@@ -58,7 +58,7 @@ function meantFlag(message: string, known: KnownWords): string | undefined {
 }
 
 /** Restores the spelling of single-dash flags, which oclif's messages show with two dashes or none. */
-function asTyped(message: string, { singleDash }: KnownWords): string {
+function asTyped(message: string, { singleDash }: KnownNames): string {
   if (singleDash.length === 0) return message
   const names = `(${singleDash.join('|')})(?![\\w-])`
   return message

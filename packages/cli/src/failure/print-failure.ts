@@ -1,7 +1,7 @@
 /** Prints an error and its advice to stderr, with a stack trace only if JWP_DEBUG is set. */
 import { visibleLines, visibleText } from '@jwp/protocol'
 import { paletteFor } from '../terminal/palette.js'
-import { tellSupervisor } from '../run/supervision.js'
+import { notifySupervisor } from '../run/supervision.js'
 import type { CliFailure } from './cli-failure.js'
 
 export function printFailure(failure: CliFailure): void {
@@ -10,7 +10,7 @@ export function printFailure(failure: CliFailure): void {
   if (failure.advice !== undefined)
     process.stderr.write(`${palette('cyan', 'try:')} ${visibleText(failure.advice)}\n`)
   if (process.env['JWP_DEBUG']) process.stderr.write(visibleLines(`${stackOf(failure)}\n`))
-  tellSupervisor({
+  notifySupervisor({
     type: 'failed',
     message: failure.message,
     advice: failure.advice,

@@ -11,7 +11,7 @@ import {
   growthOptions,
   limitsFileOption,
   logOptions,
-  placeOptions,
+  addressOptions,
 } from '../options/server-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { configurableFlagsFrom } from './flags-from.js'
@@ -34,7 +34,7 @@ export const serverFlags = {
   ...configurableFlagsFrom(configOption),
   ...ownFlags,
   ...configurableFlagsFrom(remoteOptions),
-  ...configurableFlagsFrom(placeOptions),
+  ...configurableFlagsFrom(addressOptions),
   ...configurableFlagsFrom(logOptions),
   data,
   ...sharedServerFlags,

@@ -63,7 +63,7 @@ class JwpCommandHelp extends CommandHelp {
 }
 
 /** The first commands for new users. */
-const beginnings = [
+const firstSteps = [
   ['jwp up', 'start a local cluster'],
   [`jwp client -rp ${defaultServerPort}`, 'connect from another terminal'],
   ['jwp server --help', 'show help for a command'],
@@ -84,8 +84,8 @@ export default class JwpHelp extends Help {
   }
 
   override formatRoot(): string {
-    const width = Math.max(...beginnings.map(([typed = '']) => typed.length))
-    const lines = beginnings.map(([typed = '', why]) => `$ ${typed.padEnd(width)}  ${why}`)
+    const width = Math.max(...firstSteps.map(([typed = '']) => typed.length))
+    const lines = firstSteps.map(([typed = '', why]) => `$ ${typed.padEnd(width)}  ${why}`)
     return [super.formatRoot(), this.section('EXAMPLES', lines.join('\n'))].join('\n\n')
   }
 }

@@ -81,6 +81,6 @@ export const loginOptions = defineOptions({
 })
 
 /** The `-rp` option, with the standard server port as its default. */
-export const usualPort = defineOptions({
+export const portOption = defineOptions({
   port: { flag: 'rp', singleDash: true, kind: port, default: defaultServerPort, help: 'Port of a server' },
 })

@@ -14,7 +14,7 @@ export const configOption = defineOptions({
   },
 })
 
-export const placeOptions = defineOptions({
+export const addressOptions = defineOptions({
   advertise: {
     flag: 'advertise',
     kind: endpoint,

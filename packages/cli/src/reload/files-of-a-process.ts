@@ -6,7 +6,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { tlsIdentityFrom } from '../secrets/tls-files.js'
-import { isPipe, renewalOf, type FromFiles } from './renewals.js'
+import { isPipe, renewalOf, type Reloadable } from './renewals.js'
 
 /**
  * Returns undefined without a path, in which case the log goes to stderr.
@@ -24,7 +24,7 @@ export function openLogFile(path: string | undefined): LogFile | undefined {
 }
 
 /** Reopens the log file on every SIGHUP, as log rotation expects. */
-export const logRenewal = (file: LogFile | undefined): FromFiles[] =>
+export const logRenewal = (file: LogFile | undefined): Reloadable[] =>
   file === undefined
     ? []
     : [
@@ -42,15 +42,16 @@ export function tlsRenewal(
   firstFlags: FlagRecord,
   first: TlsIdentity | undefined,
   put: (tls: TlsIdentity) => void,
-): FromFiles[] {
+): Reloadable[] {
   const keys = Object.values(tlsOptions).map(({ flag }) => flag)
   const isReadable = (flags: FlagRecord): boolean => keys.every((key) => key in flags && !isPipe(flags[key]))
   if (first === undefined || !isReadable(firstFlags)) return []
   const read = (flags: FlagRecord): TlsIdentity => {
     const files = settingsOf(tlsOptions, flags)
     const tls = tlsIdentityFrom(files)!
-    const flaw = JSON.stringify(tls) === JSON.stringify(first) ? undefined : whyUntrusted(tls, Date.now())
-    if (flaw !== undefined) throw new Error(`servers would reject the certificate in ${files.cert}: ${flaw}`)
+    const problem = JSON.stringify(tls) === JSON.stringify(first) ? undefined : whyUntrusted(tls, Date.now())
+    if (problem !== undefined)
+      throw new Error(`servers would reject the certificate in ${files.cert}: ${problem}`)
     return tls
   }
   const follows = (next: FlagRecord): string[] => {

@@ -10,17 +10,17 @@ import { givenSecret, type SecretOption } from '../secrets/given-secret.js'
 import { readSecretFile } from '../secrets/secret-file.js'
 import { tlsRenewal } from './files-of-a-process.js'
 import { readLimits, type Limits } from './limits-file.js'
-import { isPipe, renewalOf, type FromFiles } from './renewals.js'
+import { isPipe, renewalOf, type Reloadable } from './renewals.js'
 
 export function filesOfServer(
   { flags, reread }: Configuration,
   options: ServerProcessOptions,
   server: RunningServer,
-): FromFiles[] {
+): Reloadable[] {
   /** Whether the value comes from the file that this flag names, or may come from the configuration file. */
   const mayChange = (fileFlag: string): boolean =>
     fileFlag in flags ? !isPipe(flags[fileFlag]) : reread !== undefined
-  const token = (what: string, name: 'operatorToken' | 'httpToken'): FromFiles[] => {
+  const token = (what: string, name: 'operatorToken' | 'httpToken'): Reloadable[] => {
     const option = ownServerOptions[name]
     return mayChange(option.file)
       ? [tokenRenewal(what, option, options[name], (value) => server.renew({ [name]: value }))]
@@ -45,7 +45,7 @@ function tokenRenewal(
   option: SecretOption,
   first: string | undefined,
   put: (token: string | undefined) => void,
-): FromFiles {
+): Reloadable {
   const keys = [option.flag, option.file]
   return {
     ...renewalOf(what, first, (flags) => givenSecret(option, flags), put),
@@ -53,7 +53,7 @@ function tokenRenewal(
   }
 }
 
-function secretRenewal(file: unknown, first: string | undefined): FromFiles[] {
+function secretRenewal(file: unknown, first: string | undefined): Reloadable[] {
   if (typeof file !== 'string' || isPipe(file)) return []
   const refuse = (): never => {
     throw new Error('other servers use it, so changing it requires a restart')
@@ -61,14 +61,14 @@ function secretRenewal(file: unknown, first: string | undefined): FromFiles[] {
   return [renewalOf('the server secret', first, () => readSecretFile(file), refuse)]
 }
 
-function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): FromFiles[] {
+function fileRenewal(what: string, file: string | undefined, put: (contents: Buffer) => void): Reloadable[] {
   // A pipe can be read only once.
   if (file === undefined || statSync(file, { throwIfNoEntry: false })?.isFile() !== true) return []
   // Pass no initial value to compare with, because the file may have changed since the server read it.
   return [renewalOf(what, undefined, () => readFileSync(file), put)]
 }
 
-function limitsRenewal(options: ServerProcessOptions, put: (limits: Limits) => void): FromFiles {
+function limitsRenewal(options: ServerProcessOptions, put: (limits: Limits) => void): Reloadable {
   const fileFlag = limitsFileOption.limitsFile.flag
   const keys = [...Object.values(liveOptions).map(({ flag }) => flag), fileFlag]
   const read = (flags: FlagRecord): Limits => {

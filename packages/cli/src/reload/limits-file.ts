@@ -12,16 +12,16 @@ const advice = 'write one limit per line, such as max-rate=100'
 export function readLimits(path: string): Limits {
   const limits: Record<string, unknown> = {}
   for (const [at, line] of textIn(path).split('\n').entries()) {
-    const said = line.replace(/#.*/, '').trim()
-    if (said === '') continue
-    const [, flag = said, value] = /^-{0,2}([\w-]+)\s*[= ]\s*(.*)$/.exec(said) ?? []
+    const content = line.replace(/#.*/, '').trim()
+    if (content === '') continue
+    const [, flag = content, value] = /^-{0,2}([\w-]+)\s*[= ]\s*(.*)$/.exec(content) ?? []
     const [name, option] = Object.entries<Option>(liveOptions).find(([, each]) => each.flag === flag) ?? []
-    if (name === undefined || option === undefined) throw flawed(path, at, whyNot(flag))
-    if (value === undefined) throw flawed(path, at, `${flag} requires a value: ${flag}=100`)
+    if (name === undefined || option === undefined) throw lineError(path, at, whyNot(flag))
+    if (value === undefined) throw lineError(path, at, `${flag} requires a value: ${flag}=100`)
     try {
       limits[name] = readOption(option, value)
     } catch (error) {
-      throw flawed(path, at, `${flag}: ${(error as Error).message}`)
+      throw lineError(path, at, `${flag}: ${(error as Error).message}`)
     }
   }
   return limits
@@ -29,10 +29,10 @@ export function readLimits(path: string): Limits {
 
 function whyNot(flag: string): string {
   const known = Object.values<Option>(serverOptions).find((option) => option.flag === flag)
-  const those = Object.values<Option>(liveOptions).map((option) => option.flag)
+  const reloadable = Object.values<Option>(liveOptions).map((option) => option.flag)
   return known === undefined
-    ? `unknown limit ${JSON.stringify(flag)}: expected ${those.join(', ')}`
-    : `${flagName(known)} cannot be reloaded (only ${those.join(', ')} can): pass it as a flag`
+    ? `unknown limit ${JSON.stringify(flag)}: expected ${reloadable.join(', ')}`
+    : `${flagName(known)} cannot be reloaded (only ${reloadable.join(', ')} can): pass it as a flag`
 }
 
 function textIn(path: string): string {
@@ -43,5 +43,5 @@ function textIn(path: string): string {
   }
 }
 
-const flawed = (path: string, at: number, info: string): CliFailure =>
+const lineError = (path: string, at: number, info: string): CliFailure =>
   CliFailure.usage(`${path}, line ${at + 1}: ${info}`, advice)

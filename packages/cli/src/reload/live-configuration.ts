@@ -4,7 +4,7 @@ import { isPath, type GivenValues } from '../config/given-value.js'
 import { valuesOf, type FlagRecord } from '../config/merge-sources.js'
 import { serviceOptions } from '../config/services.js'
 import { CliFailure } from '../failure/cli-failure.js'
-import { isPipe, type FromFiles } from './renewals.js'
+import { isPipe, type Reloadable } from './renewals.js'
 
 export interface ProcessLog {
   note(info: string): void
@@ -30,22 +30,22 @@ export class LiveConfiguration {
   }
 
   /** Call once the process has a log. @returns the handler of SIGHUP */
-  started(log: ProcessLog, fromFiles: readonly FromFiles[]): () => void {
+  started(log: ProcessLog, reloadables: readonly Reloadable[]): () => void {
     for (const warning of this.first.warnings) log.warn(warning)
-    const hasFiles = fromFiles.length > 0 || this.first.reread !== undefined
-    return () => (hasFiles ? this.#reload(log, fromFiles) : log.note(nothingToRead))
+    const hasFiles = reloadables.length > 0 || this.first.reread !== undefined
+    return () => (hasFiles ? this.#reload(log, reloadables) : log.note(nothingToRead))
   }
 
-  #reload(log: ProcessLog, fromFiles: readonly FromFiles[]): void {
+  #reload(log: ProcessLog, reloadables: readonly Reloadable[]): void {
     let changes: Changes = { applied: new Map(), pending: [] }
     try {
-      changes = this.#adoptFile(fromFiles) ?? changes
+      changes = this.#adoptFile(reloadables) ?? changes
     } catch (error) {
       log.warn(`SIGHUP: the configuration not reloaded: ${withAdvice(error)}`)
     }
     const flags = valuesOf(this.#given)
     const renewed: string[] = []
-    for (const part of fromFiles) {
+    for (const part of reloadables) {
       const keys = changes.applied.get(part) ?? []
       try {
         if (part.renew(flags))
@@ -59,14 +59,14 @@ export class LiveConfiguration {
   }
 
   /** Adopts every change that needs no restart, or none. @throws Error if the file is invalid */
-  #adoptFile(fromFiles: readonly FromFiles[]): Changes | undefined {
+  #adoptFile(reloadables: readonly Reloadable[]): Changes | undefined {
     const next = this.first.reread?.()
     if (next === undefined) return undefined
     const changed = this.#changedIn(next)
     if (changed.length === 0) return undefined
     try {
       const applied = new Map(
-        fromFiles.map((part) => [
+        reloadables.map((part) => [
           part,
           (part.follows?.(next.flags) ?? []).filter((key) => changed.includes(key)),
         ]),
@@ -104,7 +104,7 @@ export class LiveConfiguration {
 
 interface Changes {
   /** The changed keys that each part applies. */
-  readonly applied: ReadonlyMap<FromFiles, readonly string[]>
+  readonly applied: ReadonlyMap<Reloadable, readonly string[]>
   /** The changed keys that need a restart. */
   readonly pending: readonly string[]
 }

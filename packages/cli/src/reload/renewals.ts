@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import type { FlagRecord } from '../config/merge-sources.js'
 
-export interface FromFiles {
+export interface Reloadable {
   /** The setting's name in log messages, such as `the certificate`. */
   readonly what: string
   /**
@@ -24,7 +24,7 @@ export function renewalOf<Value>(
   first: Value | undefined,
   read: (flags: FlagRecord) => Value,
   put: (value: Value) => void,
-): FromFiles {
+): Reloadable {
   let last = JSON.stringify(first)
   return {
     what,

@@ -4,7 +4,7 @@
  */
 
 /** Each command's exit code after a signal, the same as for its graceful shutdown. */
-const orderlyCodes: Readonly<Record<string, number>> = {
+const gracefulExitCodes: Readonly<Record<string, number>> = {
   ...{ server: 0, clock: 0, up: 0, client: 0, sub: 0, pub: 0, demo: 130 },
 }
 
@@ -21,7 +21,7 @@ let stopListening = (): void => undefined
  */
 export function watchSignalsEarly(command: string | undefined): void {
   if (isListening) return
-  const exitCode = Object.hasOwn(orderlyCodes, command ?? '') ? orderlyCodes[command!] : undefined
+  const exitCode = Object.hasOwn(gracefulExitCodes, command ?? '') ? gracefulExitCodes[command!] : undefined
   if (exitCode === undefined) return
   const end = (): never => process.exit(exitCode)
   const onSighup = outlivesTerminal(command!) ? () => undefined : end

@@ -5,6 +5,7 @@
  * The first request starts a graceful shutdown. A second Ctrl-C exits immediately.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
 import { endEarlyWatch } from './early-signals.js'
 import { watchParent } from './parent-watch.js'
@@ -87,4 +88,10 @@ export function endRequests(onFirst?: (request: EndRequest) => void, onSighup?: 
       process.stdout.off('error', onOutputError)
     },
   }
+}
+
+/** @throws CliFailure when a command was stopped before its `--count`: a script must not take that for success */
+export function checkCount(request: EndRequest | undefined, printed: number, count: number): void {
+  if (request === undefined || request === 'reader gone' || printed >= count || count === Infinity) return
+  throw CliFailure.failed(`stopped after ${printed} of ${count} messages (${request})`)
 }

@@ -18,7 +18,7 @@ export function guardOutput(): void {
 function onError(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE' || hasFailed) return
   hasFailed = true
-  const failure = CliFailure.failed(`cannot write to standard output: ${wordsFor(error)}`)
+  const failure = CliFailure.failed(`cannot write to standard output: ${describeError(error)}`)
   printFailure(failure)
   // Override whichever exit code the command sets later.
   process.once('exit', () => (process.exitCode = failure.exitCode))
@@ -26,5 +26,5 @@ function onError(error: NodeJS.ErrnoException): void {
   if (process.stdout.listenerCount('error') === 1) process.exit(failure.exitCode)
 }
 
-const wordsFor = ({ code, message }: NodeJS.ErrnoException): string =>
+const describeError = ({ code, message }: NodeJS.ErrnoException): string =>
   code === 'ENOSPC' ? 'the disk is full' : code === 'EDQUOT' ? 'disk quota exceeded' : message

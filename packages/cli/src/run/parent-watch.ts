@@ -42,7 +42,7 @@ export class ParentWatch {
   }
 
   /** Asks all connected processes to shut down. Resolves when they have exited, or after `limitMs`. */
-  async letGo(limitMs: number): Promise<void> {
+  async shutDownAll(limitMs: number): Promise<void> {
     const gone = new Promise<void>((resolve) => this.#server.close(() => resolve()))
     for (const holder of this.#holders) holder.end()
     const leaveTimer = setTimeout(() => {
@@ -54,17 +54,17 @@ export class ParentWatch {
 }
 
 /** Calls back when the local cluster that this process belongs to stops. Does nothing outside such a cluster. */
-export function watchParent(onLetGo: () => void): void {
+export function watchParent(onClusterEnd: () => void): void {
   // Direct children have an IPC channel, and their supervisor decides the order in which they stop.
   if (process.channel || process.env[variable] === undefined) return
-  const line = connect({
+  const socket = connect({
     host: loopback,
     port: Number(process.env[variable]),
     // Keep this half open until the process exits, which is how the watch detects the exit.
     allowHalfOpen: true,
   })
-  line.on('end', onLetGo)
-  line.on('error', onLetGo)
-  line.resume()
-  line.unref()
+  socket.on('end', onClusterEnd)
+  socket.on('error', onClusterEnd)
+  socket.resume()
+  socket.unref()
 }

@@ -1,7 +1,7 @@
 /** The lifecycle shared by `jwp server` and `jwp clock`: run until asked to stop, or until a fatal error. */
 import { exitCodes } from '../failure/exit-codes.js'
 import { endRequests } from './end-request.js'
-import { tellSupervisor } from './supervision.js'
+import { notifySupervisor } from './supervision.js'
 
 interface Service {
   readonly port: number
@@ -38,7 +38,7 @@ export async function runUntilEnded<Started extends Service>(
     // Replay a SIGHUP received during start-up, because the files may have been read before it.
     if (isAwaited) renew()
     void requests.first.then(() => leave(service))
-    tellSupervisor({ type: 'listening', port: service.port })
+    notifySupervisor({ type: 'listening', port: service.port })
     return await service.stopped
   } finally {
     // The IPC listeners would keep this process alive for as long as its supervisor runs.

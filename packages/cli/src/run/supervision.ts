@@ -16,7 +16,7 @@ export type SupervisedMessage =
 /** The supervisor's only message. It replaces SIGTERM on Windows, where that signal kills a process at once. */
 export const shutdownRequest = 'jwp:shutdown'
 
-export function tellSupervisor(message: SupervisedMessage): void {
+export function notifySupervisor(message: SupervisedMessage): void {
   // Ignore send errors: if the supervisor has died, the closed channel stops this process anyway.
   process.send?.(message, undefined, undefined, () => undefined)
 }

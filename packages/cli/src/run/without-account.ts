@@ -4,7 +4,7 @@
  */
 import { homedir, userInfo } from 'node:os'
 
-export function doWithoutAccount(): void {
+export function setAccountFallbacks(): void {
   if (!works(homedir)) process.env['HOME'] = '/nonexistent'
   if (process.env['SHELL'] === undefined && !works(userInfo)) process.env['SHELL'] = '/bin/sh'
 }

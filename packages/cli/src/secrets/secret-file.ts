@@ -15,14 +15,14 @@ export function readSecretFile(path: string): string {
   const bytes = readPrivateFile(path, (file) => readUpTo(file, mostBytes), {
     forbidden: othersMayReadOrWrite,
     exposed: `the secret file ${path} is accessible to other users`,
-    unreadable: (why) => flawed(`cannot read the secret file ${path}: ${why}`),
+    unreadable: (why) => invalidFile(`cannot read the secret file ${path}: ${why}`),
   })
   const text = textOf(bytes)
   const end = text.search(/[\r\n]/)
   const secret = end === -1 ? text : text.slice(0, end)
-  if (secret === '') throw flawed(`the first line of ${path} is empty: expected a secret`)
+  if (secret === '') throw invalidFile(`the first line of ${path} is empty: expected a secret`)
   if (end === -1 && bytes.length === mostBytes)
-    throw flawed(`the first line of ${path} is too long for a secret`)
+    throw invalidFile(`the first line of ${path} is too long for a secret`)
   return secret
 }
 
@@ -66,5 +66,5 @@ function readUpTo(file: number, limit: number): Buffer {
   return buffer.subarray(0, filled)
 }
 
-const flawed = (message: string) =>
+const invalidFile = (message: string) =>
   CliFailure.usage(message, 'put the secret on the first line of a file that only you can read')

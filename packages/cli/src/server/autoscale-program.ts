@@ -2,8 +2,7 @@
 import type { AutoscaleOptions } from '@jwp/server'
 import { resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { knownFlagsOf } from '../argv/known-flags.js'
-import { wordsThatSet } from '../argv/words-that-set.js'
+import { argumentsForFlags, knownFlagsOf } from '../argv/known-flags.js'
 import { withoutAddresses, type Environment } from '../config/variables.js'
 import { optionOf } from '../flags/flags-from.js'
 import { serverFlags } from '../flags/server-flags.js'
@@ -24,7 +23,7 @@ export function autoscaleProgram(
   dataFolder: string | undefined,
   variables: () => Environment = () => ({}),
 ): AutoscaleOptions['program'] {
-  const own = new Set(wordsThatSet(knownFlagsOf({ flags: ownFlags }), argv))
+  const own = new Set(argumentsForFlags(knownFlagsOf({ flags: ownFlags }), argv))
   const handedOn = argv.filter((word) => !own.has(word))
   return (port) => ({
     file: process.execPath,

@@ -49,16 +49,16 @@ export function explainStart(error: unknown, { listenPort: port, bindHost, remot
 
 /** Explains why a server stopped by itself, for example because the cluster refused it. */
 export function explainStop({ exitCode, info, code }: StopReason, { remote }: JoinSettings): CliFailure {
-  const place = remote ? `${remote.host}:${remote.port}` : 'the cluster'
-  const sameVersion = `run the same JWP version here and at ${place}`
+  const address = remote ? `${remote.host}:${remote.port}` : 'the cluster'
+  const sameVersion = `run the same JWP version here and at ${address}`
   const hints = {
     version: sameVersion,
     level: sameVersion,
     outdated: sameVersion,
     restored: undefined,
-    mode: `use the same --strict and --clock here and at ${place}`,
-    tls: `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${place} trusts`,
-    secret: `-s <secret>, using the -ms of ${place}`,
+    mode: `use the same --strict and --clock here and at ${address}`,
+    tls: `pass --tls-cert, --tls-key and --tls-ca, with a certificate from the CA that ${address} trusts`,
+    secret: `-s <secret>, using the -ms of ${address}`,
     'name-taken': 'use another --name (or -lp), or wait until the old server has timed out',
   }
   const advice = code && hints[code]

@@ -9,7 +9,7 @@ import { logOptions } from '../options/server-command-options.js'
 import { logRenewal, openLogFile } from '../reload/files-of-a-process.js'
 import { filesOfServer } from '../reload/files-of-a-server.js'
 import { LiveConfiguration } from '../reload/live-configuration.js'
-import { paceGarbage } from '../run/garbage-pace.js'
+import { tuneGarbageCollection } from '../run/gc-tuning.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { printWarning } from '../terminal/print.js'
 import { autoscaleProgram } from './autoscale-program.js'
@@ -59,9 +59,9 @@ async function start(options: ServerProcessOptions): Promise<RunningServer> {
     if (remote) await checkPort(options)
     if (remote && remote.secret === undefined && isLoopbackHost(remote.host)) await awaitLocalSecret(remote)
     // Tune the collector before start-up, because loading a data folder creates much garbage.
-    if (options.data !== undefined) paceGarbage('disk')
+    if (options.data !== undefined) tuneGarbageCollection('disk')
     const server = await startServer(options)
-    if (options.data === undefined) paceGarbage('memory')
+    if (options.data === undefined) tuneGarbageCollection('memory')
     return server
   } catch (error) {
     throw explainStart(error, options)

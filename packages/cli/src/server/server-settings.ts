@@ -12,7 +12,7 @@ import {
 import type { FlagRecord } from '../config/merge-sources.js'
 import type { Environment } from '../config/variables.js'
 import { settingsOf } from '../flags/flags-from.js'
-import { limitsFileOption, placeOptions } from '../options/server-command-options.js'
+import { limitsFileOption, addressOptions } from '../options/server-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
 import { readLimits } from '../reload/limits-file.js'
 import { givenSecret } from '../secrets/given-secret.js'
@@ -31,7 +31,7 @@ export function serverSettingsOf(
     ...settingsOf(serverOptions, flags),
     ...(limitsFile !== undefined && readLimits(limitsFile)),
   }
-  const { advertise, clocks, peers } = settingsOf(placeOptions, flags)
+  const { advertise, clocks, peers } = settingsOf(addressOptions, flags)
   const { port, host } = settingsOf(remoteOptions, flags)
   const { path, ...data } = settingsOf(dataOptions, flags)
   const parentSecret = givenSecret(remoteOptions.secret, flags)

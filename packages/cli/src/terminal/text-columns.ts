@@ -12,8 +12,8 @@ export interface Cell {
 export const columnGap = '  '
 
 /** One line per row. Columns as wide as their widest cell; nothing is padded at the end of a line. */
-export function textColumns(asTold: readonly (readonly Cell[])[], palette: Palette): string[] {
-  const rows = asTold.map((row) => row.map((cell) => ({ ...cell, text: visibleText(cell.text) })))
+export function textColumns(rawRows: readonly (readonly Cell[])[], palette: Palette): string[] {
+  const rows = rawRows.map((row) => row.map((cell) => ({ ...cell, text: visibleText(cell.text) })))
   const widths: number[] = []
   for (const row of rows) {
     for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, stringWidth(cell.text))

@@ -3,7 +3,7 @@
  * all of which are erased before each redraw.
  */
 import { clearScreenDown, createInterface, cursorTo, moveCursor, type Interface } from 'node:readline'
-import { rowsAbove } from './text-rows.js'
+import stringWidth from 'string-width'
 
 /** The terminal's output stream. */
 export type Screen = NodeJS.WritableStream & { readonly columns?: number }
@@ -23,11 +23,11 @@ export class TypingRegion {
   ) {
     this.#screen = screen
     this.#lines = createInterface({ input, output: screen, terminal: true, historySize: 100 })
-    this.#hideWhatIsHidden()
+    this.#suppressHiddenEcho()
     this.#lines.on('line', (line) => {
       const shown = this.#isHidden ? '' : line
       // After Enter, the cursor is one row below the input.
-      this.#climb(rowsAbove(`${this.#lines.getPrompt()}${shown}`, this.#columns) + 1)
+      this.#clearFromRowsUp(rowsAbove(`${this.#lines.getPrompt()}${shown}`, this.#columns) + 1)
       if (this.#isOver) return
       this.#draw()
       handlers.onLine(line)
@@ -39,7 +39,7 @@ export class TypingRegion {
   /** Sets the prompt and redraws the input line. */
   prompt(prompt: string): void {
     if (this.#isOver) return
-    this.#climb(this.#lines.getCursorPos().rows)
+    this.#clearFromRowsUp(this.#lines.getCursorPos().rows)
     this.#lines.setPrompt(prompt)
     this.#draw()
   }
@@ -50,7 +50,7 @@ export class TypingRegion {
       this.#screen.write(`${text}\n`)
       return
     }
-    this.#climb(this.#lines.getCursorPos().rows)
+    this.#clearFromRowsUp(this.#lines.getCursorPos().rows)
     this.#screen.write(`${text}\n`)
     this.#draw()
   }
@@ -77,7 +77,7 @@ export class TypingRegion {
    * Suppresses readline's echo and history while input is hidden. readline echoes either single characters or the
    * prompt plus the line.
    */
-  #hideWhatIsHidden(): void {
+  #suppressHiddenEcho(): void {
     const lines = this.#lines
     const write = lines._writeToOutput?.bind(lines)
     lines._writeToOutput = (text) => {
@@ -98,7 +98,7 @@ export class TypingRegion {
   }
 
   /** Moves the cursor up by `rows`, and clears the screen from there down. */
-  #climb(rows: number): void {
+  #clearFromRowsUp(rows: number): void {
     if (rows > 0) moveCursor(this.#screen, 0, -rows)
     cursorTo(this.#screen, 0)
     clearScreenDown(this.#screen)
@@ -109,4 +109,21 @@ export class TypingRegion {
     this.#lines.prevRows = 0
     this.#lines.prompt(true)
   }
+}
+
+const tabSize = 8
+
+/** The number of rows that the cursor moves down when the text wraps on a terminal of this width. */
+export function rowsAbove(text: string, columns: number): number {
+  let offset = 0
+  for (const character of text) {
+    if (character === '\t') offset += tabSize - (offset % tabSize)
+    else {
+      const width = stringWidth(character)
+      // A double-width character does not fit in the last column, and wraps early.
+      if (width === 2 && (offset + 1) % columns === 0) offset += 1
+      offset += width
+    }
+  }
+  return Math.floor(offset / columns)
 }

@@ -5,7 +5,7 @@ import { fitSections, type Section } from '../terminal/fit-sections.js'
 import { plain, type Palette } from '../terminal/palette.js'
 import { counted, grouped, short } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
-import type { Holder, LogNow, NetworkLoad, ServerLoadNow, TopicLoad } from './network-load.js'
+import type { Holder, LogNow, ClusterLoad, ServerLoadNow, TopicLoad } from './cluster-load.js'
 
 export interface Screen {
   readonly columns: number
@@ -61,14 +61,14 @@ export function sortKeyOf(typed: string): SortKey | undefined {
 const columnOf = (typed: string): Column | undefined =>
   columns.find(({ title, key }) => (key ?? title[0]!.toLowerCase()) === typed)
 
-export function drawLoad(load: NetworkLoad, sortedBy: SortKey, screen: Screen): string[] {
+export function drawLoad(load: ClusterLoad, sortedBy: SortKey, screen: Screen): string[] {
   const { palette } = screen
   const sections = [
     serversOf(load, sortedBy),
     ...(load.topics.length > 0 ? [topicsOf(load.topics, sortedBy)] : []),
     ...(load.slowReaders.length > 0 ? [slowReadersOf(load)] : []),
   ]
-  const summary = [totals(load), logInWords(load.log)]
+  const summary = [totals(load), describeLog(load.log)]
   const lines = fitSections(sections, screen.rows - summary.length - 1)
   const heads = new Set(sections.flatMap(({ head }) => head))
   return [...summary, '', ...lines].map((line, k) => {
@@ -77,7 +77,7 @@ export function drawLoad(load: NetworkLoad, sortedBy: SortKey, screen: Screen): 
   })
 }
 
-function totals({ servers, silent }: NetworkLoad): string {
+function totals({ servers, silent }: ClusterLoad): string {
   const sum = (read: (server: ServerLoadNow) => number): number =>
     servers.reduce((all, server) => all + read(server), 0)
   return [
@@ -91,12 +91,12 @@ function totals({ servers, silent }: NetworkLoad): string {
   ].join(' · ')
 }
 
-function logInWords(log: LogNow | undefined): string {
+function describeLog(log: LogNow | undefined): string {
   if (log === undefined) return 'no server reachable'
-  return `log: ${counted(log.entries, 'entry', 'entries')}, ${short(log.bytes)}B, retained ${holderInWords(log.heldBy)}`
+  return `log: ${counted(log.entries, 'entry', 'entries')}, ${short(log.bytes)}B, retained ${describeHolder(log.heldBy)}`
 }
 
-function holderInWords(holder: Holder): string {
+function describeHolder(holder: Holder): string {
   switch (holder.kind) {
     case 'retention':
       return 'by the retention policy'
@@ -110,7 +110,7 @@ function holderInWords(holder: Holder): string {
 const readerName = ({ username, device }: { username: string; device: string | undefined }): string =>
   visibleText(device === undefined ? username : `${username} (${device})`)
 
-function serversOf({ servers, silent }: NetworkLoad, sortedBy: SortKey): Section {
+function serversOf({ servers, silent }: ClusterLoad, sortedBy: SortKey): Section {
   const by = columnOf(sortedBy)!.amount
   const sorted = servers.toSorted(
     (a, b) => (by === undefined ? 0 : by(b) - by(a)) || a.name.localeCompare(b.name, 'en', { numeric: true }),
@@ -139,7 +139,7 @@ function topicsOf(topics: readonly TopicLoad[], sortedBy: SortKey): Section {
   )
 }
 
-const slowReadersOf = ({ slowReaders }: NetworkLoad): Section =>
+const slowReadersOf = ({ slowReaders }: ClusterLoad): Section =>
   tableOf(
     ['SLOW SUBSCRIBER', 'BEHIND', 'AT'],
     slowReaders

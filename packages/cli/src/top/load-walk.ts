@@ -4,9 +4,9 @@ import { steadyUnixMs } from '@jwp/lines'
 import type { ServerId } from '@jwp/protocol'
 import {
   askAsOperator,
-  operatorPlace,
-  type AskedPlace,
-  type OperatorPlace,
+  operatorTarget,
+  type TargetOptions,
+  type OperatorTarget,
 } from '../access/ask-as-operator.js'
 import { isRefusal, operatorAnswer } from '../access/operator-answer.js'
 
@@ -17,16 +17,16 @@ const answerLimitMs = 2_000
 export interface Load extends LoadAnswer {
   readonly askedMs: number
   readonly answeredMs: number
-  readonly place: OperatorPlace
+  readonly place: OperatorTarget
 }
 
-export interface Look {
+export interface LoadPoll {
   readonly loads: ReadonlyMap<ServerId, Load>
   readonly silent: readonly SilentServer[]
 }
 
 export class LoadWalk {
-  readonly #asked: AskedPlace
+  readonly #asked: TargetOptions
   /** Starting points of the next walk: all servers that last answered, because the original one may die. */
   #start: readonly StatusTarget[]
   /** The log index up to which each server's last report counted messages. */
@@ -34,14 +34,14 @@ export class LoadWalk {
   readonly #ids = new Map<string, ServerId>()
 
   /** @throws CliFailure if no server or no token is found */
-  constructor(asked: AskedPlace, elsewhere: string) {
+  constructor(asked: TargetOptions, elsewhere: string) {
     this.#asked = asked
-    const { host, port } = operatorPlace(asked, elsewhere)
+    const { host, port } = operatorTarget(asked, elsewhere)
     this.#start = [{ host, port, secret: '' }]
   }
 
   /** @throws CliFailure when no server answers */
-  async first(): Promise<Look> {
+  async first(): Promise<LoadPoll> {
     const { look, failures } = await this.#walk()
     if (look.loads.size === 0) throw failures[0]
     return look
@@ -51,13 +51,13 @@ export class LoadWalk {
    * Polls all servers, listing unresponsive ones as silent.
    * @throws CliFailure if every server refuses the token
    */
-  async look(): Promise<Look> {
+  async look(): Promise<LoadPoll> {
     const { look, failures } = await this.#walk()
     if (look.loads.size === 0 && failures.every(isRefusal)) throw failures[0]!
     return look
   }
 
-  async #walk(): Promise<{ look: Look; failures: readonly unknown[] }> {
+  async #walk(): Promise<{ look: LoadPoll; failures: readonly unknown[] }> {
     const loads = new Map<ServerId, Load>()
     const { answered, silent, failures } = await walkNetwork(this.#start, async (target) => {
       const load = await this.#ask(target)
@@ -69,13 +69,13 @@ export class LoadWalk {
   }
 
   async #ask({ host, port }: StatusTarget): Promise<Load> {
-    const place = operatorPlace({ ...this.#asked, host, port }, '')
+    const place = operatorTarget({ ...this.#asked, host, port }, '')
     const key = `${host}:${port}`
     const after = this.#ends.get(this.#ids.get(key)!)
     const askedMs = steadyUnixMs()
     const path = after === undefined ? '/load' : `/load?after=${after}`
-    const said = await askAsOperator(place, path, undefined, { silenceMs: answerLimitMs })
-    const answer = operatorAnswer(said, 'jwp top') as unknown as LoadAnswer
+    const response = await askAsOperator(place, path, undefined, { silenceMs: answerLimitMs })
+    const answer = operatorAnswer(response, 'jwp top') as unknown as LoadAnswer
     this.#ids.set(key, answer.status.id)
     this.#ends.set(answer.status.id, answer.report.busy.upTo)
     return { ...answer, askedMs, answeredMs: steadyUnixMs(), place }

@@ -1,15 +1,15 @@
 /** `jwp top`: repeatedly polls all servers, and shows the load since the previous poll. */
-import type { AskedPlace } from '../access/ask-as-operator.js'
+import type { TargetOptions } from '../access/ask-as-operator.js'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor } from '../terminal/palette.js'
 import { onTypedKeys } from '../terminal/typed-keys.js'
 import { drawLoad, sortKeyOf, type Screen, type SortKey } from './draw-load.js'
 import { LoadWalk } from './load-walk.js'
-import { networkLoad, type NetworkLoad } from './network-load.js'
+import { clusterLoad, type ClusterLoad } from './cluster-load.js'
 import { printDrawn, printJson } from '../terminal/print.js'
 
-export interface TopSettings extends AskedPlace {
+export interface TopSettings extends TargetOptions {
   readonly everyMs: number
   /** Exit after this many samples. */
   readonly count: number | undefined
@@ -23,12 +23,12 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
   const requests = endRequests()
   const region = await openLiveRegion(process.stdout)
   const isRedrawn = region.isLive && !json
-  let load: NetworkLoad | undefined
+  let load: ClusterLoad | undefined
   let sortedBy: SortKey = 'o'
   const show = (): void => {
-    if (load !== undefined) region.show([...drawLoad(load, sortedBy, screenOf(process.stdout)), keysInWords])
+    if (load !== undefined) region.show([...drawLoad(load, sortedBy, screenOf(process.stdout)), keyHints])
   }
-  const giveBack = onTypedKeys(process.stdin, (typed) => {
+  const restoreTerminal = onTypedKeys(process.stdin, (typed) => {
     if (typed === 'q') return requests.end()
     sortedBy = sortKeyOf(typed) ?? sortedBy
     if (isRedrawn) show()
@@ -38,20 +38,20 @@ export async function runTop({ everyMs, count = Infinity, json, ...asked }: TopS
       await requests.pause(everyMs)
       if (requests.signal.aborted) break
       const now = await walk.look()
-      load = networkLoad(before, now)
+      load = clusterLoad(before, now)
       before = now
       if (isRedrawn) show()
       else if (json) printJson({ at: new Date().toISOString(), ...load })
       else printDrawn([...drawLoad(load, sortedBy, endless), ''])
     }
   } finally {
-    giveBack()
+    restoreTerminal()
     region.end()
     requests.ignore()
   }
 }
 
-const keysInWords = "press a column's first letter to sort (p for CPU) · q to quit"
+const keyHints = "press a column's first letter to sort (p for CPU) · q to quit"
 
 /** A terminal of unknown size reports 0. Two rows are reserved for the key hints and the cursor. */
 function screenOf(stream: NodeJS.WriteStream): Screen {

@@ -9,8 +9,8 @@ import type { Steps, TracedMessage } from './traced-message.js'
 const titles = ['SERVER', 'RECEIVED', 'LOGGED', 'COMMITTED', 'DELIVERED', 'CLIENTS']
 const indent = '  '
 /** Minimum useful width of the timeline, in columns. */
-const leastPicture = 16
-const mostPicture = 60
+const minTimelineWidth = 16
+const maxTimelineWidth = 60
 
 export function drawMessage(message: TracedMessage, columns: number, palette: Palette): string[] {
   const { servers, missing, activity } = message
@@ -22,12 +22,12 @@ export function drawMessage(message: TracedMessage, columns: number, palette: Pa
     })),
   )
   const width = Math.max(...textColumns(rows, plain).map((line) => line.length))
-  const free = Math.min(mostPicture, columns - indent.length - width - 2)
+  const free = Math.min(maxTimelineWidth, columns - indent.length - width - 2)
   const totalMs = Math.max(...servers.flatMap((steps) => momentsOf(steps).map(([, atMs]) => atMs)))
-  if (free >= leastPicture)
+  if (free >= minTimelineWidth)
     for (const [k, row] of rows.entries())
       row.push({
-        text: k === 0 ? scaleOf(totalMs, free) : pictureOf(servers[k - 1]!, totalMs, free),
+        text: k === 0 ? scaleOf(totalMs, free) : timelineOf(servers[k - 1]!, totalMs, free),
         style: 'dim',
       })
   return [
@@ -76,13 +76,13 @@ const momentsOf = ({ received, logged, committed, delivered }: Steps): [letter: 
     atMs === undefined ? [] : [[letter, atMs]],
   )
 
-function pictureOf(steps: Steps, totalMs: number, width: number): string {
+function timelineOf(steps: Steps, totalMs: number, width: number): string {
   const line: string[] = Array.from({ length: width }, () => ' ')
-  const placeOf = (atMs: number): number => (totalMs === 0 ? 0 : Math.round((atMs / totalMs) * (width - 1)))
+  const columnOf = (atMs: number): number => (totalMs === 0 ? 0 : Math.round((atMs / totalMs) * (width - 1)))
   const moments = momentsOf(steps)
-  const places = moments.map(([, atMs]) => placeOf(atMs))
-  line.fill('·', Math.min(...places), Math.max(...places))
-  for (const [k, [letter]] of moments.entries()) line[places[k]!] = letter
+  const positions = moments.map(([, atMs]) => columnOf(atMs))
+  line.fill('·', Math.min(...positions), Math.max(...positions))
+  for (const [k, [letter]] of moments.entries()) line[positions[k]!] = letter
   return line.join('')
 }
 

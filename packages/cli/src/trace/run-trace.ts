@@ -4,20 +4,19 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { visibleJson, visibleText, type ServerId } from '@jwp/protocol'
 import { steadyUnixMs } from '@jwp/lines'
 import type { Passage, TraceWord } from '@jwp/server'
-import type { AskedPlace } from '../access/ask-as-operator.js'
+import type { TargetOptions } from '../access/ask-as-operator.js'
 import { readJsonLines } from '../access/json-lines.js'
 import { operatorStream } from '../access/operator-answer.js'
-import { endRequests } from '../run/end-request.js'
-import { checkCount } from '../run/unmet-count.js'
+import { checkCount, endRequests } from '../run/end-request.js'
 import { keepDrawing } from '../terminal/keep-drawing.js'
 import { paletteFor } from '../terminal/palette.js'
-import { LoadWalk, type Load, type Look } from '../top/load-walk.js'
+import { LoadWalk, type Load, type LoadPoll } from '../top/load-walk.js'
 import { drawMessage } from './draw-message.js'
 import { Timelines } from './timelines.js'
 import { tracedMessage, type TracedMessage } from './traced-message.js'
-import { Watches } from './watches.js'
+import { ClockOffsets } from './clock-offsets.js'
 
-export interface TraceSettings extends AskedPlace {
+export interface TraceSettings extends TargetOptions {
   /** The topic filter, or undefined to trace all messages. */
   readonly filter: string | undefined
   /** Maximum number of messages traced per second. */
@@ -31,10 +30,10 @@ export interface TraceSettings extends AskedPlace {
 /** How often to poll for servers that have joined, and to re-estimate clock offsets. */
 const lookEveryMs = 1_000
 /** Number of polls before tracing starts. Each narrows the estimate of a server's clock offset. */
-const firstLooks = 5
+const initialPolls = 5
 const printEveryMs = 50
 /** Clock offsets of this size or more are reported to the user. */
-const worthTellingMs = 5
+const reportedOffsetMs = 5
 
 /** @throws CliFailure if no server is reachable, or one refuses to trace */
 export async function runTrace(settings: TraceSettings): Promise<void> {
@@ -53,7 +52,7 @@ class Tracer {
   readonly #settings: TraceSettings
   readonly #path: string
   readonly #walk: LoadWalk
-  readonly #watches = new Watches()
+  readonly #clockOffsets = new ClockOffsets()
   readonly #timelines = new Timelines()
   readonly #followed = new Set<ServerId>()
   readonly #ending = new AbortController()
@@ -80,16 +79,16 @@ class Tracer {
 
   async begin(): Promise<void> {
     let look = await this.#walk.first()
-    for (let k = 1; k < firstLooks; k++) {
+    for (let k = 1; k < initialPolls; k++) {
       this.#compare(look)
       await sleep(2)
       look = await this.#walk.look()
     }
     this.#compare(look)
     await Promise.all([...look.loads.values()].map((load) => this.#follow(load)))
-    this.#tellWatches(look)
+    this.#reportClockOffsets(look)
     if (process.stdout.isTTY && !this.#settings.json)
-      complain(`tracing on ${this.#followed.size} servers; Ctrl-C to stop`)
+      printNote(`tracing on ${this.#followed.size} servers; Ctrl-C to stop`)
     this.#printing = setInterval(() => this.#print(), printEveryMs)
     this.#looking = keepDrawing(
       lookEveryMs,
@@ -99,7 +98,7 @@ class Tracer {
         this.#compare(next)
         for (const load of next.loads.values())
           if (!this.#followed.has(load.status.id))
-            this.#follow(load).catch((failure: Error) => complain(failure.message))
+            this.#follow(load).catch((failure: Error) => printNote(failure.message))
       },
     )
   }
@@ -110,18 +109,18 @@ class Tracer {
     this.#ending.abort()
   }
 
-  #compare({ loads }: Look): void {
+  #compare({ loads }: LoadPoll): void {
     for (const { status, nowMs, askedMs, answeredMs } of loads.values())
-      this.#watches.showed(status.id, nowMs, askedMs, answeredMs)
+      this.#clockOffsets.addSample(status.id, nowMs, askedMs, answeredMs)
   }
 
-  #tellWatches({ loads }: Look): void {
+  #reportClockOffsets({ loads }: LoadPoll): void {
     for (const { status } of loads.values()) {
-      const { aheadMs, uncertainMs } = this.#watches.of(status.id)
-      if (Math.abs(aheadMs) < worthTellingMs) continue
-      const way = aheadMs > 0 ? 'ahead of' : 'behind'
-      complain(
-        `the clock of ${visibleText(status.name)} is ${Math.abs(aheadMs).toFixed(1)} ms ${way} ours: times are corrected to within ${uncertainMs.toFixed(1)} ms`,
+      const { aheadMs, uncertainMs } = this.#clockOffsets.of(status.id)
+      if (Math.abs(aheadMs) < reportedOffsetMs) continue
+      const direction = aheadMs > 0 ? 'ahead of' : 'behind'
+      printNote(
+        `the clock of ${visibleText(status.name)} is ${Math.abs(aheadMs).toFixed(1)} ms ${direction} ours: times are corrected to within ${uncertainMs.toFixed(1)} ms`,
       )
     }
   }
@@ -130,24 +129,28 @@ class Tracer {
     this.#followed.add(id)
     const lost = (): void => {
       this.#followed.delete(id)
-      this.#timelines.lost(id)
+      this.#timelines.removeServer(id)
     }
     try {
       const feed = await operatorStream(place, this.#path, 'jwp trace', { signal: this.#ending.signal })
       // Disable the timeout, because the feed is silent while no message matches.
       feed.setTimeout(0)
-      void readJsonLines<TraceWord>(feed, (word) => this.#heard(id, name, word)).then(lost)
+      void readJsonLines<TraceWord>(feed, (event) => this.#handle(id, name, event)).then(lost)
     } catch (error) {
       lost()
       throw error
     }
   }
 
-  #heard(id: ServerId, name: string, word: TraceWord): void {
-    if (word.says === 'begins') return this.#timelines.follows({ id, name, from: word.from })
-    const late = this.#timelines.heard(id, byOurWatch(word, this.#watches.of(id).aheadMs), steadyUnixMs())
+  #handle(id: ServerId, name: string, event: TraceWord): void {
+    if (event.says === 'begins') return this.#timelines.addServer({ id, name, from: event.from })
+    const late = this.#timelines.addReport(
+      id,
+      toLocalClock(event, this.#clockOffsets.of(id).aheadMs),
+      steadyUnixMs(),
+    )
     if (late !== undefined && !this.#settings.json)
-      complain(`index ${late.passage.index}: late report from ${visibleText(name)}`)
+      printNote(`index ${late.passage.index}: late report from ${visibleText(name)}`)
   }
 
   #print(): void {
@@ -167,7 +170,7 @@ class Tracer {
   }
 }
 
-function byOurWatch(passage: Passage, aheadMs: number): Passage {
+function toLocalClock(passage: Passage, aheadMs: number): Passage {
   const { arrived, loggedMs, committedMs, deliveredMs } = passage
   const ours = (atMs: number): number => atMs - aheadMs
   return {
@@ -179,6 +182,6 @@ function byOurWatch(passage: Passage, aheadMs: number): Passage {
   }
 }
 
-function complain(info: string): void {
+function printNote(info: string): void {
   process.stderr.write(`${info}\n`)
 }

@@ -1,7 +1,7 @@
 /** A message's path through the servers, with times relative to its first known step. */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import type { Passage } from '@jwp/server'
-import type { Timeline, Told } from './timelines.js'
+import type { Timeline, ServerReport } from './timelines.js'
 
 export interface TracedMessage {
   /** When the message was ordered, according to its timestamp. */
@@ -41,16 +41,16 @@ export interface Steps {
   readonly stuck: number
 }
 
-export function tracedMessage({ told, missing }: Timeline): TracedMessage {
-  const begunMs = Math.min(...told.map(({ passage }) => firstStepMs(passage)))
+export function tracedMessage({ reports, missing }: Timeline): TracedMessage {
+  const begunMs = Math.min(...reports.map(({ passage }) => firstStepMs(passage)))
   // All reports describe the message identically, except for the number of skipped messages.
-  const { passage } = told[0]!
+  const { passage } = reports[0]!
   const { index, epoch, timestamp, publisher, n, username: user, topic, bytes, activity } = passage
   return {
     unixMs: unixMsOfTimestamp(timestamp),
     ...{ index, epoch, timestamp, publisher, n, user, topic, bytes, activity, missing },
-    passedOver: Math.max(...told.map((each) => each.passage.passedOver)),
-    servers: told
+    passedOver: Math.max(...reports.map((each) => each.passage.passedOver)),
+    servers: reports
       .toSorted((a, b) => firstStepMs(a.passage) - firstStepMs(b.passage))
       .map((each) => stepsOf(each, begunMs)),
   }
@@ -58,7 +58,7 @@ export function tracedMessage({ told, missing }: Timeline): TracedMessage {
 
 const firstStepMs = ({ arrived, loggedMs }: Passage): number => arrived?.atMs ?? loggedMs
 
-function stepsOf({ server, passage }: Told, begunMs: number): Steps {
+function stepsOf({ server, passage }: ServerReport, begunMs: number): Steps {
   const { arrived, isPlacedHere, loggedMs, committedMs, deliveredMs, clients, stuck } = passage
   const since = (atMs: number): number => Math.round((atMs - begunMs) * 1_000) / 1_000
   return {

@@ -4,7 +4,7 @@ import { asServer } from '@jwp/lines'
 import { endRequests } from '../run/end-request.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor } from '../terminal/palette.js'
-import { drawNetwork } from './draw-network.js'
+import { drawCluster } from './draw-cluster.js'
 import { failureOf } from './failure-of.js'
 import { type NetworkView, StatusLines, walkNetwork, type AskStatus, type WalkResult } from '@jwp/server'
 import { startingPoints } from './starting-points.js'
@@ -51,7 +51,7 @@ async function watch(first: WalkResult, settings: TreeSettings, ask: AskStatus):
 function linesOf(view: NetworkView, settings: TreeSettings): string[] {
   if (settings.json)
     return [visibleJson(JSON.stringify({ servers: view.servers, silent: view.silent }, withoutSecrets))]
-  return drawNetwork(view, paletteFor(process.stdout, process.env))
+  return drawCluster(view, paletteFor(process.stdout, process.env))
 }
 
 /** Omits secrets, because the output ends up in logs and chats. */

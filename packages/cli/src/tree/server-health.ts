@@ -13,7 +13,7 @@ const pendingWorthShowing = 1_000
 export function healthOf(status: ServerStatus): Health {
   if (status.leaving) return { text: 'leaving', style: 'yellow' }
   if (status.diskStalled) return { text: 'disk stalled', style: 'red' }
-  if (status.draining) return { text: drainWords(status), style: 'yellow' }
+  if (status.draining) return { text: drainLabel(status), style: 'yellow' }
   const { service = 'on', trouble } = status.strict ?? {}
   if (service !== 'on') return { text: `not committing: ${trouble ?? 'starting'}`, style: 'red' }
   if (status.role === 'orphan') return { text: `looking for a parent${waiting(status)}`, style: 'yellow' }
@@ -29,7 +29,7 @@ export function healthOf(status: ServerStatus): Health {
 }
 
 /** Distinguishes a finished drain from one in progress. */
-const drainWords = ({ role, clients, children, strict }: ServerStatus): string =>
+const drainLabel = ({ role, clients, children, strict }: ServerStatus): string =>
   role === 'child' && clients === 0 && children.length === 0 && strict?.isNeeded !== true
     ? 'drained'
     : 'draining'

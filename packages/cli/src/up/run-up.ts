@@ -7,19 +7,19 @@ import { visibleJson, visibleText } from '@jwp/protocol'
 import { defaultClockPort, defaultServerPort, type Settings } from '@jwp/protocol/options'
 import { asServer, type TlsIdentity } from '@jwp/lines'
 import type { LocalPage } from '@jwp/server'
-import { openNetworkPage } from '../dashboard/network-page.js'
+import { openClusterPage } from '../dashboard/cluster-page.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { exitCodes } from '../failure/exit-codes.js'
-import { leaveLimitMs, LocalNetwork } from '../network/local-network.js'
-import { levelledPlan } from '../network/network-plan.js'
+import { leaveLimitMs, LocalCluster } from '../cluster/local-cluster.js'
+import { levelledPlan } from '../cluster/cluster-plan.js'
 import { endRequests } from '../run/end-request.js'
 import { ParentWatch } from '../run/parent-watch.js'
 import { keepDrawing } from '../terminal/keep-drawing.js'
 import { openLiveRegion } from '../terminal/live-region.js'
 import { paletteFor, type Palette, type Style } from '../terminal/palette.js'
 import { counted } from '../terminal/readable-numbers.js'
-import { drawNetwork } from '../tree/draw-network.js'
-import { NetworkWatch } from '../network/network-watch.js'
+import { drawCluster } from '../tree/draw-cluster.js'
+import { ClusterWatch } from '../cluster/cluster-watch.js'
 import type { upOptions } from '../options/up-options.js'
 
 export interface UpSettings extends Settings<typeof upOptions> {
@@ -40,16 +40,16 @@ const redrawEveryMs = 250
 
 /** @throws CliFailure when a process does not start. */
 export async function runUp(settings: UpSettings): Promise<void> {
-  if (settings.strict !== true || settings.data !== undefined) return runNetwork(settings)
+  if (settings.strict !== true || settings.data !== undefined) return runCluster(settings)
   const data = mkdtempSync(join(tmpdir(), 'jwp-up-'))
   try {
-    await runNetwork({ ...settings, data })
+    await runCluster({ ...settings, data })
   } finally {
     rmSync(data, { recursive: true, force: true })
   }
 }
 
-async function runNetwork(settings: UpSettings): Promise<void> {
+async function runCluster(settings: UpSettings): Promise<void> {
   const lastPort = settings.firstPort + settings.count - 1
   if (lastPort > 65_535 || (settings.clockPort >= settings.firstPort && settings.clockPort <= lastPort)) {
     throw CliFailure.usage(
@@ -70,8 +70,9 @@ async function runNetwork(settings: UpSettings): Promise<void> {
   const region = await openLiveRegion(process.stdout)
   const prefix = prefixes(['clock', ...plan.servers.map((server) => server.name)], palette)
   let died = 0
-  const network = new LocalNetwork(plan, {
-    onLine: (label, line) => region.say(settings.json ? visibleJson(line) : `${prefix(label)} ${told(line)}`),
+  const cluster = new LocalCluster(plan, {
+    onLine: (label, line) =>
+      region.say(settings.json ? visibleJson(line) : `${prefix(label)} ${sanitised(line)}`),
     onUnexpectedEnd: (label) => {
       died += 1
       region.say(`${prefix(label)} ${palette('red', 'exited')}`)
@@ -82,13 +83,13 @@ async function runNetwork(settings: UpSettings): Promise<void> {
     if (!settings.json) region.say(`shutting down gracefully${hint}`)
   })
   // A second Ctrl-C exits immediately, and must not leave child processes behind.
-  process.once('exit', () => network.endAtOnce())
+  process.once('exit', () => cluster.endAtOnce())
 
-  const watch = new NetworkWatch(network, settings.tls && asServer(settings.tls))
+  const watch = new ClusterWatch(cluster, settings.tls && asServer(settings.tls))
   let drawing: NodeJS.Timeout | undefined
   let page: LocalPage | undefined
   try {
-    const started = network.listening().then(() => 'listening' as const)
+    const started = cluster.listening().then(() => 'listening' as const)
     if ((await Promise.race([started, requests.first])) === 'listening') {
       if (!settings.json) {
         region.say(`${counted(plan.servers.length, 'server')} up. Ctrl-C to stop.`)
@@ -96,13 +97,13 @@ async function runNetwork(settings: UpSettings): Promise<void> {
       }
       if (settings.open) {
         const say = (line: string): void => region.say(settings.json ? JSON.stringify({ info: line }) : line)
-        page = await openNetworkPage({ network, watch, say })
+        page = await openClusterPage({ cluster, watch, say })
       }
       if (region.isLive && !settings.json) {
         drawing = keepDrawing(
           redrawEveryMs,
           () => watch.look(),
-          (view) => region.show(drawNetwork(view, palette)),
+          (view) => region.show(drawCluster(view, palette)),
         )
       }
       await requests.first
@@ -115,8 +116,8 @@ async function runNetwork(settings: UpSettings): Promise<void> {
     page?.close()
     watch.close()
     // Stop autoscaled servers first, while their parents and the clock can still order their pending entries.
-    await parentWatch?.letGo(leaveLimitMs)
-    await network.end()
+    await parentWatch?.shutDownAll(leaveLimitMs)
+    await cluster.end()
     region.end('clear')
     requests.ignore()
   }
@@ -129,7 +130,7 @@ async function runNetwork(settings: UpSettings): Promise<void> {
  * Strips colours and escapes control characters. A child's log is already safe, but output from Node or libraries may
  * not be.
  */
-const told = (line: string): string => visibleText(stripVTControlCharacters(line))
+const sanitised = (line: string): string => visibleText(stripVTControlCharacters(line))
 
 /** Rewrites a child's advice about ports in terms of the flags of `jwp up`. */
 function inOurFlags(error: unknown, settings: UpSettings): unknown {

@@ -1,8 +1,7 @@
 /** What `jwp up` passes on to its servers and its clock, from its flags and variables. */
 import { argvOf, type Settings } from '@jwp/protocol/options'
 import { serverOptions } from '@jwp/server/options'
-import { knownFlagsOf } from '../argv/known-flags.js'
-import { wordsThatSet } from '../argv/words-that-set.js'
+import { argumentsForFlags, knownFlagsOf } from '../argv/known-flags.js'
 import { plannedVariables } from '../config/inheritance.js'
 import { mergeSources, valuesOf, type FlagRecord } from '../config/merge-sources.js'
 import { serviceOptions } from '../config/services.js'
@@ -50,8 +49,8 @@ export function upSettingsOf(
   const tlsFiles = settingsOf(tlsOptions, flags)
   return {
     ...settings,
-    serverFlags: [...wordsThatSet(knownFlagsOf({ flags: sharedServerFlags }), words), ...json],
-    clockFlags: [...wordsThatSet(knownFlagsOf({ flags: flagsFrom(tlsOptions) }), words), ...json],
+    serverFlags: [...argumentsForFlags(knownFlagsOf({ flags: sharedServerFlags }), words), ...json],
+    clockFlags: [...argumentsForFlags(knownFlagsOf({ flags: flagsFrom(tlsOptions) }), words), ...json],
     autoscale: flags['autoscale'] === true,
     strict,
     tls: tlsIdentityFrom(tlsFiles),

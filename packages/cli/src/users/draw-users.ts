@@ -3,7 +3,7 @@ import { unixMsOfTimestamp } from '@jwp/protocol'
 import { paletteFor } from '../terminal/palette.js'
 import { counted, timeIn } from '../terminal/readable-numbers.js'
 import { textColumns, type Cell } from '../terminal/text-columns.js'
-import type { NetworkSession } from './network-sessions.js'
+import type { ClusterSession } from './cluster-sessions.js'
 
 /** A user as the operator API reports it. */
 export interface KnownUser {
@@ -24,7 +24,7 @@ const cells = (...texts: readonly string[]): Cell[] => texts.map((text) => ({ te
 const drawn = (rows: readonly (readonly Cell[])[]): string[] =>
   textColumns(rows, paletteFor(process.stdout, process.env))
 
-export function sessionLines(sessions: readonly NetworkSession[]): string[] {
+export function sessionLines(sessions: readonly ClusterSession[]): string[] {
   return drawn(
     sessions.map(({ username, device = '', server, address = '', sinceMs, behind }) =>
       cells(
@@ -40,7 +40,7 @@ export function sessionLines(sessions: readonly NetworkSession[]): string[] {
  */
 export function knownUserLines(
   { username, banned, recipients }: KnownUser,
-  sessions: readonly NetworkSession[],
+  sessions: readonly ClusterSession[],
 ): string[] {
   const state = banned === undefined ? [] : [`banned${banned === '' ? '' : `: ${banned}`}`]
   const isConnected = sessions.some((session) => session.username === username)

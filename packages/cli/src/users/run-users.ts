@@ -3,16 +3,16 @@ import { randomBytes } from 'node:crypto'
 import { anonymous, visibleLines, visibleText } from '@jwp/protocol'
 import type { ClientPage } from '@jwp/protocol/internal'
 import type { ServerCore } from '@jwp/server/core'
-import type { AskedPlace } from '../access/ask-as-operator.js'
+import type { TargetOptions } from '../access/ask-as-operator.js'
 import type { OperatorClient } from '../access/operator-answer.js'
 import { operatorName } from '../access/operator-name.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { knownUserLines, sessionLines, type KnownUser } from './draw-users.js'
-import { networkSessions } from './network-sessions.js'
+import { clusterSessions } from './cluster-sessions.js'
 import { print, printJson, printDrawn } from '../terminal/print.js'
 import { counted } from '../terminal/readable-numbers.js'
 
-export interface UsersRequest extends AskedPlace {
+export interface UsersRequest extends TargetOptions {
   readonly server: OperatorClient
   readonly action: string
   readonly name: string | undefined
@@ -33,26 +33,26 @@ const outlasting: Readonly<Record<string, string>> = {
 type Change = (typeof changes)[number]
 
 /** @throws CliFailure */
-export async function runUsers(asked: UsersRequest): Promise<void> {
-  const { action, name } = asked
-  if (action === 'list' && name === undefined) return asked.all ? listAll(asked) : listOnline(asked)
+export async function runUsers(request: UsersRequest): Promise<void> {
+  const { action, name } = request
+  if (action === 'list' && name === undefined) return request.all ? listAll(request) : listOnline(request)
   if (action === 'list') throw wrong('list takes no user name; use show for one user')
   const change = changes.find((known) => known === action)
   if (change === undefined && action !== 'show')
     throw wrong(`unknown action ${JSON.stringify(action)}: expected list, show, ${changes.join(', ')}`)
   if (name === undefined) throw wrong(`${action} requires a user name`)
-  if (change === undefined) await show(name, asked)
-  else await make(change, name, asked)
+  if (change === undefined) await show(name, request)
+  else await applyChange(change, name, request)
 }
 
 const wrong = (info: string): CliFailure => CliFailure.usage(info, "jwp users ban aaron --reason 'spam'")
 
-async function listOnline(asked: UsersRequest): Promise<void> {
+async function listOnline(request: UsersRequest): Promise<void> {
   const [{ sessions, silent }, unlisted] = await Promise.all([
-    networkSessions(asked),
-    countAnonymous(asked.server),
+    clusterSessions(request),
+    countAnonymous(request.server),
   ])
-  if (asked.json) printJson({ sessions, silent })
+  if (request.json) printJson({ sessions, silent })
   else printDrawn(sessions.length === 0 ? ['no users online'] : sessionLines(sessions))
   for (const { endpoint, reason } of silent)
     process.stderr.write(visibleLines(`unreachable: ${endpoint.hostname}:${endpoint.port} (${reason})\n`))
@@ -68,39 +68,41 @@ const countAnonymous = (server: OperatorClient): Promise<number> =>
     () => 0,
   )
 
-async function listAll(asked: UsersRequest): Promise<void> {
-  const { users, more } = await asked.server.ask<{ users: readonly KnownUser[]; more: number }>('/users?all')
-  if (asked.json) return printJson({ users, more })
-  const { sessions } = await networkSessions(asked)
+async function listAll(request: UsersRequest): Promise<void> {
+  const { users, more } = await request.server.ask<{ users: readonly KnownUser[]; more: number }>(
+    '/users?all',
+  )
+  if (request.json) return printJson({ users, more })
+  const { sessions } = await clusterSessions(request)
   for (const user of users) printDrawn(knownUserLines(user, sessions))
   if (users.length === 0) print('no registered users')
   if (more > 0) process.stderr.write(`and ${more} more; use "jwp users show NAME" to look one up\n`)
 }
 
-async function show(name: string, asked: UsersRequest): Promise<void> {
-  const { user } = await asked.server.ask<{ user: KnownUser }>(`/users?name=${encodeURIComponent(name)}`)
-  const { sessions } = await networkSessions(asked)
+async function show(name: string, request: UsersRequest): Promise<void> {
+  const { user } = await request.server.ask<{ user: KnownUser }>(`/users?name=${encodeURIComponent(name)}`)
+  const { sessions } = await clusterSessions(request)
   const own = sessions.filter(({ username }) => username === name)
-  if (asked.json) return printJson({ user, sessions: own })
+  if (request.json) return printJson({ user, sessions: own })
   printDrawn([...knownUserLines(user, own), ...sessionLines(own)])
 }
 
-async function make(does: Change, username: string, asked: UsersRequest): Promise<void> {
+async function applyChange(does: Change, username: string, request: UsersRequest): Promise<void> {
   const secret =
     does === 'passwd' || does === 'add'
-      ? (asked.newSecret ?? randomBytes(12).toString('base64url'))
+      ? (request.newSecret ?? randomBytes(12).toString('base64url'))
       : undefined
-  const change = { username, does, secret, why: asked.reason, by: operatorName(asked.as) }
-  const { index } = await asked.server.ask('/users', change)
+  const change = { username, does, secret, why: request.reason, by: operatorName(request.as) }
+  const { index } = await request.server.ask('/users', change)
   print(`done: applies after log index ${index}`)
-  if (does === 'add' || does === 'delete') await sayWhatRemains(does, username, asked.server)
+  if (does === 'add' || does === 'delete') await reportLeftovers(does, username, request.server)
   // Use stderr, to keep the password out of redirected output.
-  if (secret !== undefined && asked.newSecret === undefined)
+  if (secret !== undefined && request.newSecret === undefined)
     process.stderr.write(`new password for ${visibleText(username)}: ${secret}\n`)
 }
 
 /** Reports a remaining ban or stored data. Errors are ignored, because the change has already succeeded. */
-async function sayWhatRemains(
+async function reportLeftovers(
   does: 'add' | 'delete',
   username: string,
   server: OperatorClient,

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ExecutionContext } from 'ava'
-import { EventBook } from '#dist/chaos/event-book.js'
+import { ServerEvents } from '#dist/chaos/server-events.js'
 import { FleetWatch } from '#dist/chaos/fleet-watch.js'
 import { Fleet, type FleetOptions } from '#dist/chaos/fleet.js'
-import { AudienceMember } from '#dist/demo/audience-member.js'
+import { BroadcastClient } from '#dist/demo/broadcast-client.js'
 import { auditDeliveries, type AuditResult } from '#dist/demo/delivery-audit.js'
 import type { ServerStatus } from '@jwp/protocol'
 import { eventually, waitUntil } from '@jwp/transport'
@@ -15,8 +15,8 @@ import { runJwp, type Ended } from './run-jwp.js'
 const defaultLimitMs = 30_000
 
 export class FleetUnderTest {
-  readonly book = new EventBook()
-  readonly audience: AudienceMember[] = []
+  readonly serverEvents = new ServerEvents()
+  readonly broadcastClients: BroadcastClient[] = []
   readonly #fleet: Fleet
   readonly #watch: FleetWatch
 
@@ -30,7 +30,7 @@ export class FleetUnderTest {
    */
   static async start(t: ExecutionContext, options: Partial<FleetOptions>): Promise<FleetUnderTest> {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-fleet-'))
-    const books: EventBook[] = []
+    const eventCollectors: ServerEvents[] = []
     const fleet = await Fleet.prepare({
       names: [...'abc'],
       parents: [undefined, 0, 0],
@@ -41,13 +41,13 @@ export class FleetUnderTest {
       get strict() {
         return options.strict === true
       },
-      onLine: (name, line) => books[0]?.read(name, line, false),
+      onLine: (name, line) => eventCollectors[0]?.read(name, line, false),
       onUnexpectedEnd: (name) => t.log(`${name} has ended`),
     })
     const under = new FleetUnderTest(fleet, folder)
-    books.push(under.book)
+    eventCollectors.push(under.serverEvents)
     t.teardown(async () => {
-      for (const member of under.audience) member.leave()
+      for (const member of under.broadcastClients) member.leave()
       under.#watch.close()
       const processes = [...fleet.names, ...fleet.clockNames].map((name) => fleet.process(name))
       await Promise.all(processes.map((each) => each.kill()))
@@ -72,20 +72,24 @@ export class FleetUnderTest {
   }
 
   /** Connects a steadily publishing client to each of these servers. */
-  async talk(...names: string[]): Promise<void> {
+  async startClients(...names: string[]): Promise<void> {
     for (const name of names)
-      this.audience.push(
-        await AudienceMember.join(`${this.audience.length} at ${name}`, this.#fleet.endpoint(name), 20),
+      this.broadcastClients.push(
+        await BroadcastClient.join(
+          `${this.broadcastClients.length} at ${name}`,
+          this.#fleet.endpoint(name),
+          20,
+        ),
       )
-    for (const { publisher } of this.audience) publisher.start(0)
-    await this.untilTheyHear(5)
+    for (const { publisher } of this.broadcastClients) publisher.start(0)
+    await this.untilReceived(5)
   }
 
   /** Waits until each client has received this many more messages. */
-  async untilTheyHear(more: number): Promise<void> {
-    const goals = this.audience.map((member) => member.receivedCount + more)
+  async untilReceived(more: number): Promise<void> {
+    const goals = this.broadcastClients.map((member) => member.receivedCount + more)
     await eventually(`${more} more messages`, () =>
-      this.audience.every((member, at) => member.receivedCount >= goals[at]!),
+      this.broadcastClients.every((member, at) => member.receivedCount >= goals[at]!),
     )
   }
 
@@ -121,31 +125,31 @@ export class FleetUnderTest {
   }
 
   /** The parent's name, `root` or `orphan`; `silent` if it does not answer. */
-  async placeOf(name: string): Promise<string> {
+  async parentOf(name: string): Promise<string> {
     const view = await this.#watch.look()
     const status = view.servers.find((each) => each.name === name)
     if (status === undefined) return 'silent'
     return status.role === 'child' ? status.ancestry[0]!.address.name : status.role
   }
 
-  async untilPlace(name: string, place: string): Promise<void> {
-    await eventually(`${name} is below ${place}`, async () => (await this.placeOf(name)) === place)
+  async untilParent(name: string, parent: string): Promise<void> {
+    await eventually(`${name} is below ${parent}`, async () => (await this.parentOf(name)) === parent)
   }
 
   /** Stops publishing, waits for outstanding deliveries until a timeout, and audits them. */
   async judge(): Promise<AuditResult> {
-    for (const { publisher } of this.audience) publisher.stop()
-    const sent = this.audience.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
+    for (const { publisher } of this.broadcastClients) publisher.stop()
+    const sent = this.broadcastClients.reduce((sum, { publisher }) => sum + publisher.notes().sent, 0)
     await waitUntil(
       () =>
-        this.audience.every(
+        this.broadcastClients.every(
           (member) => member.publisher.unacknowledged === 0 && member.receivedCount >= sent,
         ),
       { everyMs: 20, limitMs: defaultLimitMs },
     )
     return auditDeliveries(
-      this.audience.map(({ publisher }) => publisher.notes()),
-      this.audience.map((member) => member.notes()),
+      this.broadcastClients.map(({ publisher }) => publisher.notes()),
+      this.broadcastClients.map((member) => member.notes()),
     )
   }
 }

@@ -53,14 +53,14 @@ export class JwpSession {
 
   /** Runs a command again and again until it prints the text. */
   async runUntil(line: string, text: RegExp): Promise<void> {
-    let said = ''
-    const says = async (): Promise<boolean> => {
+    let output = ''
+    const printsText = async (): Promise<boolean> => {
       const { stdout, stderr } = await this.run(line)
-      said = stdout + stderr
-      return text.test(said)
+      output = stdout + stderr
+      return text.test(output)
     }
-    if ((await waitUntil(says, { everyMs: lookEveryMs, limitMs: defaultLimitMs })) === undefined)
-      throw new Error(`jwp ${line} says: ${said}`)
+    if ((await waitUntil(printsText, { everyMs: lookEveryMs, limitMs: defaultLimitMs })) === undefined)
+      throw new Error(`jwp ${line} says: ${output}`)
   }
 
   async close(): Promise<void> {

@@ -23,7 +23,7 @@ export function App() {
   const view = useMemo(() => View && <View route={route} />, [route])
   return (
     <>
-      <Header view={route.view} past={tree.past} seenMs={tree.seenMs} />
+      <Header view={route.view} cluster={tree.cluster} seenMs={tree.seenMs} />
       <main>
         {view === undefined ? (
           <Servers route={route} tree={tree} />
@@ -40,8 +40,8 @@ export function App() {
 
 function Servers({ route, tree }: { readonly route: Route; readonly tree: FollowedTree }) {
   if (tree.refusal !== undefined) return <TokenForm refusal={tree.refusal} again={tree.follow} />
-  if (tree.past === undefined) return <p class="loading">Connecting to the cluster…</p>
-  return <ServersView route={route} past={tree.past} mayAct={tree.mayAct} />
+  if (tree.cluster === undefined) return <p class="loading">Connecting to the cluster…</p>
+  return <ServersView route={route} cluster={tree.cluster} mayAct={tree.mayAct} />
 }
 
 function useRoute(): Route {

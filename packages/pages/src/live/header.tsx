@@ -1,7 +1,7 @@
 /** The navigation, and the cluster's health and totals. */
 import { useEffect, useState } from 'preact/hooks'
 import { counted } from './format.js'
-import { standingAndFallen, troubleIn, type Past } from './past.js'
+import { presentAndGone, troubleIn, type ClusterState } from './cluster-state.js'
 import { hashOf, views, type View } from './route.js'
 import { shortName } from './short-name.js'
 
@@ -12,11 +12,11 @@ const oldMs = 3_500
 
 interface HeaderProps {
   readonly view: View
-  readonly past: Past | undefined
+  readonly cluster: ClusterState | undefined
   readonly seenMs: number
 }
 
-export function Header({ view, past, seenMs }: HeaderProps) {
+export function Header({ view, cluster, seenMs }: HeaderProps) {
   const ageMs = Math.max(0, useSeconds() - seenMs)
   return (
     <header>
@@ -28,13 +28,13 @@ export function Header({ view, past, seenMs }: HeaderProps) {
           </a>
         ))}
       </nav>
-      {past !== undefined && <Health past={past} ageMs={ageMs} />}
+      {cluster !== undefined && <Health cluster={cluster} ageMs={ageMs} />}
     </header>
   )
 }
 
-function Health({ past, ageMs }: { readonly past: Past; readonly ageMs: number }) {
-  const tree = { ...past.tree, servers: standingAndFallen(past)[0] }
+function Health({ cluster, ageMs }: { readonly cluster: ClusterState; readonly ageMs: number }) {
+  const tree = { ...cluster.tree, servers: presentAndGone(cluster)[0] }
   const trouble = troubleIn(tree)
   const clients = tree.servers.reduce((sum, server) => sum + server.clients, 0)
   return (
@@ -47,7 +47,7 @@ function Health({ past, ageMs }: { readonly past: Past; readonly ageMs: number }
         <li>{counted(tree.servers.length, 'server')}</li>
         <li>{counted(clients, 'client')}</li>
         <li>{counted(tree.online, 'user')} online</li>
-        <li>{counted(Math.round(past.messagesPerSecond), 'message')} per second</li>
+        <li>{counted(Math.round(cluster.messagesPerSecond), 'message')} per second</li>
         <li>{tree.clock === undefined ? 'no clock' : `clock ${tree.clock}`}</li>
         {tree.members && <li>strict, members {tree.members.join(', ')}</li>}
       </ul>
@@ -57,7 +57,7 @@ function Health({ past, ageMs }: { readonly past: Past; readonly ageMs: number }
 }
 
 /** Links to the other servers' pages, for when this page's server is unreachable. */
-function Elsewhere({ servers }: { readonly servers: Past['tree']['servers'] }) {
+function Elsewhere({ servers }: { readonly servers: ClusterState['tree']['servers'] }) {
   const others = servers.filter(({ place, role }) => role !== 'silent' && place !== location.host)
   return (
     <p class="card elsewhere" role="alert">

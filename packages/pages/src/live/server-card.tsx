@@ -16,7 +16,7 @@ const running = [
   ['Pause', 'pause'],
 ] as const
 
-const deeds = {
+const actions = {
   ...{ root: running, child: running, orphan: running },
   silent: [
     ['Resume', 'resume'],
@@ -56,7 +56,7 @@ export function ServerCard({ server, tree, mayAct, close }: ServerCardProps) {
       )}
       <div class="buttons">
         {mayAct &&
-          deeds[server.role].map(([label, does]) => (
+          actions[server.role].map(([label, does]) => (
             <button key={does} type="button" onClick={() => void act(does, server.name).then(setTrouble)}>
               {label}
             </button>

@@ -34,7 +34,7 @@ export function ServerTable({ tree, choose }: ServerTableProps) {
                   {shortName(server.name)}
                 </button>
               </th>
-              <td>{placeIn(server, names)}</td>
+              <td>{positionOf(server, names)}</td>
               {server.role === 'silent' ? (
                 <td colSpan={4}>{server.trouble}</td>
               ) : (
@@ -55,7 +55,7 @@ export function ServerTable({ tree, choose }: ServerTableProps) {
   )
 }
 
-function placeIn({ role, parent, trouble }: SampledServer, names: ReadonlyMap<string, string>): string {
+function positionOf({ role, parent, trouble }: SampledServer, names: ReadonlyMap<string, string>): string {
   const place = {
     root: 'root',
     orphan: 'looking for a parent',

@@ -1,28 +1,28 @@
 /** The tree of servers as it is now. */
 import { BusyTopics } from './busy-topics.js'
 import { Drawing } from './drawing.js'
-import { Happenings } from './happenings.js'
-import { standingAndFallen, type Past } from './past.js'
+import { EventList } from './event-list.js'
+import { presentAndGone, type ClusterState } from './cluster-state.js'
 import { changed, type Route } from './route.js'
 import { ServerCard } from './server-card.js'
 import { ServerTable } from './server-table.js'
 
 interface ServersViewProps {
   readonly route: Route
-  readonly past: Past
+  readonly cluster: ClusterState
   readonly mayAct: boolean
 }
 
-export function ServersView({ route, past, mayAct }: ServersViewProps) {
-  const [standing, fallen] = standingAndFallen(past)
-  const tree = { ...past.tree, servers: standing }
-  const server = [...standing, ...fallen].find(({ name }) => name === route.params['server'])
+export function ServersView({ route, cluster, mayAct }: ServersViewProps) {
+  const [present, departed] = presentAndGone(cluster)
+  const tree = { ...cluster.tree, servers: present }
+  const server = [...present, ...departed].find(({ name }) => name === route.params['server'])
   const choose = (name: string | undefined): void => location.assign(changed(route, { server: name }))
   return (
     <>
       <div class="cluster">
         <div>
-          <Drawing past={past} chosen={server?.name} choose={choose} />
+          <Drawing cluster={cluster} chosen={server?.name} choose={choose} />
           <ul class="legend" aria-label="Legend">
             <li class="down">messages</li>
             <li class="figure">connected clients</li>
@@ -32,7 +32,7 @@ export function ServersView({ route, past, mayAct }: ServersViewProps) {
           {server !== undefined && (
             <ServerCard server={server} tree={tree} mayAct={mayAct} close={() => choose(undefined)} />
           )}
-          <Happenings happenings={past.happenings} mayAct={mayAct} />
+          <EventList events={cluster.events} mayAct={mayAct} />
           {tree.topics !== undefined && tree.topics.length > 0 && <BusyTopics topics={tree.topics} />}
         </aside>
       </div>

@@ -1,10 +1,10 @@
 /** Follows the tree of servers. The header needs it in every view. */
 import { useEffect, useState } from 'preact/hooks'
-import { pastWith, type Past } from './past.js'
+import { applyChange, type ClusterState } from './cluster-state.js'
 import { followTree } from './tree-source.js'
 
 export interface FollowedTree {
-  readonly past: Past | undefined
+  readonly cluster: ClusterState | undefined
   /** `performance.now()` at the last change. */
   readonly seenMs: number
   readonly mayAct: boolean
@@ -14,7 +14,7 @@ export interface FollowedTree {
 }
 
 export function useTree(): FollowedTree {
-  const [past, setPast] = useState<Past>()
+  const [cluster, setCluster] = useState<ClusterState>()
   const [seenMs, setSeenMs] = useState(0)
   const [mayAct, setMayAct] = useState(false)
   const [refusal, setRefusal] = useState<string>()
@@ -22,16 +22,16 @@ export function useTree(): FollowedTree {
     setRefusal(undefined)
     void followTree({
       onChange: (change) => {
-        setPast((past) => pastWith(past, change))
+        setCluster((cluster) => applyChange(cluster, change))
         setSeenMs(performance.now())
       },
       onMay: setMayAct,
       onRefused: (why) => {
-        setPast(undefined)
+        setCluster(undefined)
         setRefusal(why)
       },
     })
   }
   useEffect(follow, [])
-  return { past, seenMs, mayAct, refusal, follow }
+  return { cluster, seenMs, mayAct, refusal, follow }
 }

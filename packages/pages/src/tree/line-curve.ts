@@ -2,7 +2,7 @@
 import type { Spot } from './place-tree.js'
 
 /** The two control points of the cubic Bézier curve. */
-export function bend(from: Spot, to: Spot): readonly [Spot, Spot] {
+export function controlPoints(from: Spot, to: Spot): readonly [Spot, Spot] {
   const middle = (from.y + to.y) / 2
   return [
     { x: from.x, y: middle },
@@ -10,11 +10,11 @@ export function bend(from: Spot, to: Spot): readonly [Spot, Spot] {
   ]
 }
 
-/** @param way position along the curve, from 0 at `from` to 1 at `to` */
-export function pointOn(from: Spot, to: Spot, way: number): Spot {
-  const [upper, lower] = bend(from, to)
-  const back = 1 - way
-  const [a, b, c, d] = [back ** 3, 3 * back ** 2 * way, 3 * back * way ** 2, way ** 3]
+/** @param progress position along the curve, from 0 at `from` to 1 at `to` */
+export function pointOn(from: Spot, to: Spot, progress: number): Spot {
+  const [upper, lower] = controlPoints(from, to)
+  const back = 1 - progress
+  const [a, b, c, d] = [back ** 3, 3 * back ** 2 * progress, 3 * back * progress ** 2, progress ** 3]
   return {
     x: a * from.x + b * upper.x + c * lower.x + d * to.x,
     y: a * from.y + b * upper.y + c * lower.y + d * to.y,

@@ -1,7 +1,7 @@
 /** Finds the diagram element that an arrow key moves the focus to. */
 import type { Spot } from './place-tree.js'
 
-const ways: Readonly<Record<string, readonly [number, number]>> = {
+const directions: Readonly<Record<string, readonly [number, number]>> = {
   ArrowUp: [0, -1],
   ArrowDown: [0, 1],
   ArrowLeft: [-1, 0],
@@ -10,16 +10,16 @@ const ways: Readonly<Record<string, readonly [number, number]>> = {
 
 /** Returns undefined if the key is not an arrow, or no element lies in its direction. */
 export function nearestTo(from: string, key: string, spots: ReadonlyMap<string, Spot>): string | undefined {
-  const way = ways[key]
+  const direction = directions[key]
   const start = spots.get(from)
-  if (way === undefined || start === undefined) return undefined
+  if (direction === undefined || start === undefined) return undefined
   let nearest: string | undefined
   let leastCost = Infinity
   for (const [id, { x, y }] of spots) {
     const [dx, dy] = [x - start.x, y - start.y]
-    const ahead = dx * way[0] + dy * way[1]
+    const ahead = dx * direction[0] + dy * direction[1]
     // Sideways distance counts double.
-    const aside = Math.abs(dx * way[1]) + Math.abs(dy * way[0])
+    const aside = Math.abs(dx * direction[1]) + Math.abs(dy * direction[0])
     const cost = ahead + 2 * aside
     if (ahead <= 1 || cost >= leastCost) continue
     leastCost = cost

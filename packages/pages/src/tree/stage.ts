@@ -24,7 +24,7 @@ export function useSize(element: Reference): { readonly width: number; readonly 
  * Moves the focus in response to an arrow key.
  * @param spots the elements' positions, by `data-id`
  */
-export function walk(event: KeyboardEvent, stage: Reference, spots: ReadonlyMap<string, Spot>): void {
+export function moveFocus(event: KeyboardEvent, stage: Reference, spots: ReadonlyMap<string, Spot>): void {
   const id = (event.target as HTMLElement).dataset['id']
   const next = id === undefined ? undefined : nearestTo(id, event.key, spots)
   if (next === undefined) return

@@ -3,7 +3,7 @@
  * `At 0.6 s: no root; b and c look for a parent.`
  */
 import type { CloseLook, Picture, SeenClient, SeenServer } from '@jwp/simulator/play'
-import { lampTitles } from '#dist/play/plan/words.js'
+import { lampTitles } from '#dist/play/plan/descriptions.js'
 
 export interface Seen {
   readonly picture: Picture
@@ -95,7 +95,7 @@ const forms: readonly (readonly [RegExp, Check])[] = [
 ]
 
 /** Evaluates a claim. Returns undefined if it matches no known form. */
-export function isSo(claim: string, seen: Seen): boolean | undefined {
+export function evaluateClaim(claim: string, seen: Seen): boolean | undefined {
   for (const [form, check] of forms) {
     const found = form.exec(claim)
     if (found !== null) return check(seen, ...found.slice(1))

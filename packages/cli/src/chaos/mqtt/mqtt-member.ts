@@ -4,14 +4,14 @@ import { waitUntil } from '@jwp/transport'
 import type { Receipt } from '../../demo/delivery-audit.js'
 import { SteadyPublisher } from '../../demo/steady-publisher.js'
 import { MqttClient } from './mqtt-client.js'
-import type { MqttNotes } from './mqtt-promise.js'
+import type { MqttNotes } from './mqtt-guarantee.js'
 
 const memberCount = 4
 const joinLimitMs = 30_000
 
 export class MqttMember {
   readonly publisher: SteadyPublisher
-  readonly story: string[] = []
+  readonly eventLog: string[] = []
   readonly #client: MqttClient
   readonly #qos: 1 | 2
   readonly #received: Receipt[] = []
@@ -44,7 +44,7 @@ export class MqttMember {
         const [publisher = '', number] = payload.split(' ')
         this.#received.push({ publisher, number: Number(number) })
       },
-      onEvent: (words) => this.story.push(`${new Date().toISOString()} ${words}`),
+      onEvent: (words) => this.eventLog.push(`${new Date().toISOString()} ${words}`),
     })
     this.publisher = new SteadyPublisher(name, perSecond, ({ number }) =>
       this.#client.publish(`mqtt/${name}`, `${name} ${number}`),

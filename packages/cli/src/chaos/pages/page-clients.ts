@@ -1,11 +1,11 @@
 /** WebSocket clients that imitate browser pages. The browser build of the client library runs in a worker thread. */
 import { Worker } from 'node:worker_threads'
 import type { Endpoint } from '@jwp/client'
-import type { ClientLine, Hearing, OpenLine } from '../../demo/client-line.js'
+import type { ClientConnection, ClientListener, Connector } from '../../demo/client-connection.js'
 import type { FromPage, ToPage } from './page-messages.js'
 
 interface Page {
-  readonly hearing: Hearing
+  readonly listener: ClientListener
   server: Endpoint | undefined
   /** Called once, with undefined when the client has connected, or else with the error message. */
   readonly opened: (info: string | undefined) => void
@@ -25,28 +25,28 @@ export class PageClients {
 
   constructor() {
     this.#thread.on('message', (message: FromPage) => {
-      this.#heard(message)
+      this.#handle(message)
     })
     // The worker must not keep the process alive.
     this.#thread.unref()
   }
 
-  readonly open: OpenLine = (server, hearing) =>
+  readonly open: Connector = (server, listener) =>
     new Promise((resolve, reject) => {
       const page = this.#pages.length
       const opened = (info: string | undefined): void => {
-        if (info === undefined) resolve(this.#lineOf(page))
+        if (info === undefined) resolve(this.#connectionOf(page))
         else reject(new Error(info))
       }
-      this.#pages.push({ hearing, server: undefined, opened })
-      this.#tell({ type: 'open', page, server })
+      this.#pages.push({ listener, server: undefined, opened })
+      this.#post({ type: 'open', page, server })
     })
 
   close(): void {
     void this.#thread.terminate()
   }
 
-  #lineOf(page: number): ClientLine {
+  #connectionOf(page: number): ClientConnection {
     const serverOf = (): Endpoint | undefined => this.#pages[page]!.server
     return {
       get server() {
@@ -56,30 +56,30 @@ export class PageClients {
         new Promise<void>((resolve, reject) => {
           const ticket = this.#nextTicket++
           this.#sends.set(ticket, { resolve, reject })
-          this.#tell({ type: 'send', page, ticket, activity })
+          this.#post({ type: 'send', page, ticket, activity })
         }),
       leave: () => {
-        this.#tell({ type: 'leave', page })
+        this.#post({ type: 'leave', page })
       },
     }
   }
 
-  #tell(message: ToPage): void {
+  #post(message: ToPage): void {
     this.#thread.postMessage(message)
   }
 
-  #heard(message: FromPage): void {
+  #handle(message: FromPage): void {
     const page = this.#pages[message.page]!
     switch (message.type) {
       case 'opened':
         return page.opened(message.info)
       case 'broadcast':
-        return page.hearing.broadcast(message.activity, message.timestamp)
+        return page.listener.broadcast(message.activity, message.timestamp)
       case 'missed':
-        return page.hearing.missed(message.count)
+        return page.listener.missed(message.count)
       case 'changed':
         page.server = message.server
-        return page.hearing.changed(message.what)
+        return page.listener.changed(message.what)
       case 'settled': {
         const send = this.#sends.get(message.ticket)
         this.#sends.delete(message.ticket)

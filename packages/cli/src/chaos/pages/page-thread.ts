@@ -4,7 +4,7 @@
  */
 import { parentPort } from 'node:worker_threads'
 import { WebSocket } from 'ws'
-import { openLineBy, type ClientLine } from '../../demo/client-line.js'
+import { connectorFor, type ClientConnection } from '../../demo/client-connection.js'
 import type { FromPage, ToPage } from './page-messages.js'
 
 /** Ignores unhandled error events, as a browser's WebSocket does. */
@@ -20,34 +20,34 @@ const location = { protocol: 'file:', hostname: '', port: '' }
 Object.assign(globalThis, { WebSocket: PageSocket, location, addEventListener: () => undefined })
 
 const library = (await import(import.meta.resolve('@jwp/client/client.js'))) as typeof import('@jwp/client')
-const open = openLineBy(library.connect)
-const lines = new Map<number, ClientLine>()
+const open = connectorFor(library.connect)
+const connections = new Map<number, ClientConnection>()
 
-const tell = (message: FromPage): void => parentPort!.postMessage(message)
-const wordsOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
+const post = (message: FromPage): void => parentPort!.postMessage(message)
+const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 async function openPage({ page, server }: Extract<ToPage, { type: 'open' }>): Promise<void> {
   const changed = (what: string): void => {
     // The library updates its current server only after emitting the event.
     queueMicrotask(() => {
-      tell({ type: 'changed', page, what, server: lines.get(page)?.server })
+      post({ type: 'changed', page, what, server: connections.get(page)?.server })
     })
   }
   try {
     const line = await open(server, {
       broadcast: (activity, timestamp) => {
-        tell({ type: 'broadcast', page, activity, timestamp })
+        post({ type: 'broadcast', page, activity, timestamp })
       },
       missed: (count) => {
-        tell({ type: 'missed', page, count })
+        post({ type: 'missed', page, count })
       },
       changed,
     })
-    lines.set(page, line)
+    connections.set(page, line)
     changed('opened')
-    tell({ type: 'opened', page })
+    post({ type: 'opened', page })
   } catch (error) {
-    tell({ type: 'opened', page, info: wordsOf(error) })
+    post({ type: 'opened', page, info: messageOf(error) })
   }
 }
 
@@ -58,20 +58,20 @@ parentPort!.on('message', (message: ToPage) => {
       return void openPage(message)
     case 'send': {
       const { ticket, activity } = message
-      lines
+      connections
         .get(page)!
         .send(activity)
         .then(
           () => {
-            tell({ type: 'settled', page, ticket })
+            post({ type: 'settled', page, ticket })
           },
           (error: unknown) => {
-            tell({ type: 'settled', page, ticket, info: wordsOf(error) })
+            post({ type: 'settled', page, ticket, info: messageOf(error) })
           },
         )
       return
     }
     case 'leave':
-      return lines.get(page)?.leave()
+      return connections.get(page)?.leave()
   }
 })

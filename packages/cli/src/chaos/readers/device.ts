@@ -4,12 +4,12 @@
  */
 import { connect, type Connection } from '@jwp/client'
 import { Random, type Endpoint } from '@jwp/protocol'
-import { followChanges } from '../../demo/client-line.js'
+import { followChanges } from '../../demo/client-connection.js'
 import type { Login } from '../named-users.js'
 import type { Span } from '../span.js'
 import { readInto } from './read-into.js'
-import type { TopicReader, TopicReceipt } from './reading-promise.js'
-import { mayRepeatFrom, type Absence } from './what-may-repeat.js'
+import type { TopicReader, TopicReceipt } from './topic-guarantee.js'
+import { mayRepeatFrom, type Absence } from './allowed-redelivery.js'
 
 export interface DeviceOptions {
   readonly user: string
@@ -32,12 +32,12 @@ interface Presence {
 const stays = [1_500, 6_000] as const
 const absences = [300, 5_000] as const
 /** A graceful close that takes longer than this, as in a partition, counts as abrupt. */
-const farewellLimitMs = 4_000
+const closeLimitMs = 4_000
 const loginAgainMs = 500
 
 export class Device {
   readonly name: string
-  readonly story: string[] = []
+  readonly eventLog: string[] = []
   readonly #options: DeviceOptions
   readonly #random: Random
   readonly #visits: Presence[] = []
@@ -51,7 +51,7 @@ export class Device {
   /** Resolves once the durable subscriptions are active. The user must be registered. */
   static async join(options: DeviceOptions): Promise<Device> {
     const device = new Device(options)
-    await device.#come(true)
+    await device.#connect(true)
     return device
   }
 
@@ -102,9 +102,9 @@ export class Device {
     for (;;) {
       await this.#pause(this.#random.between(...stays))
       if (this.#staying.signal.aborted) return
-      const left = await this.#go(this.#random.chance(0.4))
+      const left = await this.#disconnect(this.#random.chance(0.4))
       await this.#pause(this.#random.between(...absences))
-      await this.#come(false)
+      await this.#connect(false)
       this.#absences.push({ ...left, backMs: performance.now() })
     }
   }
@@ -123,29 +123,29 @@ export class Device {
     })
   }
 
-  async #go(isAtOnce: boolean): Promise<Omit<Absence, 'backMs'>> {
+  async #disconnect(isAtOnce: boolean): Promise<Omit<Absence, 'backMs'>> {
     const visit = this.#visits.at(-1)!
     const askedMs = performance.now()
     if (!isAtOnce) {
-      await visit.connection.close({ withinMs: farewellLimitMs })
+      await visit.connection.close({ withinMs: closeLimitMs })
       await visit.reading
     }
     const leftMs = performance.now()
     visit.isGone = true
-    const isAbrupt = isAtOnce || leftMs - askedMs >= farewellLimitMs
+    const isAbrupt = isAtOnce || leftMs - askedMs >= closeLimitMs
     if (isAtOnce) void visit.connection.close({ now: true })
-    this.#tell(isAbrupt ? 'disconnected abruptly' : 'disconnected gracefully')
+    this.#record(isAbrupt ? 'disconnected abruptly' : 'disconnected gracefully')
     return { leftMs, isAbrupt }
   }
 
-  async #come(isFirst: boolean): Promise<void> {
+  async #connect(isFirst: boolean): Promise<void> {
     const { filters } = this.#options
     const connection = await this.#logIn()
     if (connection === undefined) return
     const subscription = connection.subscribe(filters, { durable: true })
     const received: TopicReceipt[] = []
     const changed = (what: string): void => {
-      this.#tell(what)
+      this.#record(what)
     }
     followChanges(connection, { changed, missed: (count) => (this.#missed += count) })
     const reading = readInto(received, subscription, changed, () => visit.isGone)
@@ -173,14 +173,14 @@ export class Device {
       } catch (error) {
         if (signal.aborted) return undefined
         this.#refusals += 1
-        this.#tell(`login failed: ${error instanceof Error ? error.message : String(error)}`)
+        this.#record(`login failed: ${error instanceof Error ? error.message : String(error)}`)
         await new Promise((resolve) => setTimeout(resolve, loginAgainMs))
       }
     }
     return undefined
   }
 
-  #tell(what: string): void {
-    this.story.push(`${Math.round(performance.now())} ${what}`)
+  #record(what: string): void {
+    this.eventLog.push(`${Math.round(performance.now())} ${what}`)
   }
 }

@@ -2,7 +2,7 @@
 import { get } from 'node:http'
 import { createInterface } from 'node:readline'
 import type { Endpoint } from '@jwp/protocol'
-import { keyOf, type Receipt, type ReceiverNotes } from '../../demo/delivery-audit.js'
+import { keyOf, type Receipt, type ReceiverRecord } from '../../demo/delivery-audit.js'
 
 const retryMs = 100
 /** Inactivity timeout. Traffic is continuous, so a silent stream has been disconnected. */
@@ -29,7 +29,7 @@ export class EventStreamReader {
    * @param mayRepeat drop duplicates, which are allowed after a partition if the stream resumes with an id from the
    * junior side
    */
-  notes(mayRepeat: boolean): ReceiverNotes {
+  notes(mayRepeat: boolean): ReceiverRecord {
     const seen = new Set<string>()
     const isFirst = (receipt: Receipt): boolean => seen.size < seen.add(keyOf(receipt)).size
     return { name: 'sse', received: mayRepeat ? this.#received.filter(isFirst) : this.#received }

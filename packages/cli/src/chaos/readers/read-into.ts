@@ -1,6 +1,6 @@
 /** Records a subscription's messages until it ends. */
 import type { Subscription } from '@jwp/client'
-import type { TopicReceipt } from './reading-promise.js'
+import type { TopicReceipt } from './topic-guarantee.js'
 
 /** Never rejects: errors go to `onFailure`. */
 export async function readInto(

@@ -1,5 +1,5 @@
 /** Topic filter matching (docs/build/topics.md), implemented independently of the server's, which is under test. */
-export function isMeant(filter: string, topic: string): boolean {
+export function matches(filter: string, topic: string): boolean {
   const wanted = filter.split('/')
   const levels = topic.split('/')
   for (const [at, level] of wanted.entries()) {
@@ -9,5 +9,5 @@ export function isMeant(filter: string, topic: string): boolean {
   return wanted.length === levels.length
 }
 
-export const areMeant = (filters: readonly string[], topic: string): boolean =>
-  filters.some((filter) => isMeant(filter, topic))
+export const matchesAny = (filters: readonly string[], topic: string): boolean =>
+  filters.some((filter) => matches(filter, topic))

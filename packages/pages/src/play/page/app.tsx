@@ -2,19 +2,19 @@
 import type { Deed } from '@jwp/simulator/play'
 import { useEffect, useState } from 'preact/hooks'
 import type { Spot } from '../../tree/place-tree.js'
-import { addressOf, placeAt } from '../plan/address.js'
-import type { Place } from '../plan/place.js'
-import { placeOfStep, tour, tourStateOf } from '../plan/tour.js'
+import { urlOf, parseUrl } from '../plan/address.js'
+import type { Scenario } from '../plan/scenario.js'
+import { scenarioOfStep, tour, tourStateOf } from '../plan/tour.js'
 import { ChosenCard } from './chosen-card.js'
 import { Lamps } from './lamps.js'
-import type { Now, Session } from './session.js'
-import { DrawnNetwork, Past, WholeNetwork } from './side.js'
+import type { SessionState, Session } from './session.js'
+import { ReplayPanel, EventPanel, ClusterPanel } from './side.js'
 import { Stage, type Chosen } from './stage.js'
 import { TimeBar } from './time-bar.js'
 import { TourCard } from './tour-card.js'
 
 export function App({ session }: { readonly session: Session }) {
-  const [now, setNow] = useState<Now | undefined>(session.now)
+  const [now, setNow] = useState<SessionState | undefined>(session.now)
   const [chosen, setChosen] = useState<{
     readonly what: Chosen
     readonly spot: Spot
@@ -22,17 +22,17 @@ export function App({ session }: { readonly session: Session }) {
   }>()
   const [trouble, setTrouble] = useState<readonly string[]>([])
   const open = (
-    place: Place,
-    pace = place.step === undefined ? undefined : tour[place.step - 1]?.pace,
+    scenario: Scenario,
+    pace = scenario.step === undefined ? undefined : tour[scenario.step - 1]?.pace,
   ): void => {
     setChosen(undefined)
-    session.open(place, pace)
+    session.open(scenario, pace)
   }
   useEffect(() => {
     const follow = (): void => {
-      const { place, trouble } = placeAt(location.hash)
+      const { scenario, trouble } = parseUrl(location.hash)
       setTrouble(trouble)
-      open(location.hash === '' ? placeOfStep(1) : place)
+      open(location.hash === '' ? scenarioOfStep(1) : scenario)
     }
     addEventListener('hashchange', follow)
     const unsubscribe = session.subscribe(() => setNow(session.now))
@@ -45,7 +45,7 @@ export function App({ session }: { readonly session: Session }) {
   useAddress(now)
   if (now === undefined) return <p class="loading">Starting servers…</p>
 
-  const { step } = now.place
+  const { step } = now.scenario
   const act = (does: Deed, ...to: readonly string[]): void => {
     session.act(does, ...to)
     if (!now.isRunning) session.run(true)
@@ -97,15 +97,15 @@ export function App({ session }: { readonly session: Session }) {
               now={now}
               step={step}
               act={act}
-              goTo={(next) => open(placeOfStep(next))}
-              leave={() => open({ ...now.place, step: undefined })}
+              goTo={(next) => open(scenarioOfStep(next))}
+              leave={() => open({ ...now.scenario, step: undefined })}
             />
           )}
-          {now.place.faults !== undefined && <DrawnNetwork now={now} />}
-          {now.place.faults === undefined && (step === undefined || step === tour.length) && (
-            <WholeNetwork session={session} now={now} act={act} open={open} />
+          {now.scenario.faults !== undefined && <ReplayPanel now={now} />}
+          {now.scenario.faults === undefined && (step === undefined || step === tour.length) && (
+            <ClusterPanel session={session} now={now} act={act} open={open} />
           )}
-          <Past session={session} now={now} isOpen={step === undefined || step === tour.length} />
+          <EventPanel session={session} now={now} isOpen={step === undefined || step === tour.length} />
           {step === undefined && (
             <p>
               <a href="#tour=1">Take the tour</a>
@@ -119,13 +119,13 @@ export function App({ session }: { readonly session: Session }) {
 }
 
 /** Keeps the user's actions in the URL, so that the run can be shared at any time. */
-function useAddress(now: Now | undefined): void {
+function useAddress(now: SessionState | undefined): void {
   const isCatchingUp = now?.isCatchingUp
   const address =
     now &&
-    addressOf({
-      ...now.place,
-      scene: { ...now.place.scene, acts: now.acts },
+    urlOf({
+      ...now.scenario,
+      scene: { ...now.scenario.scene, acts: now.acts },
       atMs: now.isRunning ? undefined : now.picture.atMs,
     })
   useEffect(() => {

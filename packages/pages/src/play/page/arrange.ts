@@ -41,11 +41,11 @@ export function arrange(picture: Picture, width: number, height: number): Arrang
 /** A dead server stays in the tree while a child or client is still attached to it. */
 function nodesOf({ servers, clients }: Picture): TreeNode[] {
   const dead = new Set(servers.filter(({ state }) => state === 'dead').map(({ name }) => name))
-  const leaned = new Set([
+  const withDependants = new Set([
     ...servers.filter(({ state }) => state !== 'dead').map(({ parent }) => parent),
     ...clients.map(({ server }) => server),
   ])
-  const standing = servers.filter(({ name }) => !dead.has(name) || leaned.has(name))
+  const standing = servers.filter(({ name }) => !dead.has(name) || withDependants.has(name))
   return [
     ...standing.map(({ name, parent }): TreeNode => ({ id: name, parent })),
     ...clients.map(({ name, server }): TreeNode => ({ id: name, parent: server, isSmall: true })),

@@ -2,12 +2,12 @@
 import { serverNameAt, type Deed, type Picture, type SeenClient, type SeenServer } from '@jwp/simulator/play'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Spot } from '../../tree/place-tree.js'
-import { clientWords, serverWords } from '../plan/words.js'
-import type { Now } from './session.js'
+import { describeClient, describeServer } from '../plan/descriptions.js'
+import type { SessionState } from './session.js'
 import type { Chosen } from './stage.js'
 
 interface CardProps {
-  readonly now: Now
+  readonly now: SessionState
   readonly chosen: Chosen
   readonly spot: Spot
   /** Whether the selection is in the right half, so that the card opens to its left. */
@@ -16,7 +16,7 @@ interface CardProps {
   readonly close: () => void
 }
 
-type Offer = readonly [label: string, does: Deed, ...to: string[]]
+type Action = readonly [label: string, does: Deed, ...to: string[]]
 
 export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps) {
   const card = useRef<HTMLDivElement>(null)
@@ -28,14 +28,14 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
   const person = picture.clients.find(({ name }) => chosen.kind === 'person' && name === chosen.name)
   const title =
     server !== undefined
-      ? serverWords(server)
+      ? describeServer(server)
       : person !== undefined
-        ? clientWords(person)
+        ? describeClient(person)
         : chosen.kind === 'line'
           ? `Link between ${chosen.from} and ${chosen.to}`
           : ''
   // A `jwp sim` replay gets its faults from the seed, and offers no actions.
-  const offers = now.place.faults === undefined ? offersFor(chosen, server, person, picture) : []
+  const actions = now.scenario.faults === undefined ? actionsFor(chosen, server, person, picture) : []
   return (
     <div
       class={`card chosen ${isRight ? 'left' : ''}`}
@@ -49,7 +49,7 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
     >
       <p class="title">{title}.</p>
       <div class="offers">
-        {offers.map(([label, does, ...to]) => (
+        {actions.map(([label, does, ...to]) => (
           <button
             key={label}
             type="button"
@@ -65,7 +65,7 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
           Close
         </button>
       </div>
-      {server !== undefined && now.closer?.name === server.name && <Closer now={now} />}
+      {server !== undefined && now.closer?.name === server.name && <ServerDetails now={now} />}
       {person !== undefined && (
         <p class="closer">
           Published {person.published}, with {person.unacknowledged} awaiting acknowledgement.
@@ -75,12 +75,12 @@ export function ChosenCard({ now, chosen, spot, isRight, act, close }: CardProps
   )
 }
 
-function offersFor(
+function actionsFor(
   chosen: Chosen,
   server: SeenServer | undefined,
   person: SeenClient | undefined,
   picture: Picture,
-): Offer[] {
+): Action[] {
   if (server !== undefined) {
     const { name, state } = server
     if (state === 'dead')
@@ -119,7 +119,7 @@ function offersFor(
 }
 
 /** A server's log indexes, ancestors, heirs and recent protocol messages. */
-function Closer({ now: { closer } }: { readonly now: Now }) {
+function ServerDetails({ now: { closer } }: { readonly now: SessionState }) {
   if (closer === undefined) return null
   const { committed, last, applied, pending, above, heirs, story } = closer
   return (

@@ -6,7 +6,7 @@ export interface Dot {
   readonly to: string
   readonly kind: Flight['kind']
   /** Progress along the link, from 0 to 1. */
-  readonly way: number
+  readonly progress: number
 }
 
 /**
@@ -63,4 +63,4 @@ export class Dots {
   }
 }
 
-const dotOf = ({ from, to, kind }: Flight, way: number): Dot => ({ from, to, kind, way })
+const dotOf = ({ from, to, kind }: Flight, progress: number): Dot => ({ from, to, kind, progress })

@@ -1,6 +1,6 @@
 /** Indicator lamps for four guarantees, driven by the simulator's independent checkers. */
 import type { Lamp, Picture } from '@jwp/simulator/play'
-import { lampTitles } from '../plan/words.js'
+import { lampTitles } from '../plan/descriptions.js'
 
 const names = Object.keys(lampTitles) as (keyof typeof lampTitles)[]
 

@@ -1,30 +1,30 @@
 /** The side panels outside the tour: cluster-wide controls, the user's actions and the resulting events. */
 import type { Act, Deed, Picture } from '@jwp/simulator/play'
 import { missingRules, type MissingRule } from '../plan/missing-rules.js'
-import { usualScene, type Place } from '../plan/place.js'
-import { actWords, isBroken } from '../plan/words.js'
+import { defaultScene, type Scenario } from '../plan/scenario.js'
+import { describeAct, isBroken } from '../plan/descriptions.js'
 import { seconds } from './chosen-card.js'
-import type { Now, Session } from './session.js'
+import type { SessionState, Session } from './session.js'
 
 interface SideProps {
   readonly session: Session
-  readonly now: Now
+  readonly now: SessionState
   readonly act: (does: Deed, ...to: readonly string[]) => void
-  readonly open: (place: Place, pace?: number) => void
+  readonly open: (scenario: Scenario, pace?: number) => void
 }
 
 const sizes = [1, 3, 7, 15, 30]
 const rates = [0, 10, 50, 500]
 
 /** The panel for a `jwp sim` replay, which is read-only. */
-export function DrawnNetwork({ now: { place } }: { readonly now: Now }) {
+export function ReplayPanel({ now: { scenario } }: { readonly now: SessionState }) {
   return (
     <section class="card" aria-labelledby="whole">
-      <h2 id="whole">Run {place.scene.seed} of the simulator</h2>
+      <h2 id="whole">Run {scenario.scene.seed} of the simulator</h2>
       <p>The seed determines the servers, clients and faults. When the faults end, the cluster must heal.</p>
       <p>
         <code>
-          jwp sim --seed {place.scene.seed} --faults {place.faults} --trace
+          jwp sim --seed {scenario.scene.seed} --faults {scenario.faults} --trace
         </code>{' '}
         prints every step.
       </p>
@@ -33,24 +33,24 @@ export function DrawnNetwork({ now: { place } }: { readonly now: Now }) {
   )
 }
 
-export function WholeNetwork({ now, act, open }: SideProps) {
-  const { picture, place } = now
+export function ClusterPanel({ now, act, open }: SideProps) {
+  const { picture, scenario } = now
   const isDark = picture.servers.every(({ state }) => state === 'dead')
-  const rate = rateAt(picture.atMs, now.acts) ?? place.scene.messagesPerSecond
+  const rate = rateAt(picture.atMs, now.acts) ?? scenario.scene.messagesPerSecond
   const isCut = picture.lines.length > 0 || picture.apart.length > 0
-  const anew = (more: Partial<Place>, servers = place.scene.servers): void =>
+  const restart = (more: Partial<Scenario>, servers = scenario.scene.servers): void =>
     open({
-      ...place,
+      ...scenario,
       step: undefined,
       atMs: undefined,
       ...more,
-      scene: { ...place.scene, servers, acts: [] },
+      scene: { ...scenario.scene, servers, acts: [] },
     })
-  const missing = missingRules.find(({ name }) => name === place.without)
+  const missing = missingRules.find(({ name }) => name === scenario.without)
   const show = ({ name, acts, pace }: MissingRule): void =>
     open(
       {
-        scene: { ...usualScene, messagesPerSecond: 20, acts },
+        scene: { ...defaultScene, messagesPerSecond: 20, acts },
         atMs: undefined,
         without: name,
         step: undefined,
@@ -69,14 +69,14 @@ export function WholeNetwork({ now, act, open }: SideProps) {
             Heal all links
           </button>
         )}
-        <button type="button" onClick={() => anew({ without: undefined }, usualScene.servers)}>
+        <button type="button" onClick={() => restart({ without: undefined }, defaultScene.servers)}>
           Reset
         </button>
       </div>
       <label>
         Messages per second
         <select onChange={(event) => act('traffic', event.currentTarget.value)}>
-          {withIt(rates, rate).map((offered) => (
+          {including(rates, rate).map((offered) => (
             <option key={offered} value={offered} selected={offered === rate}>
               {offered}
             </option>
@@ -85,9 +85,9 @@ export function WholeNetwork({ now, act, open }: SideProps) {
       </label>
       <label>
         Servers
-        <select onChange={(event) => anew({}, Number(event.currentTarget.value))}>
-          {withIt(sizes, place.scene.servers).map((size) => (
-            <option key={size} value={size} selected={size === place.scene.servers}>
+        <select onChange={(event) => restart({}, Number(event.currentTarget.value))}>
+          {including(sizes, scenario.scene.servers).map((size) => (
+            <option key={size} value={size} selected={size === scenario.scene.servers}>
               {size}
             </option>
           ))}
@@ -98,23 +98,23 @@ export function WholeNetwork({ now, act, open }: SideProps) {
         <select
           onChange={(event) =>
             open({
-              ...{ ...place, step: undefined, atMs: undefined },
-              scene: { ...place.scene, isStrict: event.currentTarget.value === 'strict', acts: now.acts },
+              ...{ ...scenario, step: undefined, atMs: undefined },
+              scene: { ...scenario.scene, isStrict: event.currentTarget.value === 'strict', acts: now.acts },
             })
           }
         >
           <option value="default">default: both sides of a partition continue</option>
-          <option value="strict" selected={place.scene.isStrict === true}>
+          <option value="strict" selected={scenario.scene.isStrict === true}>
             strict: one side waits
           </option>
         </select>
       </label>
       <label class="wide">
         Disable a safety rule
-        <select onChange={(event) => anew({ without: event.currentTarget.value || undefined })}>
+        <select onChange={(event) => restart({ without: event.currentTarget.value || undefined })}>
           <option value="">none: unmodified code</option>
           {missingRules.map(({ name, rule }) => (
-            <option key={name} value={name} selected={name === place.without}>
+            <option key={name} value={name} selected={name === scenario.without}>
               {rule}
             </option>
           ))}
@@ -149,7 +149,7 @@ function Missing({ rule: { hint, seen }, picture, show }: MissingProps) {
 }
 
 /** Adds the current value to the choices, because a URL may specify any value. */
-const withIt = (offers: readonly number[], asked: number): number[] =>
+const including = (offers: readonly number[], asked: number): number[] =>
   [...new Set([...offers, asked])].sort((a, b) => a - b)
 
 /** The message rate set by the latest traffic action, if any. */
@@ -158,11 +158,11 @@ function rateAt(nowMs: number, acts: readonly Act[]): number | undefined {
   return last && Number(last.to[0])
 }
 
-interface PastProps extends Pick<SideProps, 'session' | 'now'> {
+interface EventPanelProps extends Pick<SideProps, 'session' | 'now'> {
   readonly isOpen: boolean
 }
 
-export function Past({ session, now, isOpen }: PastProps) {
+export function EventPanel({ session, now, isOpen }: EventPanelProps) {
   const { acts, news, picture } = now
   return (
     <details class="card past" open={isOpen}>
@@ -170,18 +170,18 @@ export function Past({ session, now, isOpen }: PastProps) {
       {acts.length + news.length === 0 && (
         <p>
           No events yet.
-          {now.place.faults === undefined && ' Click a server, client or link to inject a fault.'}
+          {now.scenario.faults === undefined && ' Click a server, client or link to inject a fault.'}
         </p>
       )}
       {acts.length > 0 && (
         <ul class="acts" aria-label="Your actions">
           {acts.map((act, k) => (
             <li key={k}>
-              <time>{seconds(act.atMs)}</time> {actWords(act)}{' '}
+              <time>{seconds(act.atMs)}</time> {describeAct(act)}{' '}
               <button
                 type="button"
                 class="quiet"
-                aria-label={`Undo: ${actWords(act)}`}
+                aria-label={`Undo: ${describeAct(act)}`}
                 onClick={() =>
                   session.goTo(
                     picture.atMs,

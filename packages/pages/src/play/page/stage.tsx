@@ -4,12 +4,12 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { glide } from '../../tree/glide.js'
 import { pointOn } from '../../tree/line-curve.js'
 import type { Spot } from '../../tree/place-tree.js'
-import { clientWords, serverWords } from '../plan/words.js'
+import { describeClient, describeServer } from '../plan/descriptions.js'
 import { arrange, clockId, type Arrangement, type DrawnLine } from './arrange.js'
 import { DisplayClock } from './display-clock.js'
-import { useSize, walk } from '../../tree/stage.js'
-import { inksOf, paint } from './paint.js'
-import type { Now, Session } from './session.js'
+import { useSize, moveFocus } from '../../tree/stage.js'
+import { coloursOf, paint } from './paint.js'
+import type { SessionState, Session } from './session.js'
 
 /** The user's selection: a server, a client (`person`) or a link (`line`). */
 export type Chosen =
@@ -18,7 +18,7 @@ export type Chosen =
 
 interface StageProps {
   readonly session: Session
-  readonly now: Now
+  readonly now: SessionState
   readonly chosen: Chosen | undefined
   readonly choose: (chosen: Chosen, spot: Spot, isRight: boolean) => void
   /** Names of the nodes that the tour highlights. */
@@ -65,7 +65,7 @@ export function Stage({ session, now, chosen, choose, pointedAt }: StageProps) {
       role="group"
       aria-busy={now.isCatchingUp}
       aria-label="Cluster diagram. Use the arrow keys to move between elements."
-      onKeyDown={(event) => walk(event, stage, places)}
+      onKeyDown={(event) => moveFocus(event, stage, places)}
     >
       <canvas ref={canvas} aria-hidden="true" />
       <div class={`clock ${picture.hasClock ? '' : 'dead'}`} data-id={clockId}>
@@ -85,7 +85,7 @@ export function Stage({ session, now, chosen, choose, pointedAt }: StageProps) {
           key={server.name}
           type="button"
           class={`server ${server.state} ${pointedAt.includes(server.name) ? 'pointed' : ''}`}
-          aria-label={serverWords(server)}
+          aria-label={describeServer(server)}
           {...common(server.name, { kind: 'server', name: server.name })}
         >
           <b>{server.name}</b>
@@ -97,7 +97,7 @@ export function Stage({ session, now, chosen, choose, pointedAt }: StageProps) {
           key={client.name}
           type="button"
           class={`person ${client.isLoggedIn ? '' : 'away'} ${client.isReading ? '' : 'deaf'} ${pointedAt.includes(client.name) ? 'pointed' : ''}`}
-          aria-label={clientWords(client)}
+          aria-label={describeClient(client)}
           {...common(client.name, { kind: 'person', name: client.name })}
         >
           {client.name}
@@ -117,7 +117,7 @@ function middleOf({ from, to }: DrawnLine, { spots }: Arrangement): Spot {
 /** Redraws the canvas on every animation frame, outside Preact's rendering. */
 function useDrawing(
   session: Session,
-  now: Now,
+  now: SessionState,
   arrangement: Arrangement,
   stage: { readonly current: HTMLElement | null },
   canvas: { readonly current: HTMLCanvasElement | null },
@@ -128,18 +128,18 @@ function useDrawing(
   latest.current = { now, arrangement }
   useEffect(() => {
     const sheet = canvas.current
-    const pen = sheet?.getContext('2d')
-    if (!sheet || !pen || stage.current === null) return
+    const context = sheet?.getContext('2d')
+    if (!sheet || !context || stage.current === null) return
     const density = devicePixelRatio
     sheet.width = Math.round(width * density)
     sheet.height = Math.round(height * density)
     const still = matchMedia('(prefers-reduced-motion: reduce)')
     const dark = matchMedia('(prefers-color-scheme: dark)')
-    let inks = inksOf(stage.current)
-    const newInks = (): void => {
-      if (stage.current !== null) inks = inksOf(stage.current)
+    let colours = coloursOf(stage.current)
+    const updateColours = (): void => {
+      if (stage.current !== null) colours = coloursOf(stage.current)
     }
-    dark.addEventListener('change', newInks)
+    dark.addEventListener('change', updateColours)
     const clock = new DisplayClock()
     let spots: ReadonlyMap<string, Spot> = latest.current.arrangement.spots
     let lastMs = performance.now()
@@ -153,16 +153,21 @@ function useDrawing(
         session.picture?.atMs ?? 0,
         now.isRunning && !now.isCatchingUp ? now.pace : 0,
       )
-      pen.setTransform(density, 0, 0, density, 0, 0)
-      pen.clearRect(0, 0, width, height)
-      paint(pen, inks, { arrangement, spots, dots: session.dots.at(shownMs, nowMs), isStill: still.matches })
+      context.setTransform(density, 0, 0, density, 0, 0)
+      context.clearRect(0, 0, width, height)
+      paint(context, colours, {
+        arrangement,
+        spots,
+        dots: session.dots.at(shownMs, nowMs),
+        isStill: still.matches,
+      })
       for (const element of stage.current?.querySelectorAll<HTMLElement>('[data-id]') ?? [])
         moveTo(element, spots, arrangement)
       frame = requestAnimationFrame(draw)
     })
     return () => {
       cancelAnimationFrame(frame)
-      dark.removeEventListener('change', newInks)
+      dark.removeEventListener('change', updateColours)
     }
   }, [width, height, session])
 }

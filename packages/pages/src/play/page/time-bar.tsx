@@ -1,15 +1,15 @@
 /** Controls for simulated time: speed, pause, single step and rewind. */
 import type { Act } from '@jwp/simulator/play'
 import { useState } from 'preact/hooks'
-import { paceIndex, paces, paceWords } from '../plan/paces.js'
-import { actWords } from '../plan/words.js'
+import { paceIndex, paces, describePace } from '../plan/paces.js'
+import { describeAct } from '../plan/descriptions.js'
 import { seconds } from './chosen-card.js'
-import type { Now, Session } from './session.js'
+import type { SessionState, Session } from './session.js'
 
 /** Minimum time span of the slider. */
 const leastSpanMs = 5_000
 
-export function TimeBar({ session, now }: { readonly session: Session; readonly now: Now }) {
+export function TimeBar({ session, now }: { readonly session: Session; readonly now: SessionState }) {
   const { picture, acts, isRunning, pace, isCatchingUp } = now
   const [dragged, setDragged] = useState<number>()
   const endMs = Math.max(leastSpanMs, picture.atMs, ...acts.map(({ atMs }) => atMs))
@@ -46,13 +46,13 @@ export function TimeBar({ session, now }: { readonly session: Session; readonly 
             }}
           />
           {acts.map((act, k) => (
-            <i key={k} style={{ left: share(act) }} title={`${seconds(act.atMs)}: ${actWords(act)}`} />
+            <i key={k} style={{ left: share(act) }} title={`${seconds(act.atMs)}: ${describeAct(act)}`} />
           ))}
         </span>
       </label>
       <label class="pace">
         <span>
-          Speed <output>{paceWords(pace)}</output>
+          Speed <output>{describePace(pace)}</output>
         </span>
         <input
           type="range"
@@ -61,7 +61,7 @@ export function TimeBar({ session, now }: { readonly session: Session; readonly 
           step={1}
           value={paceIndex(pace)}
           aria-label="Speed"
-          aria-valuetext={paceWords(pace)}
+          aria-valuetext={describePace(pace)}
           onInput={(event) => session.run(isRunning, paces[event.currentTarget.valueAsNumber])}
         />
       </label>

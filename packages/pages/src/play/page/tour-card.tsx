@@ -2,10 +2,10 @@
 import type { Deed } from '@jwp/simulator/play'
 import { useEffect, useRef } from 'preact/hooks'
 import { tour, tourStateOf } from '../plan/tour.js'
-import type { Now } from './session.js'
+import type { SessionState } from './session.js'
 
 interface TourProps {
-  readonly now: Now
+  readonly now: SessionState
   readonly step: number
   readonly act: (does: Deed, ...to: readonly string[]) => void
   readonly goTo: (step: number) => void

@@ -5,7 +5,7 @@
 import { deeds, mostMessagesPerSecond, mostServers, type Act, type Deed } from '@jwp/simulator/play'
 import { faultMixes, type FaultMix } from '@jwp/simulator/world'
 import { missingRules } from './missing-rules.js'
-import { usualScene, type Place } from './place.js'
+import { defaultScene, type Scenario } from './scenario.js'
 import { tour } from './tour.js'
 
 /** The latest simulated time that a URL may name. Replaying this far already takes minutes. */
@@ -14,7 +14,7 @@ const mostActs = 500
 const nameShape = /^[a-z0-9]{1,12}$/
 const mixNames = Object.keys(faultMixes) as FaultMix[]
 
-export function addressOf({ scene, atMs, without, faults, step }: Place): string {
+export function urlOf({ scene, atMs, without, faults, step }: Scenario): string {
   const parts = new URLSearchParams()
   if (faults !== undefined) {
     parts.set('seed', String(scene.seed))
@@ -28,13 +28,16 @@ export function addressOf({ scene, atMs, without, faults, step }: Place): string
   parts.set('rate', String(scene.messagesPerSecond))
   if (scene.isStrict === true) parts.set('mode', 'strict')
   if (without !== undefined) parts.set('without', without)
-  if (scene.acts.length > 0) parts.set('acts', scene.acts.map(wordOf).join('_'))
+  if (scene.acts.length > 0) parts.set('acts', scene.acts.map(encodeAct).join('_'))
   if (atMs !== undefined) parts.set('at', String(atMs))
   return `#${parts.toString()}`
 }
 
 /** @returns the valid part of the URL, and in `trouble` a message for each invalid part */
-export function placeAt(address: string): { readonly place: Place; readonly trouble: readonly string[] } {
+export function parseUrl(address: string): {
+  readonly scenario: Scenario
+  readonly trouble: readonly string[]
+} {
   const parts = new URLSearchParams(address.replace(/^#/, ''))
   const trouble: string[] = []
   const number = (name: string, least: number, most: number): number | undefined => {
@@ -58,23 +61,23 @@ export function placeAt(address: string): { readonly place: Place; readonly trou
   const mode = parts.get('mode') ?? 'default'
   if (mode !== 'default' && mode !== 'strict') trouble.push(`mode must be default or strict, not “${mode}”`)
   const scene = {
-    seed: number('seed', 0, 2 ** 32 - 1) ?? usualScene.seed,
-    servers: number('servers', 1, mostServers) ?? usualScene.servers,
-    messagesPerSecond: number('rate', 0, mostMessagesPerSecond) ?? usualScene.messagesPerSecond,
+    seed: number('seed', 0, 2 ** 32 - 1) ?? defaultScene.seed,
+    servers: number('servers', 1, mostServers) ?? defaultScene.servers,
+    messagesPerSecond: number('rate', 0, mostMessagesPerSecond) ?? defaultScene.messagesPerSecond,
     ...(mode === 'strict' && { isStrict: true }),
     acts: acts.sort((a, b) => a.atMs - b.atMs),
   }
-  const place = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }
+  const scenario = { scene, atMs: number('at', 0, latestMs), step: number('tour', 1, tour.length) }
   if (without !== undefined && !isKnown) trouble.push(`unknown rule “${without}”`)
   const named = parts.get('faults')
   const faults = mixNames.find((mix) => mix === named)
   if (faults !== undefined)
-    return { place: { ...place, faults, without: undefined, step: undefined }, trouble }
+    return { scenario: { ...scenario, faults, without: undefined, step: undefined }, trouble }
   if (named !== null) trouble.push(`faults must be one of ${mixNames.join(', ')}, not “${named}”`)
-  return { place: { ...place, without: isKnown ? without : undefined }, trouble }
+  return { scenario: { ...scenario, without: isKnown ? without : undefined }, trouble }
 }
 
-const wordOf = ({ atMs, does, to }: Act): string => [atMs, does, ...to].join('.')
+const encodeAct = ({ atMs, does, to }: Act): string => [atMs, does, ...to].join('.')
 
 function actOf(word: string): Act | undefined {
   const [time = '', does = '', ...to] = word.split('.')

@@ -3,7 +3,7 @@
  */
 export const paces = [1 / 200, 1 / 100, 1 / 50, 1 / 20, 1 / 10, 1 / 4, 1, 5, 20] as const
 
-export function paceWords(pace: number): string {
+export function describePace(pace: number): string {
   if (pace === 1) return 'real time'
   return pace < 1 ? `${Math.round(1 / pace)} × slower` : `${pace} × faster`
 }

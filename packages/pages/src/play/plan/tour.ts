@@ -3,8 +3,8 @@
  * actions, so the tour's button and a click on the diagram count alike.
  */
 import type { Act, Deed, Picture } from '@jwp/simulator/play'
-import { usualScene, type Place } from './place.js'
-import { isBroken, isWhole } from './words.js'
+import { defaultScene, type Scenario } from './scenario.js'
+import { isBroken, isWhole } from './descriptions.js'
 
 export interface Task {
   readonly label: string
@@ -166,9 +166,9 @@ export const tour: readonly TourStep[] = [
 ]
 
 /** The initial scenario of a tour step, counted from 1. */
-export function placeOfStep(step: number): Place {
+export function scenarioOfStep(step: number): Scenario {
   const { messagesPerSecond, without, atMs } = tour[step - 1]!
-  return { scene: { ...usualScene, messagesPerSecond }, atMs, without, step }
+  return { scene: { ...defaultScene, messagesPerSecond }, atMs, without, step }
 }
 
 export interface TourState {

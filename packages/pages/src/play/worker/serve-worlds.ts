@@ -33,12 +33,12 @@ const pacer = new Pacer()
 export function serveWorlds(make: WorldMaker): void {
   makeWorld = make
   page.onmessage = ({ data }) => {
-    hear(data)
+    handle(data)
   }
   slice()
 }
 
-function hear(data: ToWorld): void {
+function handle(data: ToWorld): void {
   switch (data.say) {
     case 'open':
       opening = data.opening

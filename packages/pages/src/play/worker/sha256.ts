@@ -11,7 +11,7 @@ const fraction = (root: number): number => ((root - Math.floor(root)) * 2 ** 32)
 const roundWords = primes.map((prime) => fraction(Math.cbrt(prime)))
 const firstState = primes.slice(0, 8).map((prime) => fraction(Math.sqrt(prime)))
 
-const turn = (word: number, by: number): number => (word >>> by) | (word << (32 - by))
+const rotateRight = (word: number, by: number): number => (word >>> by) | (word << (32 - by))
 
 /** @returns 64 hex digits */
 export function sha256Hex(bytes: Uint8Array): string {
@@ -30,11 +30,16 @@ export function sha256Hex(bytes: Uint8Array): string {
           ? blocks.getInt32(at + 4 * k)
           : words[k - 16]! +
             words[k - 7]! +
-            (turn(early, 7) ^ turn(early, 18) ^ (early >>> 3)) +
-            (turn(late, 17) ^ turn(late, 19) ^ (late >>> 10))
+            (rotateRight(early, 7) ^ rotateRight(early, 18) ^ (early >>> 3)) +
+            (rotateRight(late, 17) ^ rotateRight(late, 19) ^ (late >>> 10))
       const one =
-        h + (turn(e, 6) ^ turn(e, 11) ^ turn(e, 25)) + ((e & f) ^ (~e & g)) + roundWords[k]! + words[k]!
-      const two = (turn(a, 2) ^ turn(a, 13) ^ turn(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))
+        h +
+        (rotateRight(e, 6) ^ rotateRight(e, 11) ^ rotateRight(e, 25)) +
+        ((e & f) ^ (~e & g)) +
+        roundWords[k]! +
+        words[k]!
+      const two =
+        (rotateRight(a, 2) ^ rotateRight(a, 13) ^ rotateRight(a, 22)) + ((a & b) ^ (a & c) ^ (b & c))
       ;[h, g, f, e, d, c, b, a] = [g, f, e, (d + one) | 0, c, b, a, (one + two) | 0]
     }
     state = [a, b, c, d, e, f, g, h].map((word, k) => (word + state[k]!) | 0)
