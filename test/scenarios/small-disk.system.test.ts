@@ -80,6 +80,23 @@ withMount('an offline MQTT session cannot fill a mostly full disk', async (t) =>
 })
 
 withMount(
+  'a server that restarts with 3 MiB free evicts history before its log fills the disk',
+  async (t) => {
+    const { network, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
+    const first = await start()
+    await keepForAMonth()
+    t.true(await publish(0, 2_000), first.printed())
+    await network.kill('a')
+    // This start replays the journal, which needs free space before anything can be evicted.
+    await start()
+    await network.kill('a')
+    leaveFree(3 * mebibyte)
+    const server = await start()
+    t.true(await publish(2_000, 6_000), server.printed())
+  },
+)
+
+withMount(
   'a folder that 873154ce has filled starts without a free byte, and keeps its newest history',
   async (t) => {
     const { chat, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')

@@ -25,6 +25,8 @@ export class ChatHistory {
   async publish(letter: string, all: readonly number[]): Promise<void> {
     const servers = [`localhost:${this.network.server(letter).port}`]
     const writer = await connect({ servers, broadcasts: false })
+    // Otherwise the writer would reconnect for ever, and keep a failed test's process alive.
+    void this.network.server(letter).ended.then(() => writer.close({ now: true }))
     const text = 'x'.repeat(8_000)
     try {
       for (let at = 0; at < all.length; at += 50)

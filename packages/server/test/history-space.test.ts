@@ -155,3 +155,17 @@ test('under the reserve, the history yields to a growing log at once', (t) => {
   s.publish('busy', 300)
   t.deepEqual(s.losses, { 'history disk-low': 100 })
 })
+
+test('on a nearly full disk, the history also yields to writes that leave the size of the log unchanged', (t) => {
+  const s = new HistoryCore()
+  s.setPolicy('chat', month)
+  for (let k = 0; k < 20; k++) s.publish('chat', 30)
+  s.lone.pass(2_000)
+  const before = s.storedBytes
+  s.disk.roomBytes = before + 16 * mebibyte - 200_000
+  s.lone.pass(2_000)
+  t.is(s.storedBytes, before, 'an idle server evicts nothing')
+  for (let k = 0; k < 60; k++) s.publish('busy', 10)
+  const freed = before - s.storedBytes
+  t.true(freed >= 200_000 && freed < 300_000, `freed ${freed} bytes`)
+})

@@ -50,6 +50,7 @@ export type LogView = Pick<
   | 'at'
   | 'base'
   | 'baseline'
+  | 'appendedBytes'
   | 'bytes'
   | 'epochAt'
   | 'has'

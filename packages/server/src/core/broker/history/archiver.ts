@@ -97,7 +97,10 @@ export class Archiver implements LogProjection {
     const missing = without(rangesOf(log.lineageUpTo(upTo), log.base, upTo), archive.coverage)
     const covered = missing[0]?.from ?? upTo
     if (covered > log.base || archive.isWriting) return covered
-    this.#eviction.watchDisk(() => this.#rules())
+    this.#eviction.watchDisk(
+      () => this.#rules(),
+      () => [...log.mixedRunsBetween(log.base + 1, upTo)].reduce((sum, run) => sum + run.byteLength, 0),
+    )
     if (this.isBusy) return covered
     const rules = this.#rules(upTo, old)
     const newer = new Map<string, Totals>()

@@ -12,6 +12,8 @@ const maxFloorBytes = 512 * mebibyte
 const minReserveBytes = 16 * mebibyte
 /** The log's file takes up to this multiple of the log's size. */
 const logFileFactor = 2
+/** The few entries that an idle server logs must not evict history during a brief shortage. */
+const idleWriteBytes = 65_536
 const lastsMs = 60_000
 /** The share of the free space that history may still take in a dip, and below a default floor. */
 const slackShare = 1 / 8
@@ -42,6 +44,8 @@ export class DiskFloor {
   #lastUsed = Infinity
   /** The largest size of the log so far. Its file does not shrink. */
   #logPeakBytes: number | undefined
+  /** The log's `appendedBytes` when the shortage began, or when the archive last shrank for them. */
+  #appendedBefore: number | undefined
   #warned = { level: 0, atMs: 0 }
 
   constructor(
@@ -69,9 +73,10 @@ export class DiskFloor {
   /**
    * @param used the archive's size
    * @param plainBytes how much of it nothing waits for
+   * @param incomingBytes the size of the log entries that are about to be archived
    */
-  look(used: number, plainBytes: () => number): void {
-    const { archive, log, options, time } = this.needs
+  look(used: number, plainBytes: () => number, incomingBytes: () => number): void {
+    const { archive, options, time } = this.needs
     const { spareBytes: free } = archive.store
     const [belowFloor, belowReserve] = [this.floorBytes - free, this.reserveBytes - free]
     const slack = free * slackShare
@@ -85,12 +90,35 @@ export class DiskFloor {
     this.#lastUsed = used
     if (this.all.look(belowReserve > 0, beforeWrite, time.nowMs) && used >= belowReserve)
       this.all.bytes = used - belowReserve
-    // The server's own log is no passing shortage, so the archive yields to it at once.
-    const logGrowth = Math.max(0, log.bytes - (this.#logPeakBytes ??= log.bytes))
-    this.#logPeakBytes += logGrowth
-    const needed = Math.max(0, used - belowReserve, this.all.bytes - logFileFactor * logGrowth)
-    this.all.bytes = Math.min(this.all.bytes, needed)
+    this.#yieldToLog(used, belowReserve)
+    this.#freeWorkingSpace(used, incomingBytes)
     this.#warn([this.floorBytes + belowFloor, belowFloor, belowReserve].filter((bytes) => bytes > 0).length)
+  }
+
+  /** The space that the server's own log takes is not a temporary shortage, so the archive shrinks without delay. */
+  #yieldToLog(used: number, belowReserve: number): void {
+    const { log } = this.needs
+    const growth = Math.max(0, log.bytes - (this.#logPeakBytes ??= log.bytes))
+    this.#logPeakBytes += growth
+    const ceiling = Math.max(0, used - belowReserve, this.all.bytes - logFileFactor * growth)
+    this.all.bytes = Math.min(this.all.bytes, ceiling)
+  }
+
+  /**
+   * A server that writes needs working space even if its log keeps its size: the journal is sparse, a checkpoint copies
+   * on write, and eviction follows a write to the archive. It cannot wait for the shortage to end.
+   */
+  #freeWorkingSpace(used: number, incomingBytes: () => number): void {
+    const { archive, log } = this.needs
+    const shortfall = Math.min(this.reserveBytes, minReserveBytes) - archive.store.spareBytes
+    if (shortfall <= 0) {
+      this.#appendedBefore = undefined
+      return
+    }
+    this.#appendedBefore ??= log.appendedBytes
+    if (log.appendedBytes - this.#appendedBefore + incomingBytes() < idleWriteBytes) return
+    this.#appendedBefore = log.appendedBytes
+    this.all.bytes = Math.min(this.all.bytes, Math.max(0, used - shortfall))
   }
 
   #warn(level: number): void {

@@ -71,8 +71,8 @@ export class Eviction {
     return options.limits.historyBytes ?? byDefault
   }
 
-  watchDisk(rules: () => Rules): void {
-    this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain))
+  watchDisk(rules: () => Rules, incomingBytes = (): number => 0): void {
+    this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain), incomingBytes)
   }
 
   /** The heap of each filter is counted again. */

@@ -54,6 +54,7 @@ export class Log {
   #lineage: [Epoch, LogIndex][] = []
   readonly #lastNumbers: PublisherNumbers
   #bytes = 0
+  #appendedBytes = 0
   readonly #activities = new ActivityCount()
 
   constructor(platform: Pick<Platform, 'decodeUtf8'>, store?: LogStore, cache?: LogCacheLimits) {
@@ -79,6 +80,11 @@ export class Log {
   /** Size of the retained entries, in memory or in the store. */
   get bytes(): number {
     return this.#bytes
+  }
+
+  /** The size of all entries appended since the server started, including those that were dropped later. */
+  get appendedBytes(): number {
+    return this.#appendedBytes
   }
 
   get lineage(): Lineage {
@@ -212,7 +218,9 @@ export class Log {
     this.#runs.append(run)
     this.#lastTimestamp = run.lastTimestamp
     this.#activities.appended(run, first)
-    this.#bytes += sizeOfRun(run)
+    const size = sizeOfRun(run)
+    this.#bytes += size
+    this.#appendedBytes += size
     const lastTerm = this.#lineage.at(-1)
     if (lastTerm !== undefined && lastTerm[0] === epoch) lastTerm[1] = this.last
     else this.#lineage.push([epoch, this.last])
