@@ -89,6 +89,7 @@ test('the oldest entry is kept for whom it is owed, for a server that lags, or a
         logMemory: { excessUpTo: 0 },
         archiver: { isBusy: false, archive: (upTo) => upTo },
         tables: {
+          droppableUpTo: () => Infinity,
           oldestNeeded: () =>
             new PendingUsers(partial({ rows: () => rows, row: (key) => rows.get(key) }), 'all').oldest,
         },

@@ -331,6 +331,7 @@ export function createBroker(
     },
     tables: new BrokerTables({
       ...base,
+      clientsTopic,
       publisherOwners,
       expiredPublishers,
       recentLeaves,

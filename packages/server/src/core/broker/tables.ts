@@ -48,8 +48,10 @@ const projections = [
 export const storedTables: readonly StoredTable[] = projections.map(([, table]) => table)
 
 export type BrokerTablesNeeds = Republish &
-  LogHoldNeeds &
-  Record<(typeof projections)[number][0], TableProjection>
+  LogHoldNeeds & { readonly clientsTopic: { readonly droppableUpTo: LogIndex } } & Record<
+    (typeof projections)[number][0],
+    TableProjection
+  >
 
 export class BrokerTables {
   readonly #all: readonly TableProjection[]
@@ -97,6 +99,10 @@ export class BrokerTables {
     return () => {
       for (const merge of merges) merge?.()
     }
+  }
+
+  droppableUpTo(): LogIndex {
+    return this.needs.clientsTopic.droppableUpTo
   }
 
   oldestNeeded(): OldestBacklog {

@@ -69,6 +69,8 @@ export interface ReplicationHost {
     beforeSnapshot(): () => void
     /** Entries after `from` are needed beyond the retention, by `recipient`. Infinity: none are. */
     oldestNeeded(): { readonly from: LogIndex; readonly recipient: string | undefined }
+    /** The entries after this index have effects that are not logged yet, so the log keeps them beyond its limits. */
+    droppableUpTo(): LogIndex
   }
   /** The entries up to this index must leave the log, so that it fits the heap; 0: none. */
   readonly logMemory: { readonly excessUpTo: LogIndex }

@@ -38,9 +38,12 @@ interface Pending {
   readonly index: LogIndex
   readonly session: string | undefined
   readonly event: ClientEvent
+  readonly sinceMs: number
 }
 
 const maxPerTurn = 512
+/** Bounds the delay of log retention, since a server cannot recognise an event whose payload was purged. */
+const holdLogMs = 5_000
 
 export class ClientsTopic implements LogProjection {
   /** By id, in log order. */
@@ -67,7 +70,7 @@ export class ClientsTopic implements LogProjection {
       time: platform.isoTime(unixMsOfTimestamp(timestamp)),
       id: this.#nextId(epoch, index),
     }
-    const pending = { index, session, event }
+    const pending = { index, session, event, sinceMs: this.needs.time.nowMs }
     this.#pending.set(event.id, pending)
     this.#unsent.set(event.id, pending)
   }
@@ -99,6 +102,13 @@ export class ClientsTopic implements LogProjection {
 
   restart(): void {
     this.truncateTo(0)
+  }
+
+  /** The log must keep the entries after this index: a restarted server derives the unpublished events from them. */
+  get droppableUpTo(): LogIndex {
+    for (const { index, sinceMs } of this.#pending.values())
+      if (this.needs.time.nowMs - sinceMs < holdLogMs) return index - 1
+    return Infinity
   }
 
   /** A new root first applies the earlier terms, which may have the messages. One that shuts down leaves them to the next. */

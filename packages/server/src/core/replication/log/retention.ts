@@ -104,7 +104,7 @@ export class Retention implements LogFollower {
   /** The last index that every server has and that exceeds the age or size limit, within one step. */
   #nextStep({ oldUpTo, oldInBacklogUpTo }: OldEntries): { upTo: LogIndex; isAll: boolean } {
     const { log, options } = this.needs
-    const droppable = this.#droppableUpTo()
+    const droppable = Math.min(this.#droppableUpTo(), this.needs.host.tables.droppableUpTo())
     const backlogFrom = this.needs.host.tables.oldestNeeded().from
     const { excessUpTo } = this.needs.host.logMemory
     const excess = log.bytes - options.limits.retentionBytes
