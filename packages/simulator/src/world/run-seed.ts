@@ -80,6 +80,18 @@ function worldOf(plan: WorldPlan, platform: Platform): { judge: Judge; world: Wo
   return { judge, world }
 }
 
+/**
+ * A client with the smallest window reads four messages per round trip, however fast the cluster is. It gets twice the
+ * time, but only while the servers and all other clients have recovered.
+ */
+function recoveryLimitMs(world: World): number {
+  const { clients, healWithinMs } = world.plan
+  const slowReaders = clients.filter(({ window }) => window === 4).map(({ name }) => name)
+  const onlyTheyLag =
+    whyNotConverged(world) !== undefined && whyNotConverged(world, slowReaders) === undefined
+  return onlyTheyLag ? 2 * healWithinMs : healWithinMs
+}
+
 /** The harm ends, and the world is judged once it is whole. */
 function healed(world: World, judge: Judge): RunResult {
   const { plan } = world
@@ -92,7 +104,7 @@ function healed(world: World, judge: Judge): RunResult {
   const isDone = (): boolean => judge.violations.length > 0 || whyNotConverged(world) === undefined
   let isSteady = false
   while (!isSteady && judge.violations.length === 0) {
-    const leftMs = healsFromMs + plan.healWithinMs - world.elapsedMs
+    const leftMs = healsFromMs + recoveryLimitMs(world) - world.elapsedMs
     if (leftMs <= 0) break
     if (!world.advanceUntil(isDone, Math.min(leftMs, foundingMs))) {
       // By now every fragment has a root of its own, and only what that root knows counts.

@@ -140,8 +140,8 @@ export class Backlog extends Checker implements Observer {
     return this.run.forks.seenBy(...visits.map(({ host }) => host))
   }
 
-  #precededLogin(key: string, visitor: string, { keys, servers, toMs }: Fork): boolean {
-    const index = keys.get(key)
+  /** @param index of a message, as the servers of the fork had it */
+  #precededLogin(index: number | undefined, visitor: string, { servers, toMs }: Fork): boolean {
     return (
       index !== undefined &&
       this.#sittings.some(
@@ -187,7 +187,7 @@ export class Backlog extends Checker implements Observer {
 
   #judgeBacklog(
     user: User,
-    { windows, since }: ModelUser,
+    { windows, since, reopened = [] }: ModelUser,
     log: ShadowLog,
     byText: ReadonlyMap<string, string>,
     policy: string,
@@ -203,7 +203,16 @@ export class Backlog extends Checker implements Observer {
       if (this.losses.wasReported(name, key))
         return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
       // A merge can move a message from before a login to after it.
-      return forks.find((fork) => this.#precededLogin(key, name, fork))?.excuse
+      const moved = forks.find((fork) => this.#precededLogin(fork.keys.get(key), name, fork))
+      if (moved !== undefined || policy === 'all') return moved?.excuse
+      // A login that a fork truncated is logged again, which hides the real absence before it from the final log.
+      const absence = reopened.find(({ after, upTo }) => index > after && index <= upTo)
+      return forks.find(
+        (fork) =>
+          index < fork.first &&
+          fork.first <= (absence?.upTo ?? 0) &&
+          this.#precededLogin(fork.first, name, fork),
+      )?.excuse
     }
     const due = policy === 'all' ? [{ after: windows[0]!.after, upTo: Infinity }] : windows
     for (const { after, upTo } of due)

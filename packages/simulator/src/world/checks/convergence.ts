@@ -8,8 +8,11 @@ import type { World } from '../world.js'
 import { whyNotDrained } from './drained.js'
 import { whyNotEven } from './evenness.js'
 
-/** What is not whole yet, in words; undefined: everything is. */
-export function whyNotConverged(world: World): string | undefined {
+/**
+ * Describes the first condition of convergence that does not hold, or returns undefined if all hold.
+ * @param ignoredClients the names of clients that may still be behind
+ */
+export function whyNotConverged(world: World, ignoredClients: readonly string[] = []): string | undefined {
   const alive = world.alive()
   const inspections = alive.map((server) => ({ server, ...server.core.inspect() }))
   const roots = inspections.filter(({ role }) => role === 'root')
@@ -36,17 +39,17 @@ export function whyNotConverged(world: World): string | undefined {
   }
   if (root.clockMode === 'hybrid' && world.clock.isAlive && !world.clock.refuses(root.server.host))
     return `${root.server.host} stamps without the clock, which is there`
-  return whyClientsWait(world, root.server) ?? whyNotDrained(world) ?? whyNotEven(world)
+  return whyClientsWait(world, root.server, ignoredClients) ?? whyNotDrained(world) ?? whyNotEven(world)
 }
 
-function whyClientsWait(world: World, root: ServerProcess): string | undefined {
+function whyClientsWait(world: World, root: ServerProcess, ignored: readonly string[]): string | undefined {
   const { lastIndex, entryAt } = root.core.inspect()
   let shown = lastIndex
   while (shown > 0 && !['activity', 'marker'].includes(entryAt(shown)?.kind ?? '')) shown--
   let shownToAll = shown
   while (shownToAll > 0 && !isForAll(entryAt(shownToAll))) shownToAll--
   for (const client of [...world.clients, ...world.topicClients]) {
-    if (!client.isAlive) continue
+    if (!client.isAlive || ignored.includes(client.options.name)) continue
     const { name, topics } = client.options
     // Who chooses topics is told where it is, also when nothing was for it.
     const why = client.whyWaiting(topics === undefined ? shownToAll : shown)

@@ -20,6 +20,8 @@ export interface ModelUser {
   onTheWayFrom?: string | undefined
   /** Every time in which the user was connected, the first to the last: after the one index, up to the other. */
   readonly windows: { readonly after: number; upTo: number }[]
+  /** The offline periods that a repeated login entry has made part of a window. */
+  reopened?: { readonly after: number; readonly upTo: number }[]
   /** Of the backlog, the user has received everything up to here. */
   cursor: number
   /** The cursor before a durable subscription moved it back. The windows that it had passed stay delivered. */
@@ -228,8 +230,10 @@ export class PresenceModel {
     const got = Math.max(user.cursor, ...user.connections.map((other) => this.positionOf(other)))
     const last = user.windows.at(-1)!
     if (user.connections.length === 0 && user.onTheWayFrom === undefined) {
-      if (again === true) last.upTo = Infinity
-      else user.windows.push({ after: index, upTo: Infinity })
+      if (again === true) {
+        ;(user.reopened ??= []).push({ after: last.upTo, upTo: index })
+        last.upTo = Infinity
+      } else user.windows.push({ after: index, upTo: Infinity })
       joinOldestWindows(user)
     }
     user.connections = [...user.connections, { home, number, from: got }]
