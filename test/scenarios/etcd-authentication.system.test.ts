@@ -199,3 +199,17 @@ test('jwp config check hides the etcd password, and rejects unusable credentials
   }
   t.notRegex(network.logs(), /hunter/)
 })
+
+test('SIGHUP reports that a changed etcd password needs a restart', async (t) => {
+  const etcd = await startEtcd(t)
+  const network = new RealNetwork(t)
+  const login = loginFlags(network)
+  const clock = await startUntil(network, ['--peers', etcd.url, ...login], /became clock leader/)
+  clock.child.kill('SIGHUP')
+  await eventually('the first reload', () => clock.printed().includes('SIGHUP: nothing changed'))
+  t.notRegex(clock.printed(), /etcd credentials/)
+  writeFileSync(login.at(-1)!, 'hunter3')
+  clock.child.kill('SIGHUP')
+  await eventually('the warning', () => clock.printed().includes('etcd credentials not reloaded: restart'))
+  t.notRegex(clock.printed(), /hunter/)
+})

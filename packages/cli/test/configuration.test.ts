@@ -262,3 +262,11 @@ test('started servers inherit no variable that names a folder, a port or a confi
   for (const name of ['JWP_ANONYMOUS', 'JWP_OPERATOR_TOKEN', 'JWP_HTTP_TOKEN'])
     t.false(ownVariables.includes(name) || plannedVariables.includes(name), name)
 })
+
+test('a limit whose default is unlimited accepts that word from a file or a variable', async (t) => {
+  const file = 'max-rate: unlimited\nmax-clients: 5'
+  t.true(new Ajv().validate(jsonSchemaOf('server'), parseYaml(file)))
+  t.deepEqual(await valuesOf({ file }), { 'max-clients': 5 })
+  t.deepEqual(await valuesOf({ file, env: { JWP_MAX_CLIENTS: 'unlimited' } }), {})
+  t.regex(await failureOf({ file: 'max-children: unlimited' }), /max-children/)
+})

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { parseYaml } from '#dist/config/yaml-file.js'
 import { aclFormat } from '#dist/rules/acl-file.js'
-import { ruleKey, type AclRule } from '#dist/rules/acl-rule.js'
+import { ruleKey, ruleText, type AclRule } from '#dist/rules/acl-rule.js'
 import { changesBetween, setOf, type RuleSet } from '#dist/rules/changes.js'
 import { retentionFormat } from '#dist/rules/retention-file.js'
 import { ruleFileText, rulesIn, type RuleFormat } from '#dist/rules/rule-file.js'
@@ -93,4 +93,11 @@ test('a mistake in a retention file names its line', (t) => {
   t.throws(() => read('policies:\n- filter: a', retentionFormat), { message: /line 2: a policy requires/ })
   const many = Array.from({ length: 1_001 }, (_, k) => `\n- { filter: t${k}, age: 1d }`).join('')
   t.throws(() => read(`policies:${many}`, retentionFormat), { message: /line 1002: .*at most 1000 policies/ })
+})
+
+test('a rule is printed with --literal exactly when creating it needs that flag', (t) => {
+  t.deepEqual(
+    [...rules.values()].map(ruleText).filter((text) => text.endsWith('--literal')),
+    ['allow subscribe dev/%u --who user:a b --literal', 'deny subscribe {user}/# --who user:a b --literal'],
+  )
 })

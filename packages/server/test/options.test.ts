@@ -73,6 +73,7 @@ for (const [name, option] of Object.entries<Option>(serverOptions)) {
 
 const table: readonly (readonly [options: object, says: string])[] = [
   [{ silenceLimit: 5 }, 'unknown option silenceLimit: expected '],
+  [{ log: { stream: 'jwp.log' } }, 'log: its stream must have a write method'],
   [{ listenPort: 70_000 }, 'listenPort (-lp): a number from 0 to 65535, not 70000'],
   [{ clientSilenceMs: 900 }, 'clientSilenceMs (--client-silence): at least 1000 ms, not 900'],
   [{ maxChildren: 0 }, 'maxChildren (--max-children): a whole number of servers, 1 or more, not 0'],

@@ -8,6 +8,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { clockCommandOptions } from '../options/clock-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
+import { isPipe, renewalOf, type FromFiles } from '../reload/renewals.js'
 import { givenSecret } from '../secrets/given-secret.js'
 import { readPem, tlsIdentityFrom } from '../secrets/tls-files.js'
 
@@ -22,6 +23,18 @@ export function clockSettingsOf(flags: FlagRecord): ClockProcessOptions {
     peers: peers && peersOf(peers, flags),
     tls: tlsIdentityFrom(settingsOf(tlsOptions, flags)),
   }
+}
+
+/** The etcd client keeps the credentials that it started with, so SIGHUP can only report that their files have changed. */
+export function etcdCredentialsCheck(flags: FlagRecord, peers: ClockPeersOptions | undefined): FromFiles[] {
+  const files = ['etcd-password-file', 'etcd-ca', 'etcd-cert', 'etcd-key'].flatMap(
+    (flag) => flags[flag] ?? [],
+  )
+  if (peers === undefined || files.length === 0 || files.some(isPipe)) return []
+  const refuse = (): never => {
+    throw new Error('restart the clock to apply them')
+  }
+  return [renewalOf('the etcd credentials', peers, () => peersOf(peers.etcd, flags), refuse)]
 }
 
 function peersOf(etcd: readonly string[], flags: FlagRecord): ClockPeersOptions {

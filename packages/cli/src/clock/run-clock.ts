@@ -9,7 +9,7 @@ import { logRenewal, openLogFile, tlsRenewal } from '../reload/files-of-a-proces
 import { LiveConfiguration } from '../reload/live-configuration.js'
 import { runUntilEnded } from '../run/run-until-ended.js'
 import { tlsAdvice } from '../secrets/tls-files.js'
-import { clockSettingsOf } from './clock-settings.js'
+import { clockSettingsOf, etcdCredentialsCheck } from './clock-settings.js'
 
 /** @throws CliFailure when the clock cannot start, or had to stop. */
 export async function runClock(configuration: Configuration): Promise<void> {
@@ -26,6 +26,7 @@ export async function runClock(configuration: Configuration): Promise<void> {
         live.started(clock, [
           ...logRenewal(log.stream),
           ...tlsRenewal(flags, options.tls, (tls) => clock.renewTls(tls)),
+          ...etcdCredentialsCheck(flags, options.peers),
         ]),
     )
     if (exitCode !== 0) throw new CliFailure(info, { exitCode: exitCode as ExitCode })

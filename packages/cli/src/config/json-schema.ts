@@ -38,6 +38,7 @@ function typeOf(option: Option): object {
         { type: 'string', pattern: '^(0|\\d+(\\.\\d+)? ?[A-Za-z]+)$' },
       ],
     }
+  if (option.otherwise === 'unlimited') return { anyOf: [number, { const: 'unlimited' }] }
   const hasUnits = kind.placeholder === '<size>'
   return hasUnits ? { anyOf: [number, { type: 'string', pattern: '^\\d+(\\.\\d+)? ?[A-Za-z]*$' }] } : number
 }

@@ -28,7 +28,8 @@ export function mergeSources(sources: Sources): GivenValues {
     for (const [read, form] of readers.flatMap((read) => forms.map((form) => [read, form] as const))) {
       const value = read(form, sources)
       if (value === undefined) continue
-      given.set(form.flag, value)
+      // `unlimited` overrides the sources below it, and leaves the option unset.
+      if (value.value !== undefined) given.set(form.flag, value)
       break
     }
   }

@@ -3,7 +3,7 @@ import { accessKinds, maxAccessRules, presenceFilter, whyNobody, whyNoRule } fro
 import { isSysFilter } from '@jwp/protocol/internal'
 import { choice, toggle } from '@jwp/protocol/options'
 import { valueOfText } from '../config/given-value.js'
-import { hasPlaceholders, ruleKey, type AclRule } from './acl-rule.js'
+import { hasPlaceholders, needsLiteralFlag, ruleKey, type AclRule } from './acl-rule.js'
 import { checkedBy, type Fields, type RuleFormat } from './rule-file.js'
 
 export const aclFormat: RuleFormat<AclRule> = {
@@ -15,10 +15,7 @@ export const aclFormat: RuleFormat<AclRule> = {
   read: readRule,
   write(rule) {
     const { verdict, may, filter, who } = rule
-    // The server does not record that text such as %u was meant literally.
-    const isLiteral =
-      !hasPlaceholders(rule) && (rule.literal === true || whyNoRule(rule, false) !== undefined)
-    return { verdict, may, filter, who, literal: isLiteral || undefined }
+    return { verdict, may, filter, who, literal: needsLiteralFlag(rule) || undefined }
   },
 }
 

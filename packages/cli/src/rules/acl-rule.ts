@@ -1,5 +1,5 @@
 /** An ACL rule as the operator API lists and accepts it. */
-import type { AccessKind, Verdict } from '@jwp/protocol'
+import { whyNoRule, type AccessKind, type Verdict } from '@jwp/protocol'
 
 export interface AclRule {
   readonly who: string
@@ -14,8 +14,12 @@ export const ruleKey = ({ who, may, filter, literal = false }: AclRule): string 
   JSON.stringify([who, may, filter, literal])
 
 /** The arguments of `jwp access` that create the rule. */
-export const ruleText = ({ verdict, may, filter, who, literal }: AclRule): string =>
-  `${verdict} ${may} ${filter} --who ${who}${literal === true ? ' --literal' : ''}`
+export const ruleText = (rule: AclRule): string =>
+  `${rule.verdict} ${rule.may} ${rule.filter} --who ${rule.who}${needsLiteralFlag(rule) ? ' --literal' : ''}`
+
+/** The server does not record that text such as %u was meant literally, but rejects it without the flag. */
+export const needsLiteralFlag = (rule: AclRule): boolean =>
+  !hasPlaceholders(rule) && (rule.literal === true || whyNoRule(rule, false) !== undefined)
 
 export const hasPlaceholders = ({ filter, literal }: AclRule): boolean =>
   literal !== true && /(^|\/)\{(user|client)\}(\/|$)/.test(filter)

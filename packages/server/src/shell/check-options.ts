@@ -73,6 +73,11 @@ const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
 
 const isText = (value: unknown): boolean => typeof value === 'string'
 
+function hasWritableStream(log: unknown): boolean {
+  const stream = (log as ServerProcessOptions['log'])?.stream ?? process.stderr
+  return typeof stream.write === 'function'
+}
+
 /** What each structured option looks like. A string in place of an address is the usual mistake. */
 const shapes: readonly (readonly [keyof ServerProcessOptions, string, (value: unknown) => boolean])[] = [
   ['clock', "an object such as { host: 'localhost', port: 3779 }", isObject],
@@ -90,6 +95,7 @@ const shapes: readonly (readonly [keyof ServerProcessOptions, string, (value: un
   ],
   ['tls', 'an object with the contents of cert, key and ca', isObject],
   ['log', 'an object such as { silent: true }', isObject],
+  ['log', 'its stream must have a write method, as process.stdout does', hasWritableStream],
   ['clientLibrary', 'the path of a file', isText],
   ['site', 'the path of a folder', isText],
 ]
