@@ -14,7 +14,7 @@ import {
 } from '@jwp/client'
 import { maxLineBytes } from '@jwp/protocol'
 import { until } from '@jwp/transport'
-import { answerWell, ScriptedServer } from './support/scripted-server.js'
+import { answerNormally, ScriptedServer } from './support/scripted-server.js'
 
 async function serve(t: ExecutionContext, ...args: Parameters<typeof ScriptedServer.start>) {
   const server = await ScriptedServer.start(...args)
@@ -254,7 +254,7 @@ test('the client skips a server that does not speak JWP', async (t) => {
   const wrongServer = await serve(t, (_line, connection) => {
     connection.write(Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n'))
   })
-  const server = await serve(t, answerWell)
+  const server = await serve(t, answerNormally)
   const connection = await join(t, [wrongServer, server])
   t.is(connection.server?.port, server.address.port)
 })
@@ -291,7 +291,7 @@ test('a timed-out send is NotPublished if it was still queued, and MaybePublishe
   t.true(third.status === 'rejected' && third.reason instanceof NotPublished)
 
   // The sent message is still published. The cancelled one is not, and leaves no gap in the ids.
-  server.onLine = answerWell
+  server.onLine = answerNormally
   server.dropConnections()
   t.like(await connection.send({ text: 'goes on' }), { id: 2 })
   t.deepEqual(

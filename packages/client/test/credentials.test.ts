@@ -10,7 +10,7 @@ import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { until } from '@jwp/transport'
 import { refusalCodeOf } from '#dist/core/refusal-code.js'
 import { TokenRetries } from '#dist/core/token-retries.js'
-import { addressOf, join, notes, start, startTree } from './support/real-tree.js'
+import { addressOf, join, collectTexts, start, startTree } from './support/real-tree.js'
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
 const folder = mkdtempSync(joinPath(tmpdir(), 'jwp-credentials-'))
@@ -96,7 +96,7 @@ test.serial(
     const watcher = await join(t, { servers, presence: true })
     const presence: unknown[] = []
     watcher.on('presence', ({ online }) => presence.push(online))
-    const heard = notes(watcher)
+    const heard = collectTexts(watcher)
     const answers = [
       () => tokenFor(2),
       () => Promise.reject(new Error('the issuer is down')),

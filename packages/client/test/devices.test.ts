@@ -6,7 +6,7 @@ import { until } from '@jwp/transport'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { CoreBench, linesIn, moveOn, welcomeLine } from './support/core-bench.js'
+import { CoreBench, linesIn, failOver, welcomeLine } from './support/core-bench.js'
 
 const runtimeFolder = mkdtempSync(join(tmpdir(), 'jwp-client-test-'))
 process.env['JWP_RUNTIME_DIR'] = runtimeFolder
@@ -22,7 +22,7 @@ test('each login names the device', (t) => {
   bench.give({ type: 'connected' })
   t.is(linesIn(bench.take())[0]!['device'], 'phone')
   bench.say(welcomeLine())
-  t.is(moveOn(bench, {})['device'], 'phone')
+  t.is(failOver(bench, {})['device'], 'phone')
 })
 
 test('a client with a device name leaves a server that does not support devices', (t) => {

@@ -1,6 +1,6 @@
 /** A durable subscription that is suspended while its client changes to the other side of a partition. */
 import test from 'ava'
-import { broadcastLine, CoreBench, moveOn } from './support/core-bench.js'
+import { broadcastLine, CoreBench, failOver } from './support/core-bench.js'
 
 const [losing, winning] = ['1.root#1', '2.other#1']
 
@@ -37,7 +37,7 @@ function suspendedOnWinningSide(): CoreBench {
   bench.say(message(losing, 7, 2))
   bench.give({ type: 'suspend', subscription: 1 })
   bench.say(message(losing, 8, 3))
-  moveOn(bench, { ...welcome, durable: ['a'] })
+  failOver(bench, { ...welcome, durable: ['a'] })
   bench.say({ ...broadcastLine({ epoch: winning, index: 20, publisher: 'bob', n: 1 }), topic: 'b' })
   bench.take()
   return bench

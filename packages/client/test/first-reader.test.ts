@@ -5,7 +5,7 @@ import { connect, type Broadcast, type Connection, type ConnectOptions } from '@
 import { until } from '@jwp/transport'
 import { BroadcastQueue } from '#dist/shell/broadcast-queue.js'
 import { Unread } from '#dist/shell/unread.js'
-import { answerWell, ScriptedServer } from './support/scripted-server.js'
+import { answerNormally, ScriptedServer } from './support/scripted-server.js'
 
 async function begin(
   t: ExecutionContext,
@@ -80,7 +80,7 @@ test('sends before the first read are acknowledged despite a full queue, and no 
 
 test("a returning user's backlog is kept for the first reader", async (t) => {
   const server = await ScriptedServer.start((line, connection, server) => {
-    answerWell(line, connection, server)
+    answerNormally(line, connection, server)
     if (line['command'] === 'LOGIN') for (const n of [1, 2, 3]) server.broadcast(connection, { n })
   })
   t.teardown(() => server.stop())
@@ -96,17 +96,17 @@ test('the first reader is told once which broadcasts were dropped before it star
   const unread = new Unread()
   t.true(unread.isAwaited)
   unread.giveUp()
-  for (const index of [7, 9, 12]) unread.letGo({ index })
-  t.deepEqual(unread.readerCame(), { from: 7, to: 12, missed: 3 })
-  unread.letGo({ index: 13 })
-  t.is(unread.readerCame(), undefined, 'what comes between two loops does not count as missed')
+  for (const index of [7, 9, 12]) unread.dropped({ index })
+  t.deepEqual(unread.readerStarted(), { from: 7, to: 12, missed: 3 })
+  unread.dropped({ index: 13 })
+  t.is(unread.readerStarted(), undefined, 'what comes between two loops does not count as missed')
 })
 
 test('the first-reader timeout fires only if no reader has started', async (t) => {
   const awaited = new Unread()
   const come = new Unread()
   come.begin(1, () => t.fail('it had come'))
-  t.is(come.readerCame(), undefined)
+  t.is(come.readerStarted(), undefined)
   await new Promise<void>((resolve) => awaited.begin(1, resolve))
   t.true(awaited.isWaitOver)
   t.true(awaited.isAwaited, 'what there is room for goes on waiting')

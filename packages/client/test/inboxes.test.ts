@@ -60,15 +60,15 @@ test.serial('each request gets its own reply across a server crash', async (t) =
     for (const server of servers) server.kill()
   })
   const [, near, far] = servers.map(addressOf) as [string, string, string]
-  const [asker, answerer] = [await connect({ servers: near }), await connect({ servers: far })]
-  const questions = answerer.subscribe('sums/+')
+  const [requester, responder] = [await connect({ servers: near }), await connect({ servers: far })]
+  const questions = responder.subscribe('sums/+')
   const answering = (async () => {
     for await (const request of questions)
-      await answerer.respond(request, { sum: Number(request.activity['a']) + Number(request.activity['b']) })
+      await responder.respond(request, { sum: Number(request.activity['a']) + Number(request.activity['b']) })
   })()
   await questions.ready
   const ask = async (a: number): Promise<unknown> =>
-    (await asker.request('sums/small', { a, b: 1 }, { withinMs: 60_000 })).activity['sum']
+    (await requester.request('sums/small', { a, b: 1 }, { withinMs: 60_000 })).activity['sum']
   const asked = Array.from({ length: 50 }, (_, a) => ask(a))
   await asked[0]
   servers[1]!.kill()
@@ -77,27 +77,27 @@ test.serial('each request gets its own reply across a server crash', async (t) =
     await Promise.all([...asked, ...later]),
     Array.from({ length: 100 }, (_, a) => a + 1),
   )
-  await answerer.close()
+  await responder.close()
   await answering
-  await asker.close()
+  await requester.close()
 })
 
 test.serial('an unanswered request fails with an error that says whether it was published', async (t) => {
   const [home] = await twoServers(t)
-  const asker = await connect({ servers: home })
-  await t.throwsAsync(asker.request('nobody', {}, { withinMs: 2_000 }), {
+  const requester = await connect({ servers: home })
+  await t.throwsAsync(requester.request('nobody', {}, { withinMs: 2_000 }), {
     instanceOf: NotAnswered,
     message: 'request to nobody timed out after 2000 ms',
   })
-  await t.throwsAsync(asker.request('a/#', {}), { instanceOf: BadOption })
-  await t.throwsAsync(asker.request('a', {}, { withinMs: -1 }), { instanceOf: BadOption })
-  await t.throwsAsync(asker.respond({ publisher: 'root#1', n: 1 }, {}), { instanceOf: BadOption })
-  const open = asker.request('nobody', {}, { withinMs: Infinity })
+  await t.throwsAsync(requester.request('a/#', {}), { instanceOf: BadOption })
+  await t.throwsAsync(requester.request('a', {}, { withinMs: -1 }), { instanceOf: BadOption })
+  await t.throwsAsync(requester.respond({ publisher: 'root#1', n: 1 }, {}), { instanceOf: BadOption })
+  const open = requester.request('nobody', {}, { withinMs: Infinity })
   // Once this send is acknowledged, the request has been sent too.
-  await asker.send({})
-  await asker.close()
+  await requester.send({})
+  await requester.close()
   await t.throwsAsync(open, { instanceOf: NotAnswered, message: /the connection was closed/ })
-  await t.throwsAsync(asker.request('nobody', {}, { withinMs: 50 }), { instanceOf: NotPublished })
+  await t.throwsAsync(requester.request('nobody', {}, { withinMs: 50 }), { instanceOf: NotPublished })
 })
 
 test.serial('a request that was certainly not published rejects with NotPublished', async (t) => {

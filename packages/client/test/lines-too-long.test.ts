@@ -3,10 +3,10 @@ import { connect } from '@jwp/client'
 import test from 'ava'
 import { until } from '@jwp/transport'
 import { broadcastLine } from './support/core-bench.js'
-import { answerWell, ScriptedServer } from './support/scripted-server.js'
+import { answerNormally, ScriptedServer } from './support/scripted-server.js'
 
 test('a line of 4.4 MB is one gap, and what follows it arrives', async (t) => {
-  const server = await ScriptedServer.start(answerWell)
+  const server = await ScriptedServer.start(answerNormally)
   const connection = await connect({ servers: [server.address] })
   const got: unknown[] = []
   const gaps: unknown[] = []

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { connect } from '@jwp/client'
 import { until } from '@jwp/transport'
-import { addressOf, notes, start } from './support/real-tree.js'
+import { addressOf, collectTexts, start } from './support/real-tree.js'
 import { ScriptedServer } from './support/scripted-server.js'
 
 test.serial(
@@ -49,7 +49,7 @@ test.serial('removeAllListeners affects neither buffered broadcasts nor close', 
   t.teardown(() => server.kill())
   const connection = await connect({ servers: addressOf(server) })
   await connection.send({ text: 'early' })
-  const heard = notes(connection.removeAllListeners())
+  const heard = collectTexts(connection.removeAllListeners())
   await until(() => heard.length > 0, 'the buffered broadcast')
   const sent = connection.send({ text: 'late' })
   const closed = connection.close()

@@ -6,7 +6,7 @@ import {
   dialledIn,
   lines,
   linesIn,
-  moveOn,
+  failOver,
   welcomeLine,
 } from './support/core-bench.js'
 
@@ -50,7 +50,7 @@ test('a later login sends the session and the received lineage, including hidden
   bench.say(broadcastLine({ epoch: '1.a#1', index: 5, n: 1 }))
   bench.say({ command: 'EPOCH', epoch: '2.b#1', index: 9 })
   bench.say(broadcastLine({ epoch: '2.b#1', index: 12, n: 2 }))
-  const login = moveOn(bench, { at: 12 })
+  const login = failOver(bench, { at: 12 })
   t.deepEqual(login['resume'], {
     session: 'ab'.repeat(16),
     publisher: 'me',
@@ -67,7 +67,7 @@ test("an EPOCH below the client's position truncates its lineage", (t) => {
   for (let n = 1; n <= 5; n++) bench.say(broadcastLine({ epoch: '1.a#1', index: n, n }))
   bench.say({ command: 'EPOCH', epoch: '1.a#1', index: 3 })
   bench.say({ command: 'EPOCH', epoch: '2.b#1', index: 4 })
-  const login = moveOn(bench, {})
+  const login = failOver(bench, {})
   t.deepEqual((login['resume'] as { lineage: unknown }).lineage, [
     ['1.a#1', 3],
     ['2.b#1', 4],
@@ -81,7 +81,7 @@ test('an EPOCH of the previous term removes the whole later term from the lineag
   bench.say({ command: 'EPOCH', epoch: '2.b#1', index: 4 })
   bench.say(broadcastLine({ epoch: '2.b#1', index: 5, n: 4 }))
   bench.say({ command: 'EPOCH', epoch: '1.a#1', index: 2 })
-  const login = moveOn(bench, {})
+  const login = failOver(bench, {})
   t.deepEqual((login['resume'] as { lineage: unknown }).lineage, [['1.a#1', 2]])
 })
 

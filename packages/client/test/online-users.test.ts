@@ -11,7 +11,7 @@ const presence = (index: number, username: string, online: boolean): object => (
   index,
 })
 
-const news = (bench: CoreBench): unknown[] =>
+const presenceEvents = (bench: CoreBench): unknown[] =>
   eventsIn(bench.take()).flatMap((event) =>
     event.event === 'presence' ? [[event.username, event.online, event.timestamp]] : [],
   )
@@ -32,7 +32,7 @@ test("the online users start from the login's list, and each change is reported 
   t.deepEqual([...bench.core.online], ['ann', 'bob'])
   bench.say(presence(1, 'cid', true))
   bench.say(presence(2, 'ann', false))
-  t.deepEqual(news(bench), [
+  t.deepEqual(presenceEvents(bench), [
     ['cid', true, 4096],
     ['ann', false, 8192],
   ])
@@ -43,23 +43,23 @@ test("the online users start from the login's list, and each change is reported 
   const [login] = linesIn(bench.take())
   t.deepEqual((login!['resume'] as { lineage: unknown }).lineage, [['1.root#1', 2]])
   bench.say(welcomeLine({ lineage: [['1.root#1', 1]], at: 1, online: ['cid', 'dan'] }))
-  t.deepEqual(news(bench), [
+  t.deepEqual(presenceEvents(bench), [
     ['bob', false, undefined],
     ['dan', true, undefined],
   ])
   bench.say(presence(2, 'ann', false))
   bench.say(presence(3, 'dan', true))
-  t.deepEqual(news(bench), [], 'known already')
+  t.deepEqual(presenceEvents(bench), [], 'known already')
 })
 
 test('a truncated list does not mark unlisted users offline, and at most 4,096 names are stored', (t) => {
   const bench = new CoreBench({ presence: true })
   bench.logIn({ online: ['ann'] })
   bench.say({ command: 'ONLINE', online: ['bob'], onlineMore: true })
-  t.deepEqual(news(bench), [['bob', true, undefined]])
+  t.deepEqual(presenceEvents(bench), [['bob', true, undefined]])
   t.true(bench.core.onlineMore)
   bench.say(presence(1, 'zoe', false))
-  t.deepEqual(news(bench), [['zoe', false, 4096]], 'she may have been one of the others')
+  t.deepEqual(presenceEvents(bench), [['zoe', false, 4096]], 'she may have been one of the others')
   for (let i = 0; i < 5_000; i++) bench.say(presence(2 + i, `user${i}`, true))
   t.is(bench.core.online.size, 4_096)
 })

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { BadOption, connect, type Broadcast, type Connection } from '@jwp/client'
 import { answerTopicOf } from '@jwp/protocol'
-import { addressOf, notes, startTree } from './support/real-tree.js'
+import { addressOf, collectTexts, startTree } from './support/real-tree.js'
 import { until } from '@jwp/transport'
 
 const many = 10_000
@@ -26,27 +26,27 @@ test.serial(
       for (const server of servers) server.kill()
     })
     const [home, other] = servers.map(addressOf) as [string, string]
-    const [asker, neighbour] = [await connect({ servers: home }), await connect({ servers: home })]
-    const [echoes, stranger] = [await connect({ servers: other }), await connect({ servers: other })]
+    const [requester, neighbour] = [await connect({ servers: home }), await connect({ servers: home })]
+    const [echoes, forger] = [await connect({ servers: other }), await connect({ servers: other })]
     const seen: Broadcast[] = []
     await echo(echoes, 'echo', seen)
-    const heard = notes(neighbour)
+    const heard = collectTexts(neighbour)
 
     const unanswered = Array.from({ length: many }, (_, k) =>
-      asker.request('nobody', { k }, { withinMs: Infinity }).catch((error: unknown) => error),
+      requester.request('nobody', { k }, { withinMs: Infinity }).catch((error: unknown) => error),
     )
     const answers = Array.from({ length: many }, (_, k) =>
-      asker.request('echo', { k }, { withinMs: Infinity }),
+      requester.request('echo', { k }, { withinMs: Infinity }),
     )
     await until(() => seen.length > 0, 'a request')
     const { publisher } = seen[0]!
     // Replies to message ids that the requester has not used yet, and to malformed ids.
     const unasked = Array.from({ length: many }, (_, k) =>
-      stranger.send({ k: 'stolen' }, { topic: answerTopicOf(publisher, 1_000_000 + k)! }),
+      forger.send({ k: 'stolen' }, { topic: answerTopicOf(publisher, 1_000_000 + k)! }),
     )
     for (const end of ['', '/x', '/-1', '/1e99', '/0'])
       unasked.push(
-        stranger.send({ k: 'stolen' }, { topic: `${answerTopicOf(publisher, 0)!.slice(0, -2)}${end}` }),
+        forger.send({ k: 'stolen' }, { topic: `${answerTopicOf(publisher, 0)!.slice(0, -2)}${end}` }),
       )
     await neighbour.send({ text: 'still here' })
     t.deepEqual(heard, ['still here'])
@@ -57,8 +57,8 @@ test.serial(
       Array.from({ length: many }, (_, k) => k),
     )
     await Promise.all(unasked)
-    t.is((await asker.request('echo', { k: 'last' })).activity['k'], 'last')
-    await Promise.all([asker, neighbour, echoes, stranger].map((each) => each.close()))
+    t.is((await requester.request('echo', { k: 'last' })).activity['k'], 'last')
+    await Promise.all([requester, neighbour, echoes, forger].map((each) => each.close()))
     const errors = new Set((await Promise.all(unanswered)).map(String))
     t.deepEqual(
       [...errors],

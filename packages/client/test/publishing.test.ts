@@ -6,7 +6,7 @@ import {
   ids,
   linesIn,
   messages,
-  moveOn,
+  failOver,
   welcomeLine,
 } from './support/core-bench.js'
 
@@ -38,7 +38,7 @@ test('mutating an activity after publishing it does not change the message', (t)
   bench.publish(activity)
   activity.text = 'after'
   bench.logIn()
-  moveOn(bench, { expect: 1 })
+  failOver(bench, { expect: 1 })
   t.deepEqual(messages(bench)[0]!['activity'], { text: 'before' })
 })
 
@@ -48,7 +48,7 @@ test('the next server is resent the messages that it lacks, even acknowledged on
   for (let i = 0; i < 5; i++) bench.publish({ i })
   bench.say({ command: 'ACTIVITY_ACK', id: 3, level: 'logged' })
   bench.take()
-  moveOn(bench, { expect: 3 })
+  failOver(bench, { expect: 3 })
   t.deepEqual(ids(bench), [3, 4, 5])
 })
 
@@ -57,7 +57,7 @@ test('the message id that the next server expects acknowledges all earlier messa
   bench.logIn()
   const tickets = [bench.publish({}), bench.publish({})]
   bench.take()
-  moveOn(bench, { expect: 3 })
+  failOver(bench, { expect: 3 })
   t.deepEqual(
     bench.takeAll('settled').map(({ ticket }) => ticket),
     tickets,
@@ -173,7 +173,7 @@ test('each message settles with its log position, whichever command reports it',
   t.deepEqual(settled(), [])
   bench.say({ command: 'ACTIVITY_ACK', id: 5, level: 'logged', places: [{ id: 4, count: 2, ...at(30) }] })
   t.deepEqual(settled()[0], [4, at(30)])
-  const login = moveOn(bench, { expect: 7, places: [{ id: 6, count: 1, ...at(40) }] })
+  const login = failOver(bench, { expect: 7, places: [{ id: 6, count: 1, ...at(40) }] })
   t.is(login['placedUpTo'], 5)
   t.deepEqual(settled(), [[6, at(40)]])
 })
@@ -209,7 +209,7 @@ test('a no-room refusal does not fail a message that was already sent to an earl
   const bench = new CoreBench()
   bench.logIn()
   bench.publish({ a: 1 })
-  moveOn(bench, {})
+  failOver(bench, {})
   bench.say(noRoom)
   t.deepEqual(bench.takeAll('failed'), [])
 })

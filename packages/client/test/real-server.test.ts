@@ -4,7 +4,7 @@ import { connect, LoginFailed, register, RegisterFailed, type Broadcast, type Re
 import { startServer, type RunningServer } from '@jwp/server'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '@jwp/transport'
-import { addressOf, join, noClock, notes, quiet, start, startTree } from './support/real-tree.js'
+import { addressOf, join, noClock, collectTexts, quiet, start, startTree } from './support/real-tree.js'
 
 test.serial('nothing is lost or doubled while servers are killed', async (t) => {
   const servers = await startTree(4)
@@ -14,7 +14,7 @@ test.serial('nothing is lost or doubled while servers are killed', async (t) => 
   })
   const publisher = await connect({ servers: [addressOf(a)] })
   const listener = await connect({ servers: [addressOf(b)] })
-  const [own, heard] = [notes(publisher), notes(listener)]
+  const [own, heard] = [collectTexts(publisher), collectTexts(listener)]
   const receipts: Promise<unknown>[] = []
   const sent: string[] = []
   const publish = async (count: number): Promise<void> => {
@@ -44,7 +44,7 @@ test.serial('a lone server that comes back at its port gets what was published m
   const first = await start()
   const port = first.port
   const connection = await connect({ servers: [addressOf(first)] })
-  const heard = notes(connection)
+  const heard = collectTexts(connection)
   await connection.send({ text: 'before' })
   first.kill()
   await until(() => connection.server === undefined, 'the loss')
@@ -71,7 +71,7 @@ test.serial('a server that leaves gracefully moves its clients to another server
   })
   const leaving = servers[1]!
   const connection = await connect({ servers: [addressOf(leaving)] })
-  const heard = notes(connection)
+  const heard = collectTexts(connection)
   await connection.send({ text: 'one' })
   await leaving.leave()
   t.like(await connection.send({ text: 'two' }), { id: 2 })
@@ -151,7 +151,7 @@ test.serial('thousands of messages at once are all published, in order', async (
   const server = await start()
   t.teardown(() => server.kill())
   const connection = await connect({ servers: [addressOf(server)] })
-  const heard = notes(connection)
+  const heard = collectTexts(connection)
   const sent = Array.from({ length: 5_000 }, (_, i) => `message ${i}`)
   await Promise.all(sent.map((text) => connection.send({ text })))
   await until(() => heard.length >= sent.length, 'all broadcasts')

@@ -1,6 +1,6 @@
 /** Which received messages the client delivers to the program. */
 import test from 'ava'
-import { broadcastLine, CoreBench, eventsIn, moveOn } from './support/core-bench.js'
+import { broadcastLine, CoreBench, eventsIn, failOver } from './support/core-bench.js'
 
 test('messages delivered before a failover are not delivered again', (t) => {
   const bench = new CoreBench()
@@ -10,7 +10,7 @@ test('messages delivered before a failover are not delivered again', (t) => {
     bench.takeAll('deliver').map(({ broadcast }) => broadcast.n),
     [1, 2, 3],
   )
-  moveOn(bench, { at: 1, lineage: [['1.root#1', 1]] })
+  failOver(bench, { at: 1, lineage: [['1.root#1', 1]] })
   for (const n of [2, 3, 4]) bench.say(broadcastLine({ index: n, n }))
   t.deepEqual(
     bench.takeAll('deliver').map(({ broadcast }) => broadcast.n),

@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { connect, MaybePublished, MessageRefused, NotPublished } from '@jwp/client'
 import type { ClientEffect } from '@jwp/client/core'
 import { until } from '@jwp/transport'
-import { CoreBench, dialledIn, eventsIn, linesIn, moveOn, welcomeLine } from './support/core-bench.js'
+import { CoreBench, dialledIn, eventsIn, linesIn, failOver, welcomeLine } from './support/core-bench.js'
 import { addressOf, start } from './support/real-tree.js'
 
 const features = ['ack', 'resume', 'servers', 'topics', 'refusals']
@@ -53,7 +53,7 @@ test('the next server gets WITHDRAW instead of the refused message, and a server
   const bench = benchWith(3)
   bench.say(refusal(2))
   bench.take()
-  moveOn(bench, { features: ['ack', 'resume', 'servers', 'topics'], expect: 1 })
+  failOver(bench, { features: ['ack', 'resume', 'servers', 'topics'], expect: 1 })
   t.deepEqual(numbers(bench), [], 'it does not know refusals')
   bench.advance(5_000)
   bench.give({ type: 'connected' })
@@ -64,7 +64,7 @@ test('the next server gets WITHDRAW instead of the refused message, and a server
 test('a refused message that an earlier server also got settles if it has a log position, and is otherwise in doubt', (t) => {
   for (const isPublished of [true, false]) {
     const bench = benchWith(1)
-    moveOn(bench, { features, expect: 1 })
+    failOver(bench, { features, expect: 1 })
     bench.take()
     bench.say(refusal(1))
     t.deepEqual(numbers(bench), [-1])

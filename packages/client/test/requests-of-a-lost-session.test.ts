@@ -12,24 +12,24 @@ test('requests of a replaced session fail with NotAnswered, and later requests a
   t.teardown(() => first.kill())
   const servers = addressOf(first)
   const limits = { keptAfterLogged: 1, backoffMinMs: 1, backoffMaxMs: 1 }
-  const asker = await join(t, { servers, limits })
+  const requester = await join(t, { servers, limits })
   const warnings: string[] = []
   let between: Promise<Broadcast> | undefined
-  asker.on('warning', (text) => {
+  requester.on('warning', (text) => {
     warnings.push(text)
     // The client has no session at this moment, and so no inbox.
-    between ??= asker.request('kettle', {}, { withinMs: 60_000 })
+    between ??= requester.request('kettle', {}, { withinMs: 60_000 })
   })
-  for (let k = 0; k < 10; k++) await asker.send({ k })
+  for (let k = 0; k < 10; k++) await requester.send({ k })
   const kettle = await join(t, { servers })
   const requests = kettle.subscribe('kettle')
   await requests.ready
-  const unanswered = asker.request('kettle', {}, { withinMs: Infinity }).catch((error: unknown) => error)
+  const unanswered = requester.request('kettle', {}, { withinMs: Infinity }).catch((error: unknown) => error)
   for await (const _ of requests) break
-  await asker.send({ text: 'the request is acknowledged before this' })
+  await requester.send({ text: 'the request is acknowledged before this' })
 
   first.kill()
-  await until(() => asker.server === undefined, 'it is lost')
+  await until(() => requester.server === undefined, 'it is lost')
   const second = await start(undefined, { listenPort: first.port })
   t.teardown(() => second.kill())
   const error = await unanswered
@@ -41,6 +41,6 @@ test('requests of a replaced session fail with NotAnswered, and later requests a
   void (async () => {
     for await (const request of again) kettle.respond(request, { celsius: 96 }).catch(() => undefined)
   })()
-  t.is((await asker.request('kettle', {})).activity['celsius'], 96)
+  t.is((await requester.request('kettle', {})).activity['celsius'], 96)
   await t.notThrowsAsync(between!)
 })

@@ -1,6 +1,6 @@
 /** The core's reads of retained values, and its notices of their removal. */
 import test from 'ava'
-import { broadcastLine, CoreBench, lines, moveOn } from './support/core-bench.js'
+import { broadcastLine, CoreBench, lines, failOver } from './support/core-bench.js'
 
 const features = ['ack', 'resume', 'topics', 'history', 'raw', 'refusals', 'retained']
 const epoch = '1.root#1'
@@ -46,7 +46,7 @@ test('a check after a gap removes absent values, except one that was written mea
 
 test('a value that a merge has yet to append again is not reported as removed', (t) => {
   const bench = watching(['a', 'b'])
-  moveOn(bench, at(2))
+  failOver(bench, at(2))
   bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['a', 'b'] })
   t.deepEqual(removals(bench), ['a unknown'])
   bench.say(value('b', 7, 3))
@@ -75,7 +75,7 @@ test('after a failover, a read names the acknowledged message that the next serv
   bench.publish({ a: 1 })
   bench.say({ command: 'ACTIVITY_ACK', id: 1, level: 'held' })
   bench.give({ type: 'retained', id: 1, topic: 'a' })
-  moveOn(bench, at(1))
+  failOver(bench, at(1))
   t.like(lines(bench), [
     { command: 'READ_RETAINED', afterId: 1 },
     { command: 'ACTIVITY_MESSAGE', id: 1 },
@@ -100,9 +100,9 @@ test('an older server is never sent an expiry or a raw condition, which it would
       { type: 'failed', mayHaveHappened: false },
       { outcome: { code: 'unknown-command' } },
     ])
-    moveOn(bench, { ...older, features })
+    failOver(bench, { ...older, features })
     bench.give({ ...publish, ticket: 2 })
-    moveOn(bench, older)
+    failOver(bench, older)
     t.deepEqual([bench.core.isOnline, lines(bench)], [false, []])
   }
 })

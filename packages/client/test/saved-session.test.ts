@@ -4,7 +4,7 @@ import { BadOption, connect, type Connection, type Subscription } from '@jwp/cli
 import { sessionFromText, textOfSession } from '@jwp/client/core'
 import { until } from '@jwp/transport'
 import { broadcastLine, CoreBench, linesIn, welcomeLine } from './support/core-bench.js'
-import { addressOf, notes, startTree } from './support/real-tree.js'
+import { addressOf, collectTexts, startTree } from './support/real-tree.js'
 
 test('a saved session holds the handled position, which the next process sends at login', (t) => {
   const first = new CoreBench()
@@ -62,7 +62,7 @@ test.serial('a resumed session gets the broadcasts and topic messages that it mi
     const red: string[] = []
     const subscription = connection.subscribe('team/#')
     texts(subscription, red).catch(() => undefined)
-    const broadcasts = notes(connection)
+    const broadcasts = collectTexts(connection)
     await subscription.ready
     return { broadcasts, red }
   }

@@ -4,7 +4,7 @@ import { BadOption, connect, NotAllowed, type Connection, type Subscription } fr
 import { startServer, type RunningServer } from '@jwp/server'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '@jwp/transport'
-import { addressOf, noClock, notes, quiet, start, startTree } from './support/real-tree.js'
+import { addressOf, noClock, collectTexts, quiet, start, startTree } from './support/real-tree.js'
 
 test.serial('readers of topics miss nothing and get nothing twice while servers are killed', async (t) => {
   const servers = await startTree(4)
@@ -15,7 +15,7 @@ test.serial('readers of topics miss nothing and get nothing twice while servers 
   const publisher = await connect({ servers: [addressOf(a)] })
   const red = await connect({ servers: [addressOf(b)], broadcasts: false })
   const all = await connect({ servers: [addressOf(c)] })
-  const broadcasts = notes(all)
+  const broadcasts = collectTexts(all)
   const heard = { red: texts(red.subscribe('team/red')), all: texts(all.subscribe(['team/#', '+/red'])) }
   await Promise.all([heard.red.ready, heard.all.ready])
   const sent: string[] = []

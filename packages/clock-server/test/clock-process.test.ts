@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CannotStartClock, startClock, type RunningClock } from '@jwp/clock-server'
 import { dialLink, type Link } from '@jwp/transport'
-import { DeafRelay } from './support/deaf-relay.js'
+import { StallingRelay } from './support/stalling-relay.js'
 
 interface Grant {
   readonly type: string
@@ -219,7 +219,7 @@ test('the clock serves /healthz, /status and /metrics', async (t) => {
 test('a peer that keeps sending requests without reading the answers is disconnected, and no other is', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const good = await dial(t, clock.port)
-  const relay = await DeafRelay.before(t, clock.port)
+  const relay = await StallingRelay.before(t, clock.port)
   const link = await dial(t, relay.port)
   relay.stopReading()
   const servers = (): number => (clock.status() as { servers: number }).servers

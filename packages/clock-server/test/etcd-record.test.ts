@@ -5,7 +5,7 @@ import test, { type ExecutionContext } from 'ava'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { EtcdGateway } from '#dist/shell/etcd/etcd-gateway.js'
-import { EtcdTrouble } from '#dist/shell/etcd/etcd-record.js'
+import { EtcdError } from '#dist/shell/etcd/etcd-record.js'
 import { etcdLease } from '#dist/shell/etcd/etcd-records.js'
 import type { LeaseRecord } from '@jwp/clock-server/core'
 
@@ -76,7 +76,7 @@ const cases: readonly [string, RequestListener, RegExp][] = [
 
 for (const [what, listener, words] of cases) {
   test(`${what} causes a descriptive error, and is not read as a missing record`, async (t) => {
-    const error = await t.throwsAsync(at([await serve(t, listener)]).read(), { instanceOf: EtcdTrouble })
+    const error = await t.throwsAsync(at([await serve(t, listener)]).read(), { instanceOf: EtcdError })
     t.regex(error.message, words)
   })
 }
@@ -85,7 +85,7 @@ test('a call to a hanging etcd member times out, and the next call goes to the n
   const hanging = await serve(t, () => undefined)
   const well = await serve(t, saying(kvs(record)))
   const etcd = at([hanging, well], 1_000)
-  await t.throwsAsync(etcd.read(), { instanceOf: EtcdTrouble, message: /timed out after 1000 ms/ })
+  await t.throwsAsync(etcd.read(), { instanceOf: EtcdError, message: /timed out after 1000 ms/ })
   t.deepEqual(await etcd.read(), { revision: 7, record })
   t.deepEqual(await etcd.read(), { revision: 7, record }, 'and stays the one')
 })
@@ -101,7 +101,7 @@ test('an endpoint from a different etcd cluster is rejected', async (t) => {
   await etcd.read()
   await t.throwsAsync(etcd.read())
   await t.throwsAsync(etcd.read(), {
-    instanceOf: EtcdTrouble,
+    instanceOf: EtcdError,
     message: /etcd cluster ID changed/,
   })
 })

@@ -2,13 +2,13 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { Leadership, SharedClock, type LeadershipInput, type SharedClockEffect } from '@jwp/clock-server/core'
-import { ClockParliament, leaseMs, someday, timestampAt } from './support/clock-parliament.js'
+import { SimulatedClocks, leaseMs, someday, timestampAt } from './support/simulated-clocks.js'
 
 const equal = [1, 1, 1]
 
 /** Three clocks that have elected a leader. */
-function settled(): { clocks: ClockParliament; leader: number; others: number[] } {
-  const clocks = new ClockParliament(equal)
+function settled(): { clocks: SimulatedClocks; leader: number; others: number[] } {
+  const clocks = new SimulatedClocks(equal)
   clocks.run(2 * leaseMs)
   const [leader] = clocks.leaders()
   // Push the ceiling ahead of real time. Otherwise the ceiling alone would stop a leader whose lease has expired.
@@ -23,7 +23,7 @@ test('without faults, the same clock stays the leader', (t) => {
   clocks.run(20_000)
   t.deepEqual(clocks.leaders(), [leader])
   t.is(clocks.members[leader]!.core.leadership.terms, 1)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
   t.true(clocks.grants.length > 1_500, 'and it answers all the time')
 })
 
@@ -50,18 +50,18 @@ test('a dead leader is replaced only after its lease expires, and the next one c
   t.true(gapMs >= 0.75 * leaseMs && gapMs <= 1.5 * leaseMs, `after ${gapMs} ms`)
   t.true(others.includes(clocks.leaders()[0]!))
   clocks.run(100)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('repeated leader changes do not push timestamps ahead of real time', (t) => {
-  const clocks = new ClockParliament(equal)
+  const clocks = new SimulatedClocks(equal)
   for (let turn = 0; turn < 10; turn++) {
     clocks.run(3 * leaseMs)
     clocks.crash(clocks.leaders()[0]!)
   }
   clocks.run(3 * leaseMs)
   t.true(clocks.grants.at(-1)!.end < timestampAt(clocks.nowMs + 10))
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a leader that shuts down gracefully is replaced immediately', (t) => {
@@ -72,7 +72,7 @@ test('a leader that shuts down gracefully is replaced immediately', (t) => {
   clocks.run(leaseMs / 4)
   t.is(clocks.leaders().length, 1)
   t.true(others.includes(clocks.leaders()[0]!))
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a leader that was paused for longer than its lease grants nothing when it wakes', (t) => {
@@ -85,7 +85,7 @@ test('a leader that was paused for longer than its lease grants nothing when it 
   t.is(clocks.grants.length, before)
   clocks.run(3 * leaseMs)
   t.is(clocks.leaders().length, 1)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('without the store, the leader serves until its lease expires and reports that, and service resumes with the store', (t) => {
@@ -100,7 +100,7 @@ test('without the store, the leader serves until its lease expires and reports t
   clocks.run(leaseMs / 2)
   t.is(clocks.leaders().length, 1)
   t.true(clocks.grants.length > granted)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a request that waits for the ceiling gets NOT_LEADER when the lease expires', (t) => {
@@ -131,7 +131,7 @@ test('a delayed answer from the store does not extend the lease', (t) => {
   clocks.members[leader]!.isPaused = false
   clocks.answer(leader)
   t.is(clocks.ask(leader, 5), undefined)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a leader whose machine slept detects the expired lease by its wall clock', (t) => {
@@ -140,20 +140,20 @@ test('a leader whose machine slept detects the expired lease by its wall clock',
   const before = clocks.nowMs
   clocks.run(2 * leaseMs)
   t.true(others.includes(clocks.leaders().find((i) => i !== leader)!))
-  clocks.members[leader]!.watchOffMs -= clocks.nowMs - before
+  clocks.members[leader]!.monotonicOffsetMs -= clocks.nowMs - before
   clocks.members[leader]!.isPaused = false
   t.is(clocks.ask(leader, 5), undefined)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a leader whose wall clock was set back detects the expired lease by its monotonic clock', (t) => {
   const { clocks, leader } = settled()
   clocks.members[leader]!.isPaused = true
   clocks.run(2 * leaseMs)
-  clocks.members[leader]!.calendarOffMs -= 2 * leaseMs
+  clocks.members[leader]!.wallOffsetMs -= 2 * leaseMs
   clocks.members[leader]!.isPaused = false
   t.is(clocks.ask(leader, 5), undefined)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a clock that misses the answer to its takeover write still starts above all earlier grants', (t) => {
@@ -171,7 +171,7 @@ test('a clock that misses the answer to its takeover write still starts above al
   clocks.giveUp(next)
   clocks.run(leaseMs)
   t.deepEqual(clocks.leaders(), [next])
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('running clocks repeat no timestamp when the store loses its data', (t) => {
@@ -181,7 +181,7 @@ test('running clocks repeat no timestamp when the store loses its data', (t) => 
     clocks.run(4 * leaseMs)
     t.is(clocks.leaders().length, 1)
   }
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('if the store loses its data and the leader dies, a standby starts above the last ceiling that it saw', (t) => {
@@ -191,11 +191,11 @@ test('if the store loses its data and the leader dies, a standby starts above th
   clocks.view = { revision: 0, record: undefined }
   clocks.run(4 * leaseMs)
   t.is(clocks.leaders().length, 1)
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('a leader with a slow monotonic clock and a standby with a fast one never serve at the same time', (t) => {
-  const clocks = new ClockParliament([0.955, 1.045, 1.045])
+  const clocks = new SimulatedClocks([0.955, 1.045, 1.045])
   while (!clocks.isLeading(0)) clocks.run(10, { cut: [1, 2] })
   clocks.run(leaseMs)
   clocks.ask(0, 5, timestampAt(clocks.nowMs + 10 * leaseMs))
@@ -212,66 +212,66 @@ test('a leader with a slow monotonic clock and a standby with a fast one never s
     clocks.run(leaseMs)
     t.deepEqual(clocks.leaders(), [0])
   }
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 const who = fc.nat(2)
 const weigh = <Step>(weight: number, arbitrary: fc.Arbitrary<Step>) => ({ weight, arbitrary })
-const steps = (more: fc.WeightedArbitrary<(clocks: ClockParliament) => void>[]) =>
+const steps = (more: fc.WeightedArbitrary<(clocks: SimulatedClocks) => void>[]) =>
   fc.array(
     fc.oneof(
       weigh(
         8,
         fc
           .record({ i: who, count: fc.integer({ min: 1, max: 100_000 }), aheadMs: fc.nat(3_000) })
-          .map(({ i, count, aheadMs }) => (clocks: ClockParliament) => {
+          .map(({ i, count, aheadMs }) => (clocks: SimulatedClocks) => {
             clocks.ask(i, count, timestampAt(clocks.nowMs + aheadMs))
           }),
       ),
       weigh(
         6,
-        who.map((i) => (clocks: ClockParliament) => clocks.tick(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.tick(i)),
       ),
       weigh(
         6,
-        who.map((i) => (clocks: ClockParliament) => clocks.arrive(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.arrive(i)),
       ),
       weigh(
         6,
-        who.map((i) => (clocks: ClockParliament) => clocks.answer(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.answer(i)),
       ),
       weigh(
         2,
-        who.map((i) => (clocks: ClockParliament) => clocks.giveUp(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.giveUp(i)),
       ),
       weigh(
         2,
-        fc.constant((clocks: ClockParliament) => clocks.arriveAstray()),
+        fc.constant((clocks: SimulatedClocks) => clocks.deliverDelayedWrite()),
       ),
       weigh(
         1,
-        who.map((i) => (clocks: ClockParliament) => clocks.crash(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.crash(i)),
       ),
       weigh(
         1,
-        who.map((i) => (clocks: ClockParliament) => clocks.release(i)),
+        who.map((i) => (clocks: SimulatedClocks) => clocks.release(i)),
       ),
       weigh(
         3,
-        who.map((i) => (clocks: ClockParliament) => {
+        who.map((i) => (clocks: SimulatedClocks) => {
           const member = clocks.members[i]!
           member.isPaused = !member.isPaused
         }),
       ),
       weigh(
         6,
-        fc.integer({ min: 1, max: 600 }).map((ms) => (clocks: ClockParliament) => void (clocks.nowMs += ms)),
+        fc.integer({ min: 1, max: 600 }).map((ms) => (clocks: SimulatedClocks) => void (clocks.nowMs += ms)),
       ),
       weigh(
         4,
         fc.record({ ms: fc.integer({ min: 50, max: 1_500 }), cut: fc.uniqueArray(who) }).map(
           ({ ms, cut }) =>
-            (clocks: ClockParliament) =>
+            (clocks: SimulatedClocks) =>
               clocks.run(ms, { cut }),
         ),
       ),
@@ -285,17 +285,17 @@ const sleep = weigh(
   2,
   fc
     .record({ i: who, ms: fc.integer({ min: 100, max: 5_000 }) })
-    .map(({ i, ms }) => (clocks: ClockParliament) => {
+    .map(({ i, ms }) => (clocks: SimulatedClocks) => {
       clocks.nowMs += ms
-      clocks.members[i]!.watchOffMs -= ms * clocks.members[i]!.rate
+      clocks.members[i]!.monotonicOffsetMs -= ms * clocks.members[i]!.rate
     }),
 )
-const calendarJumps = weigh(
+const wallClockJumps = weigh(
   2,
   fc.record({ i: who, ms: fc.integer({ min: -10_000, max: 10_000 }) }).map(
     ({ i, ms }) =>
-      (clocks: ClockParliament) =>
-        void (clocks.members[i]!.calendarOffMs += ms),
+      (clocks: SimulatedClocks) =>
+        void (clocks.members[i]!.wallOffsetMs += ms),
   ),
 )
 
@@ -303,25 +303,25 @@ const idle = weigh(
   2,
   fc
     .integer({ min: 1_500, max: 4_000 })
-    .map((ms) => (clocks: ClockParliament) => clocks.run(ms, { asks: false })),
+    .map((ms) => (clocks: SimulatedClocks) => clocks.run(ms, { asks: false })),
 )
 
-function judge(
+function checkGuarantees(
   t: { deepEqual(a: unknown, b: unknown): unknown },
   rate: { min: number; max: number },
-  more: fc.WeightedArbitrary<(clocks: ClockParliament) => void>[],
+  more: fc.WeightedArbitrary<(clocks: SimulatedClocks) => void>[],
   excused: readonly string[] = [],
 ): void {
   const rates = fc.tuple(...Array.from({ length: 3 }, () => fc.double({ ...rate, noNaN: true })))
   fc.assert(
     fc.property(rates, steps([...more, idle]), fc.boolean(), (speeds, story, mayIdle) => {
-      const clocks = new ClockParliament(speeds, mayIdle)
+      const clocks = new SimulatedClocks(speeds, mayIdle)
       while (clocks.leaders().length === 0) clocks.run(10)
       clocks.ask(clocks.leaders()[0]!, 5, timestampAt(20_000))
       clocks.run(100)
       for (const step of story) step(clocks)
       t.deepEqual(
-        clocks.broken.filter(({ promise }) => !excused.includes(promise)),
+        clocks.violations.filter(({ promise }) => !excused.includes(promise)),
         [],
       )
     }),
@@ -332,27 +332,27 @@ function judge(
 const nearlyEqual = { min: 0.955, max: 1.045 }
 
 test('timestamps increase across all servers, despite sleeping clocks and lost or delayed store calls', (t) => {
-  judge(t, nearlyEqual, [sleep])
+  checkGuarantees(t, nearlyEqual, [sleep])
 })
 
 test('timestamps increase across all servers when wall clocks jump', (t) => {
-  judge(t, nearlyEqual, [calendarJumps])
+  checkGuarantees(t, nearlyEqual, [wallClockJumps])
 })
 
 test('with arbitrary clock drift, timestamps stay unique and increase for each client', (t) => {
-  judge(t, { min: 0.2, max: 5 }, [sleep, calendarJumps], ['rises'])
+  checkGuarantees(t, { min: 0.2, max: 5 }, [sleep, wallClockJumps], ['rises'])
 })
 
 test('timestamps granted while wall clocks were three days fast are accepted by every later leader', (t) => {
   const threeDaysMs = 3 * 86_400_000
-  const clocks = new ClockParliament(equal)
-  for (const member of clocks.members) member.calendarOffMs = threeDaysMs
+  const clocks = new SimulatedClocks(equal)
+  for (const member of clocks.members) member.wallOffsetMs = threeDaysMs
   clocks.run(3 * leaseMs)
   const [leader] = clocks.leaders()
   const last = clocks.ask(leader!, 5)
   if (last === undefined) return t.fail('nothing was granted')
   // Correct the wall clocks.
-  for (const member of clocks.members) member.calendarOffMs = 0
+  for (const member of clocks.members) member.wallOffsetMs = 0
   clocks.run(3 * leaseMs)
   t.truthy(clocks.ask(clocks.leaders()[0]!, 1, last), 'the same clock goes on')
   clocks.members[leader!]!.isPaused = true
@@ -362,7 +362,7 @@ test('timestamps granted while wall clocks were three days fast are accepted by 
   clocks.ask(next!, 1, last + 1)
   clocks.run(leaseMs)
   t.true(clocks.grants.length > before, 'and so does the next one')
-  t.deepEqual(clocks.broken, [])
+  t.deepEqual(clocks.violations, [])
 })
 
 test('each distinct store error is reported once per outage', (t) => {
@@ -391,7 +391,7 @@ test('each distinct store error is reported once per outage', (t) => {
 })
 
 test('an idle leader stays the leader with two writes a minute, and serves after its next write', (t) => {
-  const clocks = new ClockParliament(equal, true)
+  const clocks = new SimulatedClocks(equal, true)
   clocks.run(2 * leaseMs)
   const leaders = clocks.leaders()
   clocks.run(3 * leaseMs, { asks: false })
@@ -405,7 +405,7 @@ test('an idle leader stays the leader with two writes a minute, and serves after
 })
 
 test('a standby that is asked replaces an idle leader at once, which then serves nothing', (t) => {
-  const clocks = new ClockParliament(equal, true)
+  const clocks = new SimulatedClocks(equal, true)
   clocks.run(2 * leaseMs)
   const leader = clocks.leaders()[0]!
   clocks.run(5 * leaseMs, { asks: false })
@@ -417,5 +417,8 @@ test('a standby that is asked replaces an idle leader at once, which then serves
   clocks.members[leader]!.isPaused = false
   clocks.ask(leader, 5)
   clocks.run(100, { asks: false })
-  t.deepEqual([clocks.grants.length, clocks.leaders(), clocks.broken], [granted + 1, [(leader + 1) % 3], []])
+  t.deepEqual(
+    [clocks.grants.length, clocks.leaders(), clocks.violations],
+    [granted + 1, [(leader + 1) % 3], []],
+  )
 })

@@ -21,8 +21,8 @@ const noSuchFamily = ['ENETUNREACH', 'EADDRNOTAVAIL', 'EAFNOSUPPORT']
 
 /** A host may have several addresses. The process counts as dead only if all usable ones refuse the connection. */
 export function failureOf(error: Error | undefined): DialFailure {
-  const telling = codesOf(error).filter((code) => !noSuchFamily.includes(code))
-  return telling.length > 0 && telling.every((code) => code === 'ECONNREFUSED') ? 'refused' : 'unreachable'
+  const relevant = codesOf(error).filter((code) => !noSuchFamily.includes(code))
+  return relevant.length > 0 && relevant.every((code) => code === 'ECONNREFUSED') ? 'refused' : 'unreachable'
 }
 
 export const tlsFailureIn = (error: Error | undefined): TlsFailure | undefined =>
@@ -30,16 +30,16 @@ export const tlsFailureIn = (error: Error | undefined): TlsFailure | undefined =
 
 export function failureInfo({ host, port }: DialTarget, error: Error | undefined): string {
   const codes = codesOf(error)
-  const place = `${host}:${port}`
-  if (failureOf(error) === 'refused') return `nothing is listening at ${place}`
+  const address = `${host}:${port}`
+  if (failureOf(error) === 'refused') return `nothing is listening at ${address}`
   if (codes.includes('ENOTFOUND') || codes.includes('EAI_AGAIN')) return `there is no host called ${host}`
-  if (codes.includes('EHOSTUNREACH') || codes.includes('ENETUNREACH')) return `no route to ${place}`
+  if (codes.includes('EHOSTUNREACH') || codes.includes('ENETUNREACH')) return `no route to ${address}`
   const tlsInfo = error === undefined ? undefined : tlsFailureInfo(codes[0] ?? '', error.message)
-  if (tlsFailureIn(error) === 'handshake') return `${tlsInfo} with ${place}`
-  if (tlsInfo !== undefined) return `${place} cannot be trusted: ${tlsInfo}`
+  if (tlsFailureIn(error) === 'handshake') return `${tlsInfo} with ${address}`
+  if (tlsInfo !== undefined) return `${address} cannot be trusted: ${tlsInfo}`
   if (codes.includes('ETIMEDOUT') || error === undefined || error.message === '')
-    return `${place} does not answer`
-  return `${place}: ${error.message}`
+    return `${address} does not answer`
+  return `${address}: ${error.message}`
 }
 
 /** Why the host or port is invalid, or undefined if both are valid. */

@@ -10,8 +10,8 @@ export function dialLines(
   outcome: { onOpen(connection: LineConnection): void; onFailure(why: DialFailure, info: string): void },
   options: Omit<LineConnectionOptions, 'dialect'> = {},
 ): DialAttempt {
-  const flaw = flawOf(target)
-  if (flaw !== undefined) return failLater(outcome, flaw)
+  const invalid = flawOf(target)
+  if (invalid !== undefined) return failLater(outcome, invalid)
   return openSocket(target, {
     onOpen: (socket) => {
       outcome.onOpen(new LineConnection(socket, { ...options, dialect: 'lines' }))

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 
 /** The hard limit for a peer that has not read all output, as a multiple of `limitMs`. */
-const mostPeriods = 15
+const maxPeriods = 15
 
 /**
  * Ends a socket after its final write, and gives a slow peer time to read. Once the kernel has accepted all output, a
@@ -16,7 +16,7 @@ export function endSoon(socket: Socket, limitMs: number): void {
     if (socket.writableLength === 0) socket.destroy()
     else socket.setTimeout(limitMs)
   })
-  const limit = setTimeout(() => socket.destroy(), mostPeriods * limitMs)
+  const limit = setTimeout(() => socket.destroy(), maxPeriods * limitMs)
   // This timer must not keep the process alive.
   limit.unref()
   socket.once('close', () => {

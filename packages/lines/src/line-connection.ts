@@ -62,9 +62,9 @@ export interface LineConnectionOptions {
  * Reading stops when unsent output exceeds this many high-water marks. Broadcasts stop at one mark, so only answers to
  * the peer's own requests can reach it.
  */
-const mostUnsentMarks = 8
+const maxUnsentMarks = 8
 
-const littleBytes = 1_024
+const smallChunkBytes = 1_024
 
 const lineFeed = 0x0a
 /** An empty list shared by all connections. */
@@ -131,14 +131,14 @@ export class LineConnection implements TurnReader {
   #framed: Buffer[] = []
   /** Received chunks that have not been split into lines yet. */
   #chunks: Buffer[] = []
-  /** Complete lines of a chunk that were not handled yet, from `#handed` on. */
+  /** Complete lines of a chunk that were not handled yet, from `#nextIndex` on. */
   #waiting: readonly Buffer[] = none
-  #handed = 0
-  #isHanding = false
+  #nextIndex = 0
+  #isDispatching = false
   #tookEnd = false
-  #flawReported = false
+  #errorReported = false
   #hasEnded = false
-  #farewell: NodeJS.Timeout | undefined
+  #halfOpenTimer: NodeJS.Timeout | undefined
 
   /** Enables TCP keep-alive: after this idle time, the kernel probes the peer ten times, a second apart. */
   keepAlive(idleMs: number): void {
@@ -168,25 +168,25 @@ export class LineConnection implements TurnReader {
       this.onRead?.()
       if (this.#framing === undefined) this.#chunks.push(chunk)
       else this.#framed.push(chunk)
-      this.#hand()
+      this.#dispatch()
     })
     socket.on('end', () => {
-      const hadSaidSo = this.#hasEnded
+      const hadEnded = this.#hasEnded
       this.#hasEnded = true
-      if (this.#closed || hadSaidSo) return
-      this.#hand()
+      if (this.#closed || hadEnded) return
+      this.#dispatch()
       if (!this.#isClosed()) this.onEnded?.()
     })
     socket.on('error', () => {
-      this.#gone(true)
+      this.#onSocketClosed(true)
     })
     socket.on('close', () => {
-      this.#gone(!this.#hasEnded)
+      this.#onSocketClosed(!this.#hasEnded)
     })
     socket.on('drain', () => {
       if (this.#isChoked) {
         this.#isChoked = false
-        this.#hand()
+        this.#dispatch()
       }
       if (!this.#blocked) return
       this.#blocked = false
@@ -218,7 +218,7 @@ export class LineConnection implements TurnReader {
     if (this.#closed) return
     this.#socket.write(this.#framing === undefined ? lines : this.#framing.wrap(lines))
     const unsentBytes = this.#socket.writableLength
-    if (unsentBytes > mostUnsentMarks * this.#highWaterBytes) this.#isChoked = true
+    if (unsentBytes > maxUnsentMarks * this.#highWaterBytes) this.#isChoked = true
     if (this.#blocked || unsentBytes <= this.#highWaterBytes) return
     this.#blocked = true
     this.onBlocked?.()
@@ -238,7 +238,7 @@ export class LineConnection implements TurnReader {
   resume(): void {
     if (!this.#isPaused || this.#closed) return
     this.#isPaused = false
-    this.#hand()
+    this.#dispatch()
   }
 
   /** @deprecated Use `pause`. */
@@ -256,7 +256,7 @@ export class LineConnection implements TurnReader {
     if (this.#closed) return
     this.#closed = true
     this.#forgetUnread()
-    clearTimeout(this.#farewell)
+    clearTimeout(this.#halfOpenTimer)
     if (this.#framing !== undefined) this.#socket.write(this.#framing.farewell())
     endSoon(this.#socket, this.#lingerMs)
     // Keep reading, or the kernel would answer the peer's next line with a reset, which could discard our final output.
@@ -272,29 +272,29 @@ export class LineConnection implements TurnReader {
   /** Handles one line, or one batch of publish lines, for `TurnShare`. Returns whether more input is ready. */
   step(): boolean {
     if (this.#isStopped()) return false
-    this.#isHanding = true
-    this.#handNext()
-    this.#isHanding = false
+    this.#isDispatching = true
+    this.#dispatchNext()
+    this.#isDispatching = false
     if (this.#hasUnread() && !this.#isStopped()) return true
-    this.#adjust()
+    this.#adjustReading()
     return false
   }
 
   abort(error: unknown): void {
     if (this.#onError === undefined) throw error
     this.#onError(error)
-    this.#gone(true)
+    this.#onSocketClosed(true)
   }
 
-  #handNext(): void {
-    if (this.#handed < this.#waiting.length) this.#handLine(this.#nextLine())
-    else if (this.#chunks.length > 0) this.#handChunk(this.#chunks.shift()!)
+  #dispatchNext(): void {
+    if (this.#nextIndex < this.#waiting.length) this.#dispatchLine(this.#nextLine())
+    else if (this.#chunks.length > 0) this.#dispatchChunk(this.#chunks.shift()!)
     else if (this.#framed.length > 0) this.#unwrap(this.#framing!, this.#framed.shift()!)
     else if (this.#hasEnded && !this.#tookEnd) {
       this.#tookEnd = true
       this.#take(this.#splitter.end())
     }
-    if (this.#handed >= this.#waiting.length) this.#reportFlaw()
+    if (this.#nextIndex >= this.#waiting.length) this.#reportError()
   }
 
   #unwrap(framing: LineFraming, chunk: Buffer): void {
@@ -313,7 +313,7 @@ export class LineConnection implements TurnReader {
    * If the chunk starts with ordinary publish lines, dispatches them as a batch and leaves the rest for the next step.
    * Otherwise splits it into lines.
    */
-  #handChunk(chunk: Buffer): void {
+  #dispatchChunk(chunk: Buffer): void {
     if (this.onBytes !== undefined) return this.onBytes(chunk)
     if (this.onActivityLines === undefined || this.#lineSplitter === undefined)
       return this.#take(this.#splitter.push(chunk))
@@ -331,36 +331,36 @@ export class LineConnection implements TurnReader {
 
   /** Releases the list with its last line, or every idle connection would keep its last chunk in memory. */
   #nextLine(): Buffer {
-    const line = this.#waiting[this.#handed++]!
-    if (this.#handed >= this.#waiting.length) this.#take(none)
+    const line = this.#waiting[this.#nextIndex++]!
+    if (this.#nextIndex >= this.#waiting.length) this.#take(none)
     return line
   }
 
   #take(lines: readonly Buffer[]): void {
     this.#waiting = lines
-    this.#handed = 0
+    this.#nextIndex = 0
   }
 
-  #hand(): void {
+  #dispatch(): void {
     // A handler that pauses and resumes re-enters here. The outer call continues the work.
-    if (this.#isHanding) return
-    if (this.#isStopped()) return this.#adjust()
+    if (this.#isDispatching) return
+    if (this.#isStopped()) return this.#adjustReading()
     if (this.#turns === undefined) while (this.step());
     else this.#turns.serve(this)
-    this.#adjust()
+    this.#adjustReading()
   }
 
-  #reportFlaw(): void {
-    const flaw = this.#splitter.flaw ?? (this.#chunks.length > 0 ? undefined : this.#framing?.flaw)
-    if (flaw === undefined || this.#flawReported || this.#isStopped()) return
-    this.#flawReported = true
-    this.onGarbled?.(flaw, undefined)
+  #reportError(): void {
+    const error = this.#splitter.flaw ?? (this.#chunks.length > 0 ? undefined : this.#framing?.flaw)
+    if (error === undefined || this.#errorReported || this.#isStopped()) return
+    this.#errorReported = true
+    this.onGarbled?.(error, undefined)
   }
 
   /** Pauses or resumes the socket, so that no more is read than can be handled. */
-  #adjust(): void {
+  #adjustReading(): void {
     if (this.#closed) return
-    if (this.#awaitsTurnWithLittle()) return
+    if (this.#hasOnlySmallChunk()) return
     if (this.#hasUnread() || this.#isStopped()) this.#socket.pause()
     else {
       if (this.#socket.isPaused()) this.#socket.resume()
@@ -372,13 +372,14 @@ export class LineConnection implements TurnReader {
    * Whether only one small chunk awaits its turn. That is common with thousands of clients, and pausing the socket
    * would cost more than buffering it.
    */
-  #awaitsTurnWithLittle(): boolean {
+  #hasOnlySmallChunk(): boolean {
     if (this.#chunks.length !== 1 || this.#waiting.length + this.#framed.length > 0) return false
-    return this.#chunks[0]!.length <= littleBytes && !this.#isStopped()
+    return this.#chunks[0]!.length <= smallChunkBytes && !this.#isStopped()
   }
 
   #hasUnread(): boolean {
-    const hasLines = this.#handed < this.#waiting.length || this.#chunks.length > 0 || this.#framed.length > 0
+    const hasLines =
+      this.#nextIndex < this.#waiting.length || this.#chunks.length > 0 || this.#framed.length > 0
     return hasLines || (this.#hasEnded && !this.#tookEnd)
   }
 
@@ -389,7 +390,7 @@ export class LineConnection implements TurnReader {
     this.#turns?.forget(this)
   }
 
-  #handLine(line: Buffer): void {
+  #dispatchLine(line: Buffer): void {
     if (isBlank(line)) return
     if (this.#passesLongLines && isCut(line)) {
       this.onGarbled?.(`a line is longer than ${this.#maxLineBytes} bytes`, line)
@@ -417,8 +418,8 @@ export class LineConnection implements TurnReader {
    */
   #endIfDone(): void {
     if (!this.#hasEnded || this.#hasUnread() || this.#isStopped()) return
-    clearTimeout(this.#farewell)
-    this.#farewell = setTimeout(() => {
+    clearTimeout(this.#halfOpenTimer)
+    this.#halfOpenTimer = setTimeout(() => {
       if (this.#isStopped()) return
       this.close()
       this.onClosed?.(false)
@@ -430,7 +431,7 @@ export class LineConnection implements TurnReader {
     return this.#closed
   }
 
-  #gone(isReset: boolean): void {
+  #onSocketClosed(isReset: boolean): void {
     if (this.#closed) {
       const { onOver } = this
       this.onOver = undefined
@@ -439,7 +440,7 @@ export class LineConnection implements TurnReader {
     }
     this.#closed = true
     this.#forgetUnread()
-    clearTimeout(this.#farewell)
+    clearTimeout(this.#halfOpenTimer)
     this.#socket.destroy()
     this.onClosed?.(isReset)
   }

@@ -21,9 +21,9 @@ const carriageReturn = 0x0d
 /** How much of an over-long line's tail is kept. An activity's log position is at the end of its line. */
 const endBytes = maxPlaceBytes
 /** Prefixed to the tail of an over-long line, so that it is never valid JSON. */
-const cutMark = Buffer.of(0)
+const truncationMark = Buffer.of(0)
 /** Whether this is only the tail of an over-long line. */
-export const isCut = (line: Buffer): boolean => line[0] === cutMark[0]
+export const isCut = (line: Buffer): boolean => line[0] === truncationMark[0]
 /** Pieces are merged at this count, so that byte-by-byte input does not cost a buffer object per byte. */
 const maxPieces = 256
 
@@ -34,7 +34,7 @@ export class LineSplitter implements Splitter {
   /** Pieces of the line that has not ended yet. */
   #pieces: Buffer[] = []
   #pieceBytes = 0
-  #flaw: string | undefined
+  #error: string | undefined
 
   /** @param passesLongLines return the tail of an over-long line, prefixed with NUL, and continue after it */
   constructor(maxLineBytes: number, passesLongLines = false) {
@@ -43,12 +43,12 @@ export class LineSplitter implements Splitter {
   }
 
   get flaw(): string | undefined {
-    return this.#flaw
+    return this.#error
   }
 
   /** Whether the next byte begins a line. */
   get isBetweenLines(): boolean {
-    return this.#pieces.length === 0 && !this.#isTooLong && this.#flaw === undefined
+    return this.#pieces.length === 0 && !this.#isTooLong && this.#error === undefined
   }
 
   push(chunk: Buffer): Buffer[] {
@@ -57,7 +57,7 @@ export class LineSplitter implements Splitter {
     // `\r` is rare: one search tells whether this chunk needs the careful way at all.
     let nextReturn = chunk.indexOf(carriageReturn)
     let nextFeed = chunk.indexOf(lineFeed)
-    while ((nextFeed !== -1 || nextReturn !== -1) && this.#flaw === undefined) {
+    while ((nextFeed !== -1 || nextReturn !== -1) && this.#error === undefined) {
       const end = nextReturn === -1 || (nextFeed !== -1 && nextFeed < nextReturn) ? nextFeed : nextReturn
       // `\r\n` ends one line and then a blank one, which is nothing.
       if (end > start || this.#pieces.length > 0) this.#complete(chunk.subarray(start, end), lines)
@@ -79,7 +79,7 @@ export class LineSplitter implements Splitter {
     if (!this.#fits(rest.length)) return
     if (this.#isTooLong) {
       this.#keep(rest)
-      lines.push(Buffer.concat([cutMark, ...this.#pieces]))
+      lines.push(Buffer.concat([truncationMark, ...this.#pieces]))
       this.#isTooLong = false
       this.#pieces = []
       this.#pieceBytes = 0
@@ -105,15 +105,15 @@ export class LineSplitter implements Splitter {
 
   #fits(moreBytes: number): boolean {
     if (this.#isTooLong) return true
-    if (this.#flaw === undefined && this.#pieceBytes + moreBytes > this.#maxLineBytes) {
+    if (this.#error === undefined && this.#pieceBytes + moreBytes > this.#maxLineBytes) {
       if (this.#passesLongLines) {
         this.#isTooLong = true
         return true
       }
-      this.#flaw = `a line is longer than ${this.#maxLineBytes} bytes`
+      this.#error = `a line is longer than ${this.#maxLineBytes} bytes`
       this.#pieces = []
       this.#pieceBytes = 0
     }
-    return this.#flaw === undefined
+    return this.#error === undefined
   }
 }

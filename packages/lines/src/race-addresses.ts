@@ -23,7 +23,7 @@ export function raceAddresses(
   onOpen: (socket: Socket) => void,
   onFailure: (error: Error) => void,
 ): AddressRace {
-  const waiting = takingTurns(addresses)
+  const waiting = interleaveFamilies(addresses)
   const running = new Set<Socket>()
   const errors: Error[] = []
   let timer: NodeJS.Timeout | undefined
@@ -61,11 +61,11 @@ export function raceAddresses(
 }
 
 /** Interleaves IPv4 and IPv6 addresses, starting with the first one's family, since one family may be unroutable. */
-function takingTurns(addresses: readonly LookupAddress[]): LookupAddress[] {
+function interleaveFamilies(addresses: readonly LookupAddress[]): LookupAddress[] {
   const first = addresses.filter(({ family }) => family === addresses[0]!.family)
   const others = addresses.filter(({ family }) => family !== addresses[0]!.family)
-  const turns: LookupAddress[] = []
+  const interleaved: LookupAddress[] = []
   for (let k = 0; k < Math.max(first.length, others.length); k++)
-    turns.push(...first.slice(k, k + 1), ...others.slice(k, k + 1))
-  return turns
+    interleaved.push(...first.slice(k, k + 1), ...others.slice(k, k + 1))
+  return interleaved
 }

@@ -49,14 +49,14 @@ export function asClient({ ca, cert, key }: ClientTls): DialTls {
 }
 
 /** Warn this long before a certificate expires: two weeks. */
-const wornOutMs = 14 * 86_400_000
+const expiryWarningMs = 14 * 86_400_000
 
 /** A warning if the certificate has expired or expires soon, otherwise undefined. */
 export function certificateWarning({ cert }: TlsIdentity, unixMs: number): string | undefined {
   const { validTo } = new X509Certificate(cert)
   const leftMs = Date.parse(validTo) - unixMs
   if (leftMs <= 0) return `the local certificate has expired (${validTo}): servers and clients will reject it`
-  return leftMs < wornOutMs ? `the local certificate expires soon (${validTo})` : undefined
+  return leftMs < expiryWarningMs ? `the local certificate expires soon (${validTo})` : undefined
 }
 
 /**
@@ -136,12 +136,12 @@ export function tlsFailureInfo(code: string, message: string): string | undefine
 }
 
 /** The length limit for the host names quoted in an error message. */
-const mostNameCharacters = 200
+const maxNameCharacters = 200
 
 /** Extracts the names from `… is not in the cert's altnames: DNS:alpha.lan, DNS:beta.lan`. */
 function namesIn(message: string): string {
   const names = /is not (?:in the cert's (?:altnames|list)|cert's CN): (.+)$/s.exec(message)?.[1]
-  return names === undefined ? '' : `: ${names.slice(0, mostNameCharacters)}`
+  return names === undefined ? '' : `: ${names.slice(0, maxNameCharacters)}`
 }
 
 /** Extracts the reason from `error:0A00042E:SSL routines:ssl3_read_bytes:tlsv1 alert protocol version:../deps/…`. */

@@ -12,18 +12,18 @@ export class WriteUtfSplitter implements Splitter {
   /** The chunks of the incomplete message, including its length prefix. */
   #pieces: Buffer[] = []
   #pieceBytes = 0
-  #flaw: string | undefined
+  #error: string | undefined
 
   constructor(maxLineBytes: number) {
     this.#maxLineBytes = maxLineBytes
   }
 
   get flaw(): string | undefined {
-    return this.#flaw
+    return this.#error
   }
 
   push(chunk: Buffer): Buffer[] {
-    if (this.#flaw !== undefined) return []
+    if (this.#error !== undefined) return []
     this.#pieces.push(chunk)
     this.#pieceBytes += chunk.length
     // Concatenate only when a message is complete, or when many tiny chunks have piled up.
@@ -34,7 +34,7 @@ export class WriteUtfSplitter implements Splitter {
     while (bytes.length - at >= lengthBytes) {
       const length = bytes.readUInt16BE(at)
       if (length > this.#maxLineBytes) {
-        this.#flaw = `a line is longer than ${this.#maxLineBytes} bytes`
+        this.#error = `a line is longer than ${this.#maxLineBytes} bytes`
         at = bytes.length
         break
       }

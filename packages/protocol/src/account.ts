@@ -40,7 +40,7 @@ export interface SecretWord {
   readonly isOperators: boolean
 }
 
-const accountDeeds = ['ban', 'secret', 'delete', 'kick'] as const
+const accountActions = ['ban', 'secret', 'delete', 'kick'] as const
 
 interface Change {
   readonly knows: readonly PublisherMark[]
@@ -148,30 +148,30 @@ function missingHeads<Value>(
 
 const digits = hex(maxHexDigits)
 const name = text(1_024)
-const words = text(maxOperatorWordsLength)
+const operatorText = text(maxOperatorWordsLength)
 const knows = marksShape(maxMarksPerAccount)
-const ban: Check<BanWord> = record({ isBanned: flag, why: maybe(words) })
+const ban: Check<BanWord> = record({ isBanned: flag, why: maybe(operatorText) })
 const secret: Check<SecretWord> = record({ salt: digits, verifier: digits, isOperators: flag })
 const key = { username: name, account: name }
-const change = { ...key, by: maybe(words), knows, first: maybe(pair(publisherShape, count)) }
+const change = { ...key, by: maybe(operatorText), knows, first: maybe(pair(publisherShape, count)) }
 
 const only = <Word extends string>(word: Word): Check<Word> => oneOf([word])
 
-const deeds = {
+const actionShapes = {
   ban: record({ ...change, does: only('ban'), ban }),
   secret: record({ ...change, does: only('secret'), secret }),
-  delete: record({ ...key, by: maybe(words), does: only('delete') }),
+  delete: record({ ...key, by: maybe(operatorText), does: only('delete') }),
   kick: record({
     ...key,
-    ...{ by: maybe(words), does: only('kick'), why: maybe(words) },
+    ...{ by: maybe(operatorText), does: only('kick'), why: maybe(operatorText) },
     connections: list(pair(publisherShape, count), maxKickedConnections),
   }),
 } as const satisfies Record<AccountBody['does'], Check<AccountBody>>
 
-const does = record({ does: oneOf(accountDeeds) })
+const does = record({ does: oneOf(accountActions) })
 
 export const accountBodyShape: Check<AccountBody> = (value, where) =>
-  deeds[does(value, where).does](value, where)
+  actionShapes[does(value, where).does](value, where)
 
 const contested = <Value>(check: Check<Value>): Check<Contested<Value>> =>
   record({ heads: headsShape(check, maxMarksPerAccount), knows })

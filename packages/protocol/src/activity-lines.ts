@@ -17,7 +17,7 @@ import {
   isDigit,
   plainText,
   quote,
-  standsAt,
+  matchesAt,
 } from './json-tokens.js'
 
 /** Consecutive lines with the same topic. */
@@ -45,12 +45,12 @@ export interface ActivityLines {
 }
 
 const opening = ascii('{"command":"ACTIVITY_MESSAGE",')
-const numbered = ascii('"id":')
-const about = ascii('"topic":"')
-const named = ascii('"activity":{')
+const idKey = ascii('"id":')
+const topicKey = ascii('"topic":"')
+const activityKey = ascii('"activity":{')
 const [lineFeed, carriageReturn, zero] = [0x0a, 0x0d, 0x30]
 /** Every integer with this many digits is exact as a double. */
-const mostDigits = 15
+const maxDigits = 15
 
 /**
  * Parses the leading lines of `bytes` that have the common layout. Returns undefined if the first does not, or is
@@ -64,11 +64,11 @@ export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined 
   let end = 0
   // Never start an incomplete line: after one out-of-bounds read, V8 compiles every read here more slowly.
   const lastLineFeed = bytes.lastIndexOf(lineFeed)
-  while (end < lastLineFeed && standsAt(bytes, end, opening)) {
+  while (end < lastLineFeed && matchesAt(bytes, end, opening)) {
     let at = end + opening.length
     let id: number | undefined
-    if (standsAt(bytes, at, numbered)) {
-      at += numbered.length
+    if (matchesAt(bytes, at, idKey)) {
+      at += idKey.length
       const afterId = afterDigits(bytes, at)
       if (afterId === failed || bytes[afterId] !== comma) break
       id = numberBetween(bytes, at, afterId)
@@ -77,15 +77,15 @@ export function readActivityLines(bytes: Uint8Array): ActivityLines | undefined 
     if (spans.length === 0) firstId = id
     else if (id !== (firstId === undefined ? undefined : firstId + spans.length / 2)) break
     let next: string | undefined
-    if (standsAt(bytes, at, about)) {
-      at += about.length
+    if (matchesAt(bytes, at, topicKey)) {
+      at += topicKey.length
       const afterTopic = afterPlain(bytes, at)
       if (bytes[afterTopic] !== quote || bytes[afterTopic + 1] !== comma) break
       next = isTextAt(bytes, at, afterTopic, topic) ? topic : plainText(bytes, at, afterTopic)
       at = afterTopic + 2
     }
-    if (!standsAt(bytes, at, named)) break
-    at += named.length
+    if (!matchesAt(bytes, at, activityKey)) break
+    at += activityKey.length
     const to = endOfMembers(bytes, at)
     if (to === failed || bytes[to + 1] !== closeCurly) break
     const lineEnd = bytes[to + 2] === carriageReturn ? to + 3 : to + 2
@@ -126,7 +126,7 @@ function afterDigits(bytes: Uint8Array, from: number): number {
   let at = from
   while (isDigit(bytes[at])) at++
   const digits = at - from
-  return digits === 0 || digits > mostDigits || (digits > 1 && bytes[from] === zero) ? failed : at
+  return digits === 0 || digits > maxDigits || (digits > 1 && bytes[from] === zero) ? failed : at
 }
 
 function numberBetween(bytes: Uint8Array, from: number, to: number): number {

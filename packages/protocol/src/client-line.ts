@@ -60,31 +60,31 @@ function membersIn(bytes: Uint8Array, { kept, isRough }: ActivitySpan): Uint8Arr
     }
     members = members.subarray(0, length)
   }
-  return isRough ? smoothed(members) : members
+  return isRough ? withoutLineBreaks(members) : members
 }
 
 /**
  * Removes everything that a reader might treat as a line break. In valid JSON, control bytes occur only between tokens
  * and become spaces; Unicode line separators occur only in strings and are escaped.
  */
-function smoothed(bytes: Uint8Array): Uint8Array {
-  const smooth = new Uint8Array(smoothLength(bytes))
+function withoutLineBreaks(bytes: Uint8Array): Uint8Array {
+  const escaped = new Uint8Array(escapedLength(bytes))
   let length = 0
   for (let at = 0; at < bytes.length;) {
     const separator = lineSeparatorAt(bytes, at)
     if (separator === 0) {
       const byte = bytes[at++]!
-      smooth[length++] = byte < 0x20 ? 0x20 : byte
+      escaped[length++] = byte < 0x20 ? 0x20 : byte
       continue
     }
     const code = separator === 2 ? '0085' : bytes[at + 2] === 0xa8 ? '2028' : '2029'
-    for (const letter of `\\u${code}`) smooth[length++] = letter.charCodeAt(0)
+    for (const letter of `\\u${code}`) escaped[length++] = letter.charCodeAt(0)
     at += separator
   }
-  return smooth
+  return escaped
 }
 
-function smoothLength(bytes: Uint8Array): number {
+function escapedLength(bytes: Uint8Array): number {
   let { length } = bytes
   for (let at = 0; at < bytes.length; at++) {
     const separator = lineSeparatorAt(bytes, at)

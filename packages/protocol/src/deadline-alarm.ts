@@ -48,11 +48,11 @@ export class DeadlineAlarm {
     if (deadlineMs === Infinity) return this.stop()
     // In simulated time, all overdue deadlines are clamped to now, so that they compare equal.
     const atMs = this.#manner === 'lazy' ? deadlineMs : Math.max(this.#clock.nowMs(), Math.ceil(deadlineMs))
-    if (this.#isLeft(atMs)) return
+    if (this.#canKeepTimer(atMs)) return
     this.#cancel?.()
     this.#setForMs = atMs
     this.#setAtMs = this.#clock.nowMs()
-    this.#cancel = this.#clock.at(atMs, this.#rings)
+    this.#cancel = this.#clock.at(atMs, this.#onTimer)
   }
 
   stop(): void {
@@ -62,10 +62,10 @@ export class DeadlineAlarm {
   }
 
   /** Whether the current timer can be kept for this deadline. */
-  #isLeft(atMs: number): boolean {
+  #canKeepTimer(atMs: number): boolean {
     switch (this.#manner) {
       case 'lazy':
-        return this.#setForMs <= atMs && !this.#ringsForNothing(atMs)
+        return this.#setForMs <= atMs && !this.#isWorthResetting(atMs)
       case 'exact':
         return this.#setForMs === atMs
       case 'anew':
@@ -77,13 +77,13 @@ export class DeadlineAlarm {
    * Whether the timer would fire too early and half its wait has passed. Resetting it then saves an idle process a
    * needless wake-up, while a busy one resets it only once per half period instead of every turn.
    */
-  #ringsForNothing(atMs: number): boolean {
+  #isWorthResetting(atMs: number): boolean {
     if (this.#setForMs === atMs) return false
     const nowMs = this.#clock.nowMs()
     return nowMs < this.#setForMs && nowMs - this.#setAtMs >= this.#setForMs - nowMs
   }
 
-  readonly #rings = (): void => {
+  readonly #onTimer = (): void => {
     this.#cancel = undefined
     this.#setForMs = Infinity
     if (this.#manner === 'lazy' && this.#clock.nowMs() < (this.#next() ?? Infinity)) this.update()

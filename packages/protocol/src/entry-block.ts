@@ -79,7 +79,7 @@ export function packBlock(from: number, runs: readonly EntryRun[], isLog: boolea
   let before: EntryRun | undefined
   for (const run of runs) {
     entries += run.count
-    headsEnd = writeHeads(headsEnd, run, before !== undefined && goesOn(before, run, isLog), isLog)
+    headsEnd = writeHeads(headsEnd, run, before !== undefined && continuesRun(before, run, isLog), isLog)
     before = run
   }
   if (nameWriter.count > maxNames) throw new RangeError(`${nameWriter.count} names in one block`)
@@ -125,18 +125,18 @@ const noBytes = new Uint8Array(0)
 class NameWriter {
   count = 0
   end = 0
-  #places = new Map<string, number>()
+  #indexes = new Map<string, number>()
 
   begin(at: number): void {
     this.count = 0
     this.end = at
-    this.#places = new Map()
+    this.#indexes = new Map()
   }
 
-  placeOf(name: string): number {
-    let place = this.#places.get(name)
-    if (place === undefined) this.#places.set(name, (place = this.add(name)))
-    return place
+  indexOf(name: string): number {
+    let index = this.#indexes.get(name)
+    if (index === undefined) this.#indexes.set(name, (index = this.add(name)))
+    return index
   }
 
   /** For a name that seldom repeats, since writing it again costs less than a lookup. */
@@ -172,26 +172,26 @@ function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: bool
   }
   const kind = entryKinds.indexOf(run.kind)
   let publisher = publisherAt(run, k)
-  let publisherPlace = nameWriter.placeOf(publisher)
-  const epochPlace = isLog ? nameWriter.placeOf((run as LogRun).epoch) : 0
+  let publisherIndex = nameWriter.indexOf(publisher)
+  const epochIndex = isLog ? nameWriter.indexOf((run as LogRun).epoch) : 0
   for (; k < run.count; at += runBytes) {
     const end = uniformEnd(run, k)
     const topic = topicAt(run, k)
     const retain = retainAt(run, k)
     if (publisherAt(run, k) !== publisher)
-      publisherPlace = nameWriter.placeOf((publisher = publisherAt(run, k)))
-    heads.setUint16(at, publisherPlace, true)
+      publisherIndex = nameWriter.indexOf((publisher = publisherAt(run, k)))
+    heads.setUint16(at, publisherIndex, true)
     heads.setUint8(at + 2, kind)
     heads.setUint8(at + 3, retain === undefined ? 0 : retain === 'keep' ? 1 : 2)
     heads.setUint16(
       at + 4,
-      topic === undefined ? noTopic : isMixed ? nameWriter.add(topic) : nameWriter.placeOf(topic),
+      topic === undefined ? noTopic : isMixed ? nameWriter.add(topic) : nameWriter.indexOf(topic),
       true,
     )
     heads.setFloat64(at + 6, numberAt(run, k), true)
     heads.setUint32(at + countOffset, end - k, true)
     if (isLog) {
-      heads.setUint16(at + epochOffset, epochPlace, true)
+      heads.setUint16(at + epochOffset, epochIndex, true)
       heads.setFloat64(at + timestampOffset, timestampAt(run as LogRun, k), true)
     }
     k = end
@@ -200,7 +200,7 @@ function writeHeads(from: number, run: EntryRun, continues: boolean, isLog: bool
 }
 
 /** Whether the last entry of `before` and the first of `run` could form one uniform run. */
-function goesOn(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
+function continuesRun(before: EntryRun, run: EntryRun, isLog: boolean): boolean {
   const last = before.count - 1
   return (
     publisherAt(before, last) === run.publisher &&
@@ -319,9 +319,9 @@ export function unpackRuns(
       throw new MalformedBytes('bad run')
     if ((kind === 'marker') !== (publisher === noPublisher) || (kind !== 'marker' && firstN === 0))
       throw new MalformedBytes('an entry without a publisher or a number')
-    const topicPlace = view.getUint16(at + 4, true)
-    const topic = topicPlace === noTopic ? undefined : names[topicPlace]
-    if (topicPlace !== noTopic && (topic === undefined || topic === '' || kind !== 'activity'))
+    const topicIndex = view.getUint16(at + 4, true)
+    const topic = topicIndex === noTopic ? undefined : names[topicIndex]
+    if (topicIndex !== noTopic && (topic === undefined || topic === '' || kind !== 'activity'))
       throw new MalformedBytes('an invalid topic, or a topic on an entry that is not an activity')
     const flags = view.getUint8(at + 3)
     if (flags >= retainMarks.length) throw new MalformedBytes('unknown flags')
@@ -422,20 +422,20 @@ const noSuchName = (): MalformedBytes => new MalformedBytes('a reference to a mi
  * A hash-indexed cache of recent names. The same few recur, comparing is cheaper than decoding, and maps look up a
  * string faster if they have seen it before.
  */
-const lately: (string | undefined)[] = new Array<undefined>(256).fill(undefined)
+const recentNames: (string | undefined)[] = new Array<undefined>(256).fill(undefined)
 
 function nameAt(view: DataView, from: number, characters: number, width: number): string {
-  let place = characters
+  let index = characters
   const end = from + characters * width
-  for (let at = from; at < end; at++) place = (place * 31 + view.getUint8(at)) & 0xffffff
-  place &= 0xff
-  const known = lately[place]
+  for (let at = from; at < end; at++) index = (index * 31 + view.getUint8(at)) & 0xffffff
+  index &= 0xff
+  const known = recentNames[index]
   if (known?.length === characters && isAt(known, view, from, width)) return known
   const codes = codesOfLength(characters)
   for (let k = 0; k < characters; k++)
     codes[k] = width === 1 ? view.getUint8(from + k) : view.getUint16(from + 2 * k, true)
   const name = String.fromCharCode.apply(undefined, codes)
-  lately[place] = name
+  recentNames[index] = name
   return name
 }
 

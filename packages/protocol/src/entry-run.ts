@@ -63,11 +63,11 @@ export class EntryRun {
     if (runs.length === 1) return first
     const ends = new Uint32Array(countOf(runs))
     const bytes = new Uint8Array(bytesOf(runs))
-    let place = 0
+    let index = 0
     let length = 0
     for (const run of runs) {
       bytes.set(run.bodies, length)
-      for (const end of run.ends) ends[place++] = length + end - run.start
+      for (const end of run.ends) ends[index++] = length + end - run.start
       length += run.byteLength
     }
     const { publisher, kind, firstN, topic, retain } = first
@@ -105,7 +105,7 @@ export class EntryRun {
       kind: this.kind,
       body: this.bodyAt(k),
     }
-    return topicAt(this, k) === undefined ? entry : { ...entry, ...aboutOf(this, k) }
+    return topicAt(this, k) === undefined ? entry : { ...entry, ...topicFieldsOf(this, k) }
   }
 
   /** How many of the entries have numbers up to this one. */
@@ -208,7 +208,7 @@ export class LogRun extends EntryRun {
       epoch: this.epoch,
       timestamp: timestampAt(this, k),
     }
-    return topicAt(this, k) === undefined ? entry : { ...entry, ...aboutOf(this, k) }
+    return topicAt(this, k) === undefined ? entry : { ...entry, ...topicFieldsOf(this, k) }
   }
 
   /** The same entries in memory of their own. */
@@ -225,7 +225,7 @@ export class LogRun extends EntryRun {
 }
 
 /** The `topic` and `retain` fields of an entry that has a topic. */
-function aboutOf(run: EntryRun, k: number): Pick<PendingEntry, 'topic' | 'retain'> {
+function topicFieldsOf(run: EntryRun, k: number): Pick<PendingEntry, 'topic' | 'retain'> {
   const [topic, retain] = [topicAt(run, k), retainAt(run, k)]
   return retain === undefined ? { topic } : { topic, retain }
 }

@@ -6,7 +6,7 @@ import type { ActivityLines } from './activity-lines.js'
 import type { LogRun } from './entry-run.js'
 import type { Epoch, LogIndex, PublisherId } from './ids.js'
 import { jsonForOneLine, nameForOneLine } from './json-line.js'
-import { ascii, plainText, standsAt } from './json-tokens.js'
+import { ascii, plainText, matchesAt } from './json-tokens.js'
 import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 
@@ -35,7 +35,7 @@ export function endingFor(username: string, { encodeUtf8 }: Pick<Platform, 'enco
 }
 
 /** An upper bound on the size of the `authenticated_user` suffix. */
-const mostEndingBytes = 8_192
+const maxEndingBytes = 8_192
 const userAtEnd = /"authenticated_user":("(?:[^"\\]|\\.)*")\}\}\n$/
 const [userOpening, userClosing] = [ascii('"authenticated_user":"'), ascii('"}}\n')]
 const isPlain = (byte: number): boolean => byte >= 0x20 && byte < 0x80 && byte !== 0x22 && byte !== 0x5c
@@ -48,11 +48,11 @@ export function userOfLine(line: Uint8Array, { decodeUtf8 }: Pick<Platform, 'dec
   while (from > 0 && isPlain(line[from - 1]!)) from--
   if (
     from >= userOpening.length &&
-    standsAt(line, from - userOpening.length, userOpening) &&
-    standsAt(line, end, userClosing)
+    matchesAt(line, from - userOpening.length, userOpening) &&
+    matchesAt(line, end, userClosing)
   )
     return plainText(line, from, end)
-  const [, name] = userAtEnd.exec(decodeUtf8(line.subarray(-mostEndingBytes))) ?? []
+  const [, name] = userAtEnd.exec(decodeUtf8(line.subarray(-maxEndingBytes))) ?? []
   return name === undefined ? '' : (JSON.parse(name) as string)
 }
 
@@ -118,10 +118,10 @@ export const openLine = (run: LogRun, k: number): Uint8Array =>
 
 /** The topic of an activity, for readers with `topics`: it follows `openLine`. */
 export function topicAfter(topic: string | undefined, past?: PastMark | 'history' | 'job'): string {
-  return `${aboutOf(topic, past)}}\n`
+  return `${topicFieldsOf(topic, past)}}\n`
 }
 
-function aboutOf(topic: string | undefined, past: PastMark | 'history' | 'job' | undefined): string {
+function topicFieldsOf(topic: string | undefined, past: PastMark | 'history' | 'job' | undefined): string {
   const named = topic === undefined ? '' : `,"topic":${nameForOneLine(topic)}`
   return past === undefined ? named : `${named},"${past}":true`
 }
@@ -135,7 +135,7 @@ export function placesAfter(
   { epoch, publisher, topic, firstN, firstTimestamp }: LogRun,
   past?: PastMark | 'history' | 'job',
 ): (k: number, index: LogIndex) => string {
-  const before = `${aboutOf(topic, past)},"epoch":${nameForOneLine(epoch)},"index":`
+  const before = `${topicFieldsOf(topic, past)},"epoch":${nameForOneLine(epoch)},"index":`
   const between = `,"publisher":${nameForOneLine(publisher)},"n":`
   return (k, index) => `${before}${index},"timestamp":${firstTimestamp + k}${between}${firstN + k}}\n`
 }
@@ -151,7 +151,7 @@ export interface LinePosition {
 
 /** Extracts the log position from the tail of an unparseable line. Returns undefined if there is none. */
 export function positionAtEnd(text: string): LinePosition | undefined {
-  const found = place.exec(text)
+  const found = positionPattern.exec(text)
   if (found === null) return undefined
   try {
     const fields = JSON.parse(`{${found[1]}}`) as Partial<LinePosition> & Partial<Record<PastMark, true>>
@@ -166,7 +166,7 @@ export function positionAtEnd(text: string): LinePosition | undefined {
 }
 
 // Matches the position fields between the activity's closing brace and the line's, whatever the activity contains.
-const place =
+const positionPattern =
   /\},((?:"(?:(?:epoch|publisher|topic)":"(?:[^"\\]|\\.)*"|(?:index|timestamp|n)":\d{1,16}|(?:replayed|retained)":true)(?:,(?=")|(?=\}))){1,9})\}\s*$/
 
 /**

@@ -18,7 +18,7 @@ export {
   uniformEnd,
   uniformStart,
 } from './run-columns.js'
-export { describeLoss, lossCauses } from './loss-words.js'
+export { describeLoss, lossCauses } from './describe-loss.js'
 export { withMeta } from './with-meta.js'
 export {
   appliesTo,

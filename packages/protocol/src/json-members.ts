@@ -12,7 +12,7 @@ import {
   openCurly,
   openSquare,
   quote,
-  standsAt,
+  matchesAt,
 } from './json-tokens.js'
 import { maxJsonDepth } from './limits.js'
 
@@ -75,7 +75,7 @@ export function endOfMembers(bytes: Uint8Array, from: number): number {
 /** Whether this key could be `authenticated_user`. Keys with escapes are left to the slow path. */
 function mayBeUserName(bytes: Uint8Array, from: number, to: number): boolean {
   // An escaped spelling is always longer than the plain one.
-  if (to - from <= userName.length) return to - from === userName.length && standsAt(bytes, from, userName)
+  if (to - from <= userName.length) return to - from === userName.length && matchesAt(bytes, from, userName)
   for (let at = from; at < to; at++) if (bytes[at] === backslash) return true
   return false
 }

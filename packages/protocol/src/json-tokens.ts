@@ -12,7 +12,7 @@ const [minus, plus, dot, zero, nine] = [0x2d, 0x2b, 0x2e, 0x30, 0x39]
 
 const escapable = new Set([...'"\\/bfnrt'].map((letter) => letter.charCodeAt(0)))
 const letterU = 0x75
-const words = { true: ascii('true'), false: ascii('false'), null: ascii('null') }
+const literals = { true: ascii('true'), false: ascii('false'), null: ascii('null') }
 
 /**
  * Scans from after a string's opening quote to after its closing one. This is the hottest loop, so it uses literals: in
@@ -41,9 +41,9 @@ function afterEscape(bytes: Uint8Array, from: number): number {
 export function afterScalar(bytes: Uint8Array, from: number): number {
   const first = bytes[from]
   if (first === minus || isDigit(first)) return afterNumber(bytes, from)
-  const word = first === 0x74 ? words.true : first === 0x66 ? words.false : words.null
-  for (let k = 0; k < word.length; k++) if (bytes[from + k] !== word[k]) return failed
-  return from + word.length
+  const literal = first === 0x74 ? literals.true : first === 0x66 ? literals.false : literals.null
+  for (let k = 0; k < literal.length; k++) if (bytes[from + k] !== literal[k]) return failed
+  return from + literal.length
 }
 
 function afterNumber(bytes: Uint8Array, from: number): number {
@@ -82,7 +82,7 @@ export function isNamed(bytes: Uint8Array, from: number, to: number, name: Uint8
 }
 
 /** Whether `bytes` contains `what` at offset `from`. */
-export function standsAt(bytes: Uint8Array, from: number, what: Uint8Array): boolean {
+export function matchesAt(bytes: Uint8Array, from: number, what: Uint8Array): boolean {
   const { length } = what
   // An out-of-bounds read would be harmless, but would make V8 deoptimise this code.
   if (from + length > bytes.length) return false

@@ -64,7 +64,7 @@ export function levelNeededBy(runs: readonly EntryRun[], platform: Pick<Platform
   for (const run of runs) {
     needed = Math.max(needed, levelOfKind[run.kind])
     if (run.kind !== 'level') continue
-    for (let k = 0; k < run.count; k++) needed = Math.max(needed, levelSaid(run.bodyAt(k), platform))
+    for (let k = 0; k < run.count; k++) needed = Math.max(needed, levelInBody(run.bodyAt(k), platform))
   }
   return needed
 }
@@ -73,7 +73,7 @@ export function levelNeededBy(runs: readonly EntryRun[], platform: Pick<Platform
  * The level in a `level` entry. A malformed body counts as level 1 on every server, so that it cannot break
  * replication.
  */
-function levelSaid(body: Uint8Array, platform: Pick<Platform, 'decodeUtf8'>): number {
+function levelInBody(body: Uint8Array, platform: Pick<Platform, 'decodeUtf8'>): number {
   try {
     return levelBodyShape(JSON.parse(platform.decodeUtf8(body)), 'level').level
   } catch (error) {

@@ -1,6 +1,6 @@
 /** The member `meta` of a stored message, and ways to read it without parsing. */
 import { firstMemberAt, hasMeta } from './finished-line.js'
-import { ascii, closeCurly, isDigit, standsAt } from './json-tokens.js'
+import { ascii, closeCurly, isDigit, matchesAt } from './json-tokens.js'
 import type { Platform } from './machine.js'
 
 /** Must contain no nested object, since readers end its JSON at the first closing brace. */
@@ -85,7 +85,7 @@ export function stampOf(line: Uint8Array): number {
   if (!hasMeta(line)) return 0
   let at = metaAt + 1
   for (; at < line.length && line[at] !== closeCurly; at++)
-    if (line[at] === 0x22 && (standsAt(line, at, keys.origin) || standsAt(line, at, keys.stamp))) break
+    if (line[at] === 0x22 && (matchesAt(line, at, keys.origin) || matchesAt(line, at, keys.stamp))) break
   if (line[at] !== 0x22) return 0
   let stamp = 0
   for (at += (line[at + 1] === keys.stamp[1] ? keys.stamp : keys.origin).length; isDigit(line[at]); at++)
@@ -98,6 +98,6 @@ function valueAt(bytes: Uint8Array, start: number, key: Uint8Array): number {
   if (!hasMeta(bytes, start)) return 0
   const letter = key[1]
   for (let at = start + metaAt + 1; at < bytes.length && bytes[at] !== 0x7d /* } */; at++)
-    if (bytes[at + 1] === letter && standsAt(bytes, at, key)) return at + key.length
+    if (bytes[at + 1] === letter && matchesAt(bytes, at, key)) return at + key.length
   return 0
 }

@@ -36,13 +36,13 @@ export class PublisherRuns {
 
   /** The run that has this number, or the next one after it. */
   from(n: number): EntryRun | undefined {
-    return this.#runs[this.#placeOf(n)]
+    return this.#runs[this.#indexOf(n)]
   }
 
   /** The last number of the unbroken sequence that starts at `n`, or `n - 1` if `n` is missing. */
   lastFrom(n: number): number {
     let last = n - 1
-    for (let at = this.#placeOf(n); at < this.#runs.length; at++) {
+    for (let at = this.#indexOf(n); at < this.#runs.length; at++) {
       const { firstN, lastN } = this.#runs[at]!
       if (firstN > last + 1) break
       last = lastN
@@ -58,7 +58,7 @@ export class PublisherRuns {
     }
     const added: EntryRun[] = []
     let n = run.firstN
-    for (let at = this.#placeOf(n); n <= run.lastN; at++) {
+    for (let at = this.#indexOf(n); n <= run.lastN; at++) {
       const next = this.#runs[at]
       const endN = next === undefined ? run.lastN + 1 : Math.min(run.lastN + 1, next.firstN)
       if (endN > n) {
@@ -81,7 +81,7 @@ export class PublisherRuns {
       return [oldest]
     }
     const taken: EntryRun[] = []
-    const from = this.#placeOf(firstN)
+    const from = this.#indexOf(firstN)
     let at = from
     const kept: EntryRun[] = []
     for (; at < this.#runs.length && this.#runs[at]!.firstN < endN; at++) {
@@ -112,7 +112,7 @@ export class PublisherRuns {
   }
 
   /** The index of the first run that ends at or after `n`. */
-  #placeOf(n: number): number {
+  #indexOf(n: number): number {
     let low = this.#first
     let high = this.#runs.length
     // Most searches are for the oldest run.

@@ -7,7 +7,7 @@ import { readClientLine } from './client-line.js'
 import { maxPlaceBytes, membersAt } from './finished-line.js'
 import { jsonForOneLine } from './json-line.js'
 import { endOfMembers } from './json-members.js'
-import { ascii, backslash, closeCurly, comma, openCurly, quote, standsAt } from './json-tokens.js'
+import { ascii, backslash, closeCurly, comma, openCurly, quote, matchesAt } from './json-tokens.js'
 import { maxFinishedLineBytes } from './limits.js'
 import type { Platform } from './machine.js'
 import type { MessageMeta } from './message-meta.js'
@@ -112,7 +112,7 @@ export function readPayload(body: Uint8Array, meta: MessageMeta, text: Text, all
   if (meta.raw !== undefined) return fromBase64(meta.raw)
   const from = membersAt(body)
   let to = body.length - userMember.length
-  while (to > from && !standsAt(body, to, userMember)) to--
+  while (to > from && !matchesAt(body, to, userMember)) to--
   const end = Math.max(from, to - 1)
   if (meta.in === undefined) {
     const object = allocate(end - from + 2)
@@ -156,7 +156,7 @@ function membersOf(payload: Uint8Array, text: Text, allocate: Allocate): Uint8Ar
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && standsAt(a, 0, b)
+  return a.length === b.length && matchesAt(a, 0, b)
 }
 
 function joined(parts: readonly Uint8Array[], allocate: Allocate): Uint8Array {

@@ -105,14 +105,14 @@ function versionsIn(raw: unknown): VersionRange | 'not here' | undefined {
 }
 
 /** Messages that only clocks send. Receiving one means that a clock's port was configured instead of a server's. */
-const saidByClocks: ReadonlySet<string> = new Set(['GRANT', 'TIME_REFUSED', 'NOT_LEADER'])
+const clockMessageTypes: ReadonlySet<string> = new Set(['GRANT', 'TIME_REFUSED', 'NOT_LEADER'])
 export const whatAClockSays = 'what listens there is a clock; servers listen at other ports'
 export class MessageFromClock extends MalformedMessage {}
 
 function knownFromWire(raw: unknown): ServerMessage {
   const type = typeof raw === 'object' && raw !== null ? (raw as { type?: unknown }).type : undefined
   if (typeof type !== 'string' || !Object.hasOwn(readers, type)) {
-    if (typeof type === 'string' && saidByClocks.has(type)) throw new MessageFromClock(whatAClockSays)
+    if (typeof type === 'string' && clockMessageTypes.has(type)) throw new MessageFromClock(whatAClockSays)
     throw new MalformedMessage('not a message between servers')
   }
   try {
@@ -165,7 +165,7 @@ const settings = maybe(settingsShape)
 const states = maybe(memberStatesShape)
 const strict = maybe(strictJoinShape)
 const standing = maybe(standingShape)
-const asker = {
+const joinFields = {
   ...{ id, name, hostname: host, port, length: count, size: count, sinceMs: finite, root: flag },
   levels,
   origin,
@@ -235,7 +235,7 @@ type Checks = Readonly<Record<NamedType, Check<object>>>
 
 const checks: Checks = {
   AUTHENTICATE: record({
-    ...asker,
+    ...joinFields,
     secret,
     mysecret: secret,
     lineage,
@@ -266,7 +266,7 @@ const checks: Checks = {
     settings,
   }),
   REFUSE: record({ why, position: maybe(position), redirect: maybe(address), levels }),
-  CHECK: record({ ...asker, nonce: count }),
+  CHECK: record({ ...joinFields, nonce: count }),
   CHECK_RESULT: record({
     nonce: count,
     ok: flag,

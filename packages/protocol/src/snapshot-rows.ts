@@ -171,13 +171,13 @@ export function bytesOfRows(
 export function* splitRows(whole: SnapshotRows, maxRows: number): Generator<SnapshotRows, SnapshotRows> {
   const taken = new Map<RowList, number>()
   for (;;) {
-    const room = { rows: maxRows, bytes: maxBatchBytes }
+    const remaining = { rows: maxRows, bytes: maxBatchBytes }
     const part = assemble((each) => {
       const rows = rowsIn(whole, each)
       const from = taken.get(each) ?? 0
       let to = from
-      for (; to < rows.length && room.rows > 0 && room.bytes > 0; to++, room.rows--)
-        room.bytes -= each.bytesOf(rows[to]!)
+      for (; to < rows.length && remaining.rows > 0 && remaining.bytes > 0; to++, remaining.rows--)
+        remaining.bytes -= each.bytesOf(rows[to]!)
       taken.set(each, to)
       return each.isOptional && from === rows.length ? undefined : rows.slice(from, to)
     })

@@ -9,7 +9,7 @@ import {
 } from '@jwp/protocol'
 
 /** A clock that the test advances manually. */
-class HandSetClock implements AlarmClock {
+class ManualClock implements AlarmClock {
   now = 1_000
   /** How many alarms were set. */
   set = 0
@@ -44,7 +44,7 @@ class HandSetClock implements AlarmClock {
 }
 
 function alarmOf(manner: AlarmManner) {
-  const clock = new HandSetClock()
+  const clock = new ManualClock()
   const state = { deadlineMs: undefined as number | undefined, dueAtMs: [] as number[] }
   const alarm = new DeadlineAlarm(
     clock,
@@ -147,7 +147,7 @@ test('anew: every update resets the timer, even for the same deadline', (t) => {
 function drivenBy(
   more: (driver: () => MachineDriver<string, string>) => Partial<DriverHost<string, string>>,
 ) {
-  const clock = new HandSetClock()
+  const clock = new ManualClock()
   const heard: string[] = []
   let deadlineMs: number | undefined
   const machine = {

@@ -7,7 +7,7 @@ import type { Broadcast } from '@jwp/client'
 /** By publisher: the number of its last message that the node had applied of the replaced log. */
 export type Seen = ReadonlyMap<string, number>
 
-type Place = Pick<Broadcast, 'epoch' | 'index' | 'n' | 'publisher'>
+type Position = Pick<Broadcast, 'epoch' | 'index' | 'n' | 'publisher'>
 
 /** More than a session remembers, so that forgetting the oldest cannot go unnoticed. */
 const maxPublishers = 10_000
@@ -15,9 +15,9 @@ const maxPublishers = 10_000
 export class Merges {
   count = 0
   /** The last message of each publisher, oldest first. */
-  readonly #last = new Map<string, Place>()
+  readonly #last = new Map<string, Position>()
   readonly #rewinds = new Set<{ readonly index: number }>()
-  #previous: Place | undefined
+  #previous: Position | undefined
 
   /** Records that the log has been replaced after this index. @returns a function to call once the stream is past it */
   expect(index: number): () => void {
@@ -27,7 +27,7 @@ export class Merges {
   }
 
   /** @returns what was seen of the replaced log, if this message is the first after it */
-  take({ epoch, index, n, publisher }: Place): Seen | undefined {
+  take({ epoch, index, n, publisher }: Position): Seen | undefined {
     const previous = this.#previous
     const seen =
       previous !== undefined && previous.epoch !== epoch ? this.#seenBeyondRewind(previous) : undefined
@@ -37,7 +37,7 @@ export class Merges {
     return seen
   }
 
-  #seenBeyondRewind(previous: Place): Seen | undefined {
+  #seenBeyondRewind(previous: Position): Seen | undefined {
     const common = Math.min(...Array.from(this.#rewinds, ({ index }) => index))
     if (previous.index <= common) return undefined
     this.count++

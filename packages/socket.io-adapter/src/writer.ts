@@ -6,7 +6,7 @@ import type { ProgramOrder } from './program-order.js'
 import type { Settings } from './settings.js'
 
 /** A client's connection, which its sockets in several namespaces share. */
-interface Line {
+interface ConnectionState {
   /** The sequence number of this node's last command that the connection is to receive. */
   awaitedSeq: number
   /** The last turn in which its transport was idle. */
@@ -17,9 +17,9 @@ interface Line {
 const overhead = 500
 
 export class Writer {
-  readonly #byEngine = new WeakMap<Engine, Line>()
+  readonly #byEngine = new WeakMap<Engine, ConnectionState>()
   /** A socket that its client has left is removed, since another login may follow on the same connection. */
-  readonly #bySocket = new WeakMap<Socket, Line>()
+  readonly #bySocket = new WeakMap<Socket, ConnectionState>()
   #turn = 1
   #isTurnEnding = false
 
@@ -31,12 +31,12 @@ export class Writer {
 
   connected(socket: Socket): void {
     if (this.#bySocket.has(socket)) return
-    const line = this.#byEngine.get(socket.conn) ?? this.#open(socket.conn)
-    this.#bySocket.set(socket, line)
+    const state = this.#byEngine.get(socket.conn) ?? this.#open(socket.conn)
+    this.#bySocket.set(socket, state)
     hookSocket(
       socket,
       (packet, flags) => {
-        if (!this.order.isPending(line.awaitedSeq) && flags?.volatile !== true) return false
+        if (!this.order.isPending(state.awaitedSeq) && flags?.volatile !== true) return false
         const encoded = encodePacket(socket.nsp, packet, flags)
         this.inOrder(socket, encoded, () => this.write(socket, encoded))
         return true
@@ -52,8 +52,8 @@ export class Writer {
 
   /** What the program sends to this socket from now on waits for that command. */
   await(socket: Socket, seq: number): void {
-    const line = this.#bySocket.get(socket)
-    if (line !== undefined && seq > line.awaitedSeq) line.awaitedSeq = seq
+    const state = this.#bySocket.get(socket)
+    if (state !== undefined && seq > state.awaitedSeq) state.awaitedSeq = seq
   }
 
   /** Calls `write` once the socket has got the program's earlier broadcasts. */
@@ -73,10 +73,10 @@ export class Writer {
 
   /** The first packet of a batch makes the transport busy, which is no reason to drop the volatile ones after it. */
   write(socket: Socket, encoded: Encoded): void {
-    const line = this.#bySocket.get(socket)
-    if (line === undefined) return
-    if (socket.conn.transport.writable) line.idleTurn = this.#currentTurn()
-    if (!encoded.isVolatile || line.idleTurn === this.#turn) writeFrames(socket, encoded)
+    const state = this.#bySocket.get(socket)
+    if (state === undefined) return
+    if (socket.conn.transport.writable) state.idleTurn = this.#currentTurn()
+    if (!encoded.isVolatile || state.idleTurn === this.#turn) writeFrames(socket, encoded)
   }
 
   #currentTurn(): number {
@@ -89,23 +89,23 @@ export class Writer {
     return this.#turn
   }
 
-  #open(engine: Engine): Line {
-    const line = { awaitedSeq: 0, idleTurn: 0 }
+  #open(engine: Engine): ConnectionState {
+    const state = { awaitedSeq: 0, idleTurn: 0 }
     let timer: NodeJS.Timeout | undefined
     hookEngine(engine, (close) => {
-      if (!this.order.isPending(line.awaitedSeq)) return close()
+      if (!this.order.isPending(state.awaitedSeq)) return close()
       if (timer !== undefined) return
       timer = setTimeout(() => {
         if (engine.readyState === 'open')
           this.settings.report('a client was closed without its last events: JWP has not answered')
         close()
       }, this.settings.requestTimeoutMs).unref()
-      this.order.follow(line.awaitedSeq, overhead, () => {
+      this.order.follow(state.awaitedSeq, overhead, () => {
         clearTimeout(timer)
         close()
       })
     })
-    this.#byEngine.set(engine, line)
-    return line
+    this.#byEngine.set(engine, state)
+    return state
   }
 }

@@ -39,7 +39,7 @@ export const defaultAdmissionLimits: AdmissionLimits = {
 }
 
 /** The most addresses without connections whose rate limit is remembered. The oldest is evicted first. */
-const maxQuiet = 50_000
+const maxIdle = 50_000
 /** The longest that the rate limit delays a connection before refusing it instead. */
 const longestWaitMs = 5_000
 
@@ -55,7 +55,7 @@ export type Verdict =
       readonly mayBeLink?: true
     }
 
-interface Visitor {
+interface AddressState {
   open: number
   /** The token bucket for new connections. It is negative while connections are delayed. */
   tokens: number
@@ -65,9 +65,9 @@ interface Visitor {
 export class Admission {
   #limits: AdmissionLimits
   /** Addresses with open connections. */
-  readonly #visitors = new Map<string, Visitor>()
+  readonly #active = new Map<string, AddressState>()
   /** Addresses without connections whose token bucket is still refilling, oldest first. */
-  readonly #quiet = new Map<string, Visitor>()
+  readonly #idle = new Map<string, AddressState>()
   #clients = 0
   #unauthenticated = 0
 
@@ -82,7 +82,7 @@ export class Admission {
 
   /** Addresses that are remembered. */
   get size(): number {
-    return this.#visitors.size + this.#quiet.size
+    return this.#active.size + this.#idle.size
   }
 
   get clients(): number {
@@ -101,9 +101,9 @@ export class Admission {
       const full = this.#whyTooFull(1)
       return full === undefined ? { ok: true, waitMs: 0 } : { ok: false, ...full, mayBeLink: true }
     }
-    const visitor = this.#visitorAt(host, nowMs)
-    visitor.open++
-    if (visitor.open > connectionsPerAddress) {
+    const state = this.#stateOf(host, nowMs)
+    state.open++
+    if (state.open > connectionsPerAddress) {
       const pool = `${connectionsPerAddress} connections from ${addressGroup(host)}, the per-address limit`
       return {
         ok: false,
@@ -111,19 +111,19 @@ export class Admission {
         pool,
       }
     }
-    const refusal = this.#whyTooFull(visitor.open)
+    const refusal = this.#whyTooFull(state.open)
     if (refusal !== undefined) return { ok: false, ...refusal, mayBeLink: true }
-    const since = Math.max(0, nowMs - visitor.atMs)
-    visitor.tokens = Math.min(burstPerAddress, visitor.tokens + (since * newPerSecondPerAddress) / 1_000)
-    visitor.atMs = nowMs
-    const waitMs = Math.max(0, Math.ceil(((1 - visitor.tokens) * 1_000) / newPerSecondPerAddress))
+    const since = Math.max(0, nowMs - state.atMs)
+    state.tokens = Math.min(burstPerAddress, state.tokens + (since * newPerSecondPerAddress) / 1_000)
+    state.atMs = nowMs
+    const waitMs = Math.max(0, Math.ceil(((1 - state.tokens) * 1_000) / newPerSecondPerAddress))
     if (waitMs > longestWaitMs)
       return {
         ok: false,
         info: 'too many new connections from your address, try again in a few seconds',
         pool: `new connections from ${addressGroup(host)} exceed ${newPerSecondPerAddress} per second`,
       }
-    visitor.tokens--
+    state.tokens--
     return { ok: true, waitMs }
   }
 
@@ -137,13 +137,13 @@ export class Admission {
     if (!wasProved) this.#unauthenticated--
     if (this.isTrusted(host)) return
     const group = addressGroup(host)
-    const visitor = this.#visitors.get(group)
-    if (visitor === undefined) return
-    visitor.open--
-    if (visitor.open > 0) return
-    this.#visitors.delete(group)
-    this.#quiet.set(group, visitor)
-    this.#forgetRested(nowMs)
+    const state = this.#active.get(group)
+    if (state === undefined) return
+    state.open--
+    if (state.open > 0) return
+    this.#active.delete(group)
+    this.#idle.set(group, state)
+    this.#evictIdle(nowMs)
   }
 
   /** One of the connections is a client. Call `clientLeft` when it closes, if it was admitted. */
@@ -182,18 +182,18 @@ export class Admission {
     }
   }
 
-  #visitorAt(host: string, nowMs: number): Visitor {
+  #stateOf(host: string, nowMs: number): AddressState {
     const group = addressGroup(host)
-    const known = this.#visitors.get(group)
+    const known = this.#active.get(group)
     if (known !== undefined) return known
-    const visitor = this.#quiet.get(group) ?? { open: 0, tokens: this.#limits.burstPerAddress, atMs: nowMs }
-    this.#quiet.delete(group)
-    this.#visitors.set(group, visitor)
-    return visitor
+    const state = this.#idle.get(group) ?? { open: 0, tokens: this.#limits.burstPerAddress, atMs: nowMs }
+    this.#idle.delete(group)
+    this.#active.set(group, state)
+    return state
   }
 
   /** Whether the address's token bucket is full again, so that forgetting it changes nothing. */
-  #isRested({ tokens, atMs }: Visitor, nowMs: number): boolean {
+  #isRefilled({ tokens, atMs }: AddressState, nowMs: number): boolean {
     const { newPerSecondPerAddress, burstPerAddress } = this.#limits
     return tokens + ((nowMs - atMs) * newPerSecondPerAddress) / 1_000 >= burstPerAddress
   }
@@ -202,10 +202,10 @@ export class Admission {
    * Evicts addresses, oldest first, and stops at one that is still refilling. That delays the others by at most one
    * refill time.
    */
-  #forgetRested(nowMs: number): void {
-    for (const [group, visitor] of this.#quiet) {
-      if (this.#quiet.size <= maxQuiet && !this.#isRested(visitor, nowMs)) return
-      this.#quiet.delete(group)
+  #evictIdle(nowMs: number): void {
+    for (const [group, state] of this.#idle) {
+      if (this.#idle.size <= maxIdle && !this.#isRefilled(state, nowMs)) return
+      this.#idle.delete(group)
     }
   }
 }

@@ -7,24 +7,24 @@ import type { Dialect } from './first-bytes.js'
  * Calls back once, as soon as the first bytes identify the protocol. A connection that ends before then counts as
  * `lines` if it sent anything, and is destroyed otherwise.
  */
-export function awaitFirstBytes<Told extends string>(
+export function awaitFirstBytes<Detected extends string>(
   socket: Socket,
-  tell: (first: Buffer) => Told | Dialect | undefined,
-  onTold: (told: Told | Dialect) => void,
+  detect: (first: Buffer) => Detected | Dialect | undefined,
+  onDetected: (detected: Detected | Dialect) => void,
 ): void {
   // Buffer the bytes here until they are conclusive. Unshifting them earlier would retrigger this listener endlessly.
   let first: Buffer = Buffer.alloc(0)
-  const look = (): void => {
+  const onReadable = (): void => {
     const chunk = socket.read() as Buffer | null
     if (chunk !== null) first = first.length === 0 ? chunk : Buffer.concat([first, chunk])
-    const told = tell(first) ?? (hasSeenEnd(socket) && first.length > 0 ? 'lines' : undefined)
-    if (told === undefined) {
+    const detected = detect(first) ?? (hasSeenEnd(socket) && first.length > 0 ? 'lines' : undefined)
+    if (detected === undefined) {
       if (hasSeenEnd(socket)) socket.destroy()
       return
     }
-    socket.off('readable', look)
+    socket.off('readable', onReadable)
     socket.unshift(first)
-    onTold(told)
+    onDetected(detected)
   }
-  socket.on('readable', look)
+  socket.on('readable', onReadable)
 }

@@ -25,8 +25,8 @@ export function dialLink(
   outcome: DialOutcome,
   limits: LinkLimits = defaultLinkLimits,
 ): DialAttempt {
-  const flaw = flawOf(target)
-  if (flaw !== undefined) return failLater(outcome, flaw)
+  const invalid = flawOf(target)
+  if (invalid !== undefined) return failLater(outcome, invalid)
   const attempt = new LinkAttempt(target, outcome, limits)
   return {
     cancel: () => {
@@ -43,7 +43,7 @@ class LinkAttempt {
   readonly #timer: NodeJS.Timeout
   /** Set once the socket has opened. */
   #socket: Socket | undefined
-  #askedMs = 0
+  #handshakeStartMs = 0
   #link: NetLink | undefined
   #isSettled = false
 
@@ -56,7 +56,7 @@ class LinkAttempt {
         outcome.onConnected?.()
       },
       onOpen: (socket) => {
-        this.#shakeHands(socket)
+        this.#startHandshake(socket)
       },
       onFailure: (error) => {
         this.#failed(error)
@@ -68,12 +68,12 @@ class LinkAttempt {
   }
 
   cancel(): void {
-    if (this.#settle()) this.#letGo()
+    if (this.#settle()) this.#closeSocket()
   }
 
-  #shakeHands(socket: Socket): void {
+  #startHandshake(socket: Socket): void {
     this.#socket = socket
-    this.#askedMs = performance.now()
+    this.#handshakeStartMs = performance.now()
     socket.on('readable', this.#noticeEnd)
     socket.once('end', this.#noticeEnd)
     new DialledPeer(socket, {
@@ -93,7 +93,7 @@ class LinkAttempt {
     this.#link = new NetLink(socket, this.#limits)
     // This side chose the peer, and the first answer may bring a long log in the same frame.
     this.#link.trust()
-    this.#outcome.onOpen(this.#link, performance.now() - this.#askedMs)
+    this.#outcome.onOpen(this.#link, performance.now() - this.#handshakeStartMs)
   }
 
   readonly #noticeEnd = (): void => {
@@ -103,24 +103,24 @@ class LinkAttempt {
 
   #failed(error: Error | undefined): void {
     if (!this.#settle()) return
-    this.#letGo()
+    this.#closeSocket()
     if (this.#socket !== undefined)
       this.#outcome.onFailure('unreachable', this.#noHandshakeInfo(this.#socket, error))
     else this.#outcome.onFailure(failureOf(error), failureInfo(this.#target, error), tlsFailureIn(error))
   }
 
-  #letGo(): void {
+  #closeSocket(): void {
     this.#opening.cancel()
     this.#socket?.destroy()
   }
 
   /** The error message for a peer that accepted the connection but did not complete the handshake. */
   #noHandshakeInfo(socket: Socket, error: Error | undefined): string {
-    const place = `${this.#target.host}:${this.#target.port}`
+    const address = `${this.#target.host}:${this.#target.port}`
     if (hasSeenEnd(socket) || (error as NodeJS.ErrnoException | undefined)?.code !== undefined)
-      return `${place} closed the connection before it answered`
-    if (error === undefined) return `${place} does not answer`
-    return `${place} does not speak net-ipc`
+      return `${address} closed the connection before it answered`
+    if (error === undefined) return `${address} does not answer`
+    return `${address} does not speak net-ipc`
   }
 
   /** Marks the attempt as finished. Returns false if it already was. */

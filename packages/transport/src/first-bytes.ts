@@ -12,7 +12,7 @@ const magic = [
   ),
 ]
 /** The length of the longest protocol prefix. */
-export const firstBytesNeeded = Math.max(...magic.map((word) => word.length))
+export const firstBytesNeeded = Math.max(...magic.map((prefix) => prefix.length))
 
 /** Returns undefined if more bytes are needed. */
 export function dialectOf(first: Uint8Array): Dialect | undefined {
@@ -26,9 +26,9 @@ export function dialectOf(first: Uint8Array): Dialect | undefined {
   }
   if (head < 0x20 && !isWhiteSpace(head)) return 'write-utf'
   const text = String.fromCharCode(...first.subarray(0, firstBytesNeeded))
-  for (const word of magic) {
-    if (text.startsWith(word)) return word === 'IPC' ? 'net-ipc' : 'http'
-    if (word.startsWith(text)) return undefined
+  for (const prefix of magic) {
+    if (text.startsWith(prefix)) return prefix === 'IPC' ? 'net-ipc' : 'http'
+    if (prefix.startsWith(text)) return undefined
   }
   return 'lines'
 }
@@ -43,13 +43,13 @@ export function isTls(first: Uint8Array): boolean | undefined {
 }
 
 /** The largest valid TLS record. If a peer announces more, the TLS layer rejects it without waiting for the rest. */
-const mostInTlsRecord = 16_384 + 2_048
+const maxTlsRecordBytes = 16_384 + 2_048
 
 /** Whether the first TLS record, normally the whole ClientHello, has arrived. */
 export function isWholeTlsRecord(first: Uint8Array): boolean {
   if (first.length < 5) return false
   const bytes = first[3]! * 256 + first[4]!
-  return bytes > mostInTlsRecord || first.length >= 5 + bytes
+  return bytes > maxTlsRecordBytes || first.length >= 5 + bytes
 }
 
 /**

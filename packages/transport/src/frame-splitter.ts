@@ -8,7 +8,7 @@ import { longestTagBytes } from './frame.js'
  * A frame's buffer is at most this multiple of the bytes received, so announcing a large frame does not reserve much
  * memory.
  */
-const longestLead = 8
+const maxGrowthFactor = 8
 
 export class FrameSplitter {
   /** The maximum length of an incoming frame, in bytes. */
@@ -19,7 +19,7 @@ export class FrameSplitter {
   #frame: Uint8Array | undefined
   #filledBytes = 0
   #frameBytes = 0
-  #flaw: string | undefined
+  #error: string | undefined
 
   constructor(maxFrameBytes: number) {
     this.maxFrameBytes = maxFrameBytes
@@ -27,13 +27,13 @@ export class FrameSplitter {
 
   /** The error that stopped parsing: an invalid or over-long frame. */
   get flaw(): string | undefined {
-    return this.#flaw
+    return this.#error
   }
 
   /** @returns the payloads of the frames that this chunk completes */
   push(chunk: Buffer): readonly Uint8Array[] {
     const frames: Uint8Array[] = []
-    if (this.#flaw !== undefined) return frames
+    if (this.#error !== undefined) return frames
     let bytes = chunk
     let at = 0
     if (this.#frame !== undefined) {
@@ -55,9 +55,9 @@ export class FrameSplitter {
         byte = bytes[from++]!
         length = length * 128 + (byte & 0x7f)
       }
-      if (byte < 0x80 && from === at + longestTagBytes) this.#flaw = 'not a net-ipc frame'
+      if (byte < 0x80 && from === at + longestTagBytes) this.#error = 'not a net-ipc frame'
       else if (byte < 0x80) this.#tag = Buffer.from(bytes.subarray(at))
-      else if (length > this.maxFrameBytes) this.#flaw = `a frame longer than ${this.maxFrameBytes} bytes`
+      else if (length > this.maxFrameBytes) this.#error = `a frame longer than ${this.maxFrameBytes} bytes`
       else if (from + length <= bytes.length) {
         // A view into a Buffer would be a Buffer, which is slower to make.
         frames.push(new Uint8Array(bytes.buffer, bytes.byteOffset + from, length))
@@ -78,7 +78,7 @@ export class FrameSplitter {
     const filledBytes = this.#filledBytes + to - from
     let frame = this.#frame
     if (frame === undefined || frame.length < filledBytes) {
-      const lengthBytes = Math.min(this.#frameBytes, longestLead * filledBytes)
+      const lengthBytes = Math.min(this.#frameBytes, maxGrowthFactor * filledBytes)
       const { buffer, byteOffset } = Buffer.allocUnsafeSlow(lengthBytes)
       const longer = new Uint8Array(buffer, byteOffset, lengthBytes)
       if (frame !== undefined) longer.set(frame.subarray(0, this.#filledBytes))

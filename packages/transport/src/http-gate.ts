@@ -28,7 +28,7 @@ export class HttpGate extends Duplex implements TurnReader {
   #open = 0
   #last: IncomingMessage | undefined
   #hasEnded = false
-  #toldEnd = false
+  #hasPushedEnd = false
   #isEnding = false
   #isReleased = false
   /** The current response is the last on this connection. */
@@ -64,7 +64,7 @@ export class HttpGate extends Duplex implements TurnReader {
    * Marks the current response as an endless stream. No further request is accepted, and the socket is read only to
    * detect a disconnect.
    */
-  answersWithoutEnd(): void {
+  startStreaming(): void {
     this.#isLast = true
     this.#waiting = []
     this.#socket.resume()
@@ -191,8 +191,8 @@ export class HttpGate extends Duplex implements TurnReader {
     if (this.destroyed || this.#isEnding || this.#isLast) return
     if (this.#waiting.length > 0 || !this.#mayPass()) this.#socket.pause()
     else this.#socket.resume()
-    if (!this.#hasEnded || this.#toldEnd || this.#waiting.length > 0 || this.#open > 0) return
-    this.#toldEnd = true
+    if (!this.#hasEnded || this.#hasPushedEnd || this.#waiting.length > 0 || this.#open > 0) return
+    this.#hasPushedEnd = true
     this.push(null)
   }
 
@@ -214,7 +214,7 @@ export function answerWithoutEnd(request: IncomingMessage, response: ServerRespo
   response.setHeader('connection', 'close')
   // A dedicated HTTP port has no HttpGate.
   const socket: unknown = request.socket
-  if (socket instanceof HttpGate) socket.answersWithoutEnd()
+  if (socket instanceof HttpGate) socket.startStreaming()
 }
 
 /** The handler of a request threw: reports the error, answers 500 if that is still possible, and closes the connection. */

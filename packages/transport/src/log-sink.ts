@@ -37,20 +37,20 @@ export class LogSink extends Writable {
   override _write(line: string | Buffer, _encoding: BufferEncoding, done: () => void): void {
     if ((this.#target.writableLength ?? 0) > maxUnreadBytes) this.#lost++
     else {
-      this.#confess()
-      this.#hand(line, 1)
+      this.#reportDropped()
+      this.#forward(line, 1)
     }
     done()
   }
 
-  #confess(): void {
+  #reportDropped(): void {
     if (this.#lost === 0) return
     const lost = this.#lost
     this.#lost = 0
-    this.#hand(`(${lost} lines of this log could not be written)\n`, lost)
+    this.#forward(`(${lost} lines of this log could not be written)\n`, lost)
   }
 
-  #hand(text: string | Buffer, lines: number): void {
+  #forward(text: string | Buffer, lines: number): void {
     // Escape control characters: logs quote unauthenticated peers and are read on terminals. JSON lines keep their
     // value.
     this.#target.write(visibleLines(text.toString()), (error) => {

@@ -9,7 +9,7 @@ import { loadPromClient, type PromClient } from './prom-client.js'
  * Default metrics that are too expensive. Some list every socket, which takes 10 to 30 ms for 8,000 (servers count
  * their clients themselves), and the others wake an idle process.
  */
-const tooDear = [
+const expensiveMetrics = [
   'process_open_fds',
   ...['handles', 'requests', 'resources'].flatMap((what) => [
     `nodejs_active_${what}`,
@@ -41,7 +41,7 @@ export class MetricsRegistry {
       register: this.#registry,
       eventLoopMonitoringPrecision: neverMs,
     })
-    for (const name of tooDear) this.#registry.removeSingleMetric(name)
+    for (const name of expensiveMetrics) this.#registry.removeSingleMetric(name)
     this.counter(
       'nodejs_eventloop_active_seconds_total',
       'Time the event loop was busy',

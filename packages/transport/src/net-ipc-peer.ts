@@ -85,7 +85,7 @@ export class AcceptedPeer extends NetIpcConnection {
     ;(this as { connectedAt?: number }).connectedAt = Date.now()
     super._parse(answer)
     this.#isReady = true
-    loudly(() => {
+    runOrCrash(() => {
       this.#events.onReady()
     })
   }
@@ -127,7 +127,7 @@ export class DialledPeer extends NetIpcClient {
   override _parse(packet: Packet): void {
     super._parse(acceptableHandshake(packet))
     this.#isReady = true
-    loudly(() => {
+    runOrCrash(() => {
       this.#events.onReady()
     })
   }
@@ -168,7 +168,7 @@ function acceptableHandshake(packet: Packet): Packet {
 }
 
 /** Rethrows a handler's exception outside net-ipc, which would blame the peer. A local bug must crash the process. */
-function loudly(handler: () => void): void {
+function runOrCrash(handler: () => void): void {
   try {
     handler()
   } catch (error) {

@@ -15,9 +15,9 @@ export interface UnauthenticatedLimit {
 /** Call once everything except connections is open. Returns undefined if the system does not report its limit. */
 export function unauthenticatedLimit(): UnauthenticatedLimit | undefined {
   try {
-    const told = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
-    if (told === undefined) return undefined
-    return unauthenticatedShare(Number(told), readdirSync('/proc/self/fd').length)
+    const limit = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
+    if (limit === undefined) return undefined
+    return unauthenticatedShare(Number(limit), readdirSync('/proc/self/fd').length)
   } catch {
     return undefined
   }

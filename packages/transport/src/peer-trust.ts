@@ -30,13 +30,13 @@ export class PeerTrust {
   }
 
   /** Call when the handshake ends: a renegotiation may replace the certificate. */
-  judge(socket: TLSSocket): Peer {
+  classify(socket: TLSSocket): Peer {
     const leaf = socket.getPeerCertificate(true) as Partial<DetailedPeerCertificate> | null
     if (leaf?.raw === undefined) {
       const flaw = "a certificate from the cluster's CA is required (--tls-cert, --tls-key)"
       return { flaw, certificate: undefined }
     }
-    const flaw = flawOf(socket, notOfCluster)
+    const flaw = verificationErrorOf(socket, notOfCluster)
     const claimedName = commonNameOf(leaf)
     const noUser = (why: string, isForLogin: boolean): PeerCertificate => ({
       flaw: why,
@@ -45,7 +45,8 @@ export class PeerTrust {
     })
     if (this.#clientCa === undefined)
       return { flaw, certificate: noUser('this server accepts no client certificates (--client-ca)', false) }
-    if (flaw !== undefined) return { flaw, certificate: noUser(flawOf(socket, notOfClients)!, true) }
+    if (flaw !== undefined)
+      return { flaw, certificate: noUser(verificationErrorOf(socket, notOfClients)!, true) }
     const chain = chainOf(leaf as DetailedPeerCertificate)
     if (leadsTo(chain, this.#clientCa))
       return {
@@ -97,7 +98,7 @@ const leadsTo = (chain: readonly X509Certificate[], authorities: readonly X509Ce
   )
 
 /** Why OpenSSL has rejected the chain, or undefined if it has accepted it. */
-function flawOf(socket: TLSSocket, unknownCa: string): string | undefined {
+function verificationErrorOf(socket: TLSSocket, unknownCa: string): string | undefined {
   if (socket.authorized) return undefined
   // Node types `authorizationError` as an Error, but it holds the error code.
   switch (String(socket.authorizationError)) {

@@ -21,10 +21,10 @@ export interface PortAdmissionNeeds {
  * size, and at an eighth of the reserved descriptors. When it is full, a possible link evicts the oldest, and any other
  * connection is closed silently.
  */
-const mostInLobby = 64
+const maxLobbySize = 64
 
 /** The time that a refused connection has to send its first bytes and read the refusal. */
-const turnAwayWithinMs = 1_000
+const refuseWithinMs = 1_000
 
 const busy = (info: string): Refusal => ({
   command: 'LOGIN_FAILED',
@@ -40,21 +40,21 @@ export class PortAdmission {
    * first.
    */
   readonly #lobby = new Set<Socket>()
-  readonly #lobbyPlaces: number
+  readonly #lobbyCapacity: number
   /**
    * Why each over-limit connection may not become a client, keyed by `nameOf`. Links and health checks are still
    * allowed.
    */
   readonly #noClients = new Map<string, string>()
   /** Authenticated links, by `nameOf`. */
-  readonly #proved = new Set<string>()
+  readonly #authenticated = new Set<string>()
   readonly #fullPools = new FullPools()
 
   constructor(limits: AdmissionLimits | undefined, needs: PortAdmissionNeeds) {
     this.#needs = needs
     this.#admission = limits && new Admission(limits)
     const reserve = limits?.unauthenticated?.reserve
-    this.#lobbyPlaces = Math.max(2, Math.min(mostInLobby, Math.floor((reserve ?? Infinity) / 8)))
+    this.#lobbyCapacity = Math.max(2, Math.min(maxLobbySize, Math.floor((reserve ?? Infinity) / 8)))
   }
 
   limit(limits: Partial<AdmissionLimits>): void {
@@ -76,7 +76,7 @@ export class PortAdmission {
     const verdict = admission.opened(host, performance.now())
     socket.on('close', () => {
       this.#noClients.delete(name)
-      admission.closed(host, performance.now(), this.#proved.delete(name))
+      admission.closed(host, performance.now(), this.#authenticated.delete(name))
     })
     if (verdict.ok) {
       if (verdict.waitMs === 0) this.#needs.onAdmitted(socket)
@@ -85,12 +85,12 @@ export class PortAdmission {
     }
     this.report(verdict.pool)
     if (verdict.mayBeLink === true) this.#mayBeLink(socket, verdict.info)
-    else this.#turnAway(socket, verdict.info)
+    else this.#refuse(socket, verdict.info)
   }
 
   report(pool: string): void {
-    const words = this.#fullPools.turnedAway(pool, performance.now())
-    if (words !== undefined) this.#needs.onFull(words)
+    const message = this.#fullPools.turnedAway(pool, performance.now())
+    if (message !== undefined) this.#needs.onFull(message)
   }
 
   /**
@@ -99,7 +99,7 @@ export class PortAdmission {
    */
   #mayBeLink(socket: Socket, info: string): void {
     const [oldest] = this.#lobby
-    if (this.#lobby.size >= this.#lobbyPlaces) this.#leaveLobby(oldest!).destroy()
+    if (this.#lobby.size >= this.#lobbyCapacity) this.#leaveLobby(oldest!).destroy()
     this.#noClients.set(nameOf(socket), info)
     this.#enterLobby(socket)
     this.#needs.onAdmitted(socket)
@@ -132,14 +132,14 @@ export class PortAdmission {
    * Refuses a connection. It gets a reason only on a plain port, if it sends data promptly and the lobby is not full,
    * since answering must not cost more than the limit saves.
    */
-  #turnAway(socket: Socket, info: string): void {
-    if (this.#needs.hasTls || this.#lobby.size >= this.#lobbyPlaces) {
+  #refuse(socket: Socket, info: string): void {
+    if (this.#needs.hasTls || this.#lobby.size >= this.#lobbyCapacity) {
       socket.on('error', ignoreError)
       socket.destroy()
       return
     }
     this.#enterLobby(socket)
-    const timer = setTimeout(() => socket.destroy(), turnAwayWithinMs)
+    const timer = setTimeout(() => socket.destroy(), refuseWithinMs)
     socket.once('close', () => {
       clearTimeout(timer)
     })
@@ -161,11 +161,11 @@ export class PortAdmission {
   }
 
   /** An authenticated link is not counted as unauthenticated, and is not pushed out by others. */
-  linkProved(name: string): void {
+  linkAuthenticated(name: string): void {
     this.#noClients.delete(name)
     for (const socket of this.#lobby) if (nameOf(socket) === name) this.#lobby.delete(socket)
-    if (this.#admission === undefined || this.#proved.has(name)) return
-    this.#proved.add(name)
+    if (this.#admission === undefined || this.#authenticated.has(name)) return
+    this.#authenticated.add(name)
     this.#admission.proved()
   }
 }

@@ -34,10 +34,10 @@ export class LockedByProcess extends Error {
     holder: string | number,
     readonly path: string,
   ) {
-    const words = typeof holder === 'number' ? `process ${holder}` : holder
-    super(`${words} holds ${path}`)
-    this.holder = words
-    this.pid = Number(/^process (\d+)/.exec(words)?.[1])
+    const description = typeof holder === 'number' ? `process ${holder}` : holder
+    super(`${description} holds ${path}`)
+    this.holder = description
+    this.pid = Number(/^process (\d+)/.exec(description)?.[1])
   }
 }
 
@@ -72,7 +72,7 @@ const attempts = 3
 function hold(file: number): () => void {
   try {
     ftruncateSync(file)
-    writeSync(file, JSON.stringify({ pid: process.pid, ...whereabouts() }), 0)
+    writeSync(file, JSON.stringify({ pid: process.pid, ...hostAndNamespace() }), 0)
   } catch {
     // The disk may be full. The lock works without the holder's description.
   }
@@ -98,7 +98,7 @@ function holderOf(lockPath: string): string {
   try {
     const { pid, host, space } = JSON.parse(readFileSync(lockPath, 'utf8')) as Record<string, unknown>
     if (typeof pid !== 'number') return 'another process'
-    const here = whereabouts()
+    const here = hostAndNamespace()
     if (host !== here.host) return `process ${pid} on ${String(host)}`
     return space === here.space ? `process ${pid}` : `process ${pid} of another container`
   } catch {
@@ -107,7 +107,7 @@ function holderOf(lockPath: string): string {
 }
 
 /** This process's host name and PID namespace. */
-function whereabouts(): { host: string; space: string } {
+function hostAndNamespace(): { host: string; space: string } {
   try {
     return { host: hostname(), space: readlinkSync('/proc/self/ns/pid') }
   } catch {

@@ -7,7 +7,7 @@ import { awaitFirstBytes } from './await-first-bytes.js'
 import { dialectOf, isTls, isTlsForSure, isWholeTlsRecord, type Dialect } from './first-bytes.js'
 import type { PortAdmission } from './port-admission.js'
 import { isProxyHeader } from './proxy-header.js'
-import { ignoreError, noTlsHere } from './refuse-socket.js'
+import { ignoreError, refuseTls } from './refuse-socket.js'
 import { headerWithinMs, takeProxyHeader } from './take-proxy-header.js'
 import { TlsHandshakes, type HandshakeLimits } from './tls-handshakes.js'
 
@@ -19,8 +19,8 @@ export interface ProtocolDetectionNeeds {
   readonly handshakes?: HandshakeLimits | undefined
   readonly firstByteTimeoutMs?: number
   readonly admission: Pick<PortAdmission, 'admit' | 'isTrusted' | 'report'>
-  /** @param flaw why the peer's certificate is not one of this cluster */
-  readonly handOver: (socket: Socket, dialect: Dialect, flaw: string | undefined) => void
+  /** @param certificateError why the peer's certificate is not one of this cluster */
+  readonly handOver: (socket: Socket, dialect: Dialect, certificateError: string | undefined) => void
   readonly refuse: (socket: Socket, dialect: Dialect, info: string, code?: RefusalCode) => void
   /** Closes the socket if `handle` throws. */
   readonly contain: (socket: Socket, handle: () => void) => void
@@ -35,9 +35,9 @@ export class ProtocolDetection {
 
   constructor(needs: ProtocolDetectionNeeds) {
     this.#needs = needs
-    const onSecure = (socket: Socket, flaw: string | undefined): void =>
+    const onSecure = (socket: Socket, certificateError: string | undefined): void =>
       this.awaitDialect(socket, (dialect) =>
-        needs.handOver(socket, dialect, dialect === 'net-ipc' ? flaw : undefined),
+        needs.handOver(socket, dialect, dialect === 'net-ipc' ? certificateError : undefined),
       )
     const onFull = (pool: string): void => needs.admission.report(pool)
     this.tls =
@@ -84,7 +84,7 @@ export class ProtocolDetection {
   detect(socket: Socket): void {
     const tls = this.tls
     const { plainMqttPort } = this.#needs
-    if (tls === undefined) this.#meetPlain(socket)
+    if (tls === undefined) this.#detectPlain(socket)
     else {
       this.#awaitFirstBytes(
         socket,
@@ -93,19 +93,24 @@ export class ProtocolDetection {
           if (isTls(first) === false) return dialectOf(first)
           return isWholeTlsRecord(first) ? 'tls' : undefined
         },
-        (told) => {
-          if (told === 'proxied') this.#refuseProxy(socket)
-          else if (told === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
-          else if (told === 'mqtt' && plainMqttPort !== undefined && socket.localPort === plainMqttPort)
-            this.#needs.handOver(socket, told, undefined)
+        (detected) => {
+          if (detected === 'proxied') this.#refuseProxy(socket)
+          else if (detected === 'tls') tls.take(socket, this.#needs.admission.isTrusted(socket))
+          else if (detected === 'mqtt' && plainMqttPort !== undefined && socket.localPort === plainMqttPort)
+            this.#needs.handOver(socket, detected, undefined)
           else
-            this.#needs.refuse(socket, told, 'this server speaks TLS only: connect with TLS', 'tls-required')
+            this.#needs.refuse(
+              socket,
+              detected,
+              'this server speaks TLS only: connect with TLS',
+              'tls-required',
+            )
         },
       )
     }
   }
 
-  #meetPlain(socket: Socket): void {
+  #detectPlain(socket: Socket): void {
     this.#awaitFirstBytes(
       socket,
       (first) => {
@@ -115,12 +120,12 @@ export class ProtocolDetection {
         // A `writeUTF` message with this length prefix would be long, so it is safe to wait for a third byte.
         return isTlsForSure(first) ? 'tls' : first.length < 3 ? undefined : dialect
       },
-      (told) => {
-        if (told === 'proxied') this.#refuseProxy(socket)
-        else if (told === 'tls') {
+      (detected) => {
+        if (detected === 'proxied') this.#refuseProxy(socket)
+        else if (detected === 'tls') {
           this.#needs.onFailedHandshake(hostOf(socket), 'this server does not use TLS')
-          noTlsHere(socket)
-        } else this.#needs.handOver(socket, told, undefined)
+          refuseTls(socket)
+        } else this.#needs.handOver(socket, detected, undefined)
       },
     )
   }
@@ -137,14 +142,14 @@ export class ProtocolDetection {
     this.#needs.refuse(socket, 'lines', `this server does not accept a PROXY protocol header from ${from}`)
   }
 
-  awaitDialect(socket: Socket, onTold: (dialect: Dialect) => void): void {
-    this.#awaitFirstBytes(socket, dialectOf, onTold)
+  awaitDialect(socket: Socket, onDetected: (dialect: Dialect) => void): void {
+    this.#awaitFirstBytes(socket, dialectOf, onDetected)
   }
 
-  #awaitFirstBytes<Told extends string>(
+  #awaitFirstBytes<Detected extends string>(
     socket: Socket,
-    tell: (first: Buffer) => Told | Dialect | undefined,
-    onTold: (told: Told | Dialect) => void,
+    detect: (first: Buffer) => Detected | Dialect | undefined,
+    onDetected: (detected: Detected | Dialect) => void,
   ): void {
     this.#undecided.add(socket)
     const timer = setTimeout(() => socket.destroy(), this.#needs.firstByteTimeoutMs ?? firstByteTimeoutMs)
@@ -155,11 +160,11 @@ export class ProtocolDetection {
     socket.once('close', decided)
     // Until the socket has an owner, its errors are ignored.
     socket.on('error', ignoreError)
-    awaitFirstBytes(socket, tell, (told) => {
+    awaitFirstBytes(socket, detect, (detected) => {
       socket.off('close', decided)
       decided()
       this.#needs.contain(socket, () => {
-        onTold(told)
+        onDetected(detected)
       })
     })
   }

@@ -27,7 +27,7 @@ const longestLine = 107
 /** The size of a version 2 header before its addresses. */
 const fixedBytes = 16
 /** The limit for a version 2 header, which allows for extensions such as certificate details. */
-const mostBytes = 4_096
+const maxHeaderBytes = 4_096
 
 const unfinished: ProxyHeader = { is: 'unfinished' }
 const broken = (info: string): ProxyHeader => ({ is: 'broken', info })
@@ -68,7 +68,7 @@ function readBytes(first: Buffer): ProxyHeader {
   const command = first[12]!
   const bytes = fixedBytes + first.readUInt16BE(14)
   if (command !== 0x20 && command !== 0x21) return broken('it is neither LOCAL nor PROXY of version 2')
-  if (bytes > mostBytes) return broken(`it has ${bytes} bytes, over the limit of ${mostBytes}`)
+  if (bytes > maxHeaderBytes) return broken(`it has ${bytes} bytes, over the limit of ${maxHeaderBytes}`)
   const family = families[first[13]!]
   const isNamed = command === 0x21 && family !== undefined
   if (isNamed && bytes < fixedBytes + family[1]) return broken('it is too short for its addresses')

@@ -5,7 +5,7 @@ import { commandLine, type RefusalCode } from '@jwp/protocol'
 import type { Dialect } from './first-bytes.js'
 
 /** How long a peer may take to read the refusal before it is disconnected. */
-const lastWordsMs = 2_000
+const lingerMs = 2_000
 
 /** A fatal TLS alert record with the description `protocol_version`. */
 const tlsAlert = Buffer.from([0x15, 0x03, 0x01, 0x00, 0x02, 0x02, 0x46])
@@ -26,8 +26,8 @@ export function refuseSocket(
   dialect: Exclude<Dialect, 'net-ipc'>,
   { command, status, info, code = 'malformed' }: Refusal,
 ): void {
-  if (dialect === 'mqtt') return sayAndEnd(socket, connack(socket, status.startsWith('503')))
-  if (dialect !== 'http') return sayAndEnd(socket, commandLine({ command, info, code }))
+  if (dialect === 'mqtt') return writeAndEnd(socket, connack(socket, status.startsWith('503')))
+  if (dialect !== 'http') return writeAndEnd(socket, commandLine({ command, info, code }))
   const body = `${info}\n`
   const head = [
     `HTTP/1.1 ${status}`,
@@ -39,12 +39,12 @@ export function refuseSocket(
       : ['Connection: close']),
     ...(status.startsWith('503') ? ['Retry-After: 1'] : []),
   ]
-  sayAndEnd(socket, `${head.join('\r\n')}\r\n\r\n${body}`)
+  writeAndEnd(socket, `${head.join('\r\n')}\r\n\r\n${body}`)
 }
 
 /** Answers TLS on a plain port with an alert, so that the peer fails immediately instead of waiting. */
-export function noTlsHere(socket: Socket): void {
-  sayAndEnd(socket, tlsAlert)
+export function refuseTls(socket: Socket): void {
+  writeAndEnd(socket, tlsAlert)
 }
 
 /** "Server unavailable" or "not authorized", in the version of the CONNECT that is waiting in the socket. */
@@ -55,9 +55,9 @@ function connack(socket: Socket, isTemporary: boolean): Buffer {
     : Buffer.of(0x20, 2, 0, isTemporary ? 3 : 5)
 }
 
-function sayAndEnd(socket: Socket, words: string | Buffer): void {
-  socket.write(words)
-  endSoon(socket, lastWordsMs)
+function writeAndEnd(socket: Socket, data: string | Buffer): void {
+  socket.write(data)
+  endSoon(socket, lingerMs)
   // Discard further input. Left unread, it would make the kernel reset the connection and lose the refusal.
   socket.resume()
 }

@@ -5,9 +5,9 @@
 import type { Socket } from 'node:net'
 
 /** The most bytes in transit. Beyond this, the sender is no longer read. */
-const mostUnderWayBytes = 8_388_608
+const maxInTransitBytes = 8_388_608
 
-interface UnderWay {
+interface InTransit {
   readonly dueMs: number
   /** Undefined marks the end of the stream. */
   readonly chunk: Buffer | undefined
@@ -19,8 +19,8 @@ export class RelayedDirection {
   #isPassing = true
   #oneWayMs = 0
   #isSinkFull = false
-  readonly #underWay: UnderWay[] = []
-  #underWayBytes = 0
+  readonly #inTransit: InTransit[] = []
+  #inTransitBytes = 0
   #arrival: NodeJS.Timeout | undefined
 
   constructor(source: Socket, sink: Socket) {
@@ -34,8 +34,8 @@ export class RelayedDirection {
       this.#pass()
     })
     source.once('end', () => {
-      this.#leave(undefined)
-      this.#arrive()
+      this.#enqueue(undefined)
+      this.#deliver()
     })
   }
 
@@ -46,33 +46,33 @@ export class RelayedDirection {
   }
 
   #pass(): void {
-    this.#arrive()
-    while (this.#isPassing && !this.#isSinkFull && this.#underWayBytes < mostUnderWayBytes) {
+    this.#deliver()
+    while (this.#isPassing && !this.#isSinkFull && this.#inTransitBytes < maxInTransitBytes) {
       const chunk = this.#source.read() as Buffer | null
       if (chunk === null) return
-      this.#leave(chunk)
-      this.#arrive()
+      this.#enqueue(chunk)
+      this.#deliver()
     }
   }
 
-  #leave(chunk: Buffer | undefined): void {
-    this.#underWay.push({ dueMs: performance.now() + this.#oneWayMs, chunk })
-    this.#underWayBytes += chunk?.length ?? 0
+  #enqueue(chunk: Buffer | undefined): void {
+    this.#inTransit.push({ dueMs: performance.now() + this.#oneWayMs, chunk })
+    this.#inTransitBytes += chunk?.length ?? 0
   }
 
-  #arrive(): void {
-    while (this.#isPassing && !this.#isSinkFull && this.#underWay.length > 0) {
-      const { dueMs, chunk } = this.#underWay[0]!
+  #deliver(): void {
+    while (this.#isPassing && !this.#isSinkFull && this.#inTransit.length > 0) {
+      const { dueMs, chunk } = this.#inTransit[0]!
       const leftMs = dueMs - performance.now()
-      if (leftMs > 0) return this.#arriveIn(leftMs)
-      this.#underWay.shift()
-      this.#underWayBytes -= chunk?.length ?? 0
+      if (leftMs > 0) return this.#deliverIn(leftMs)
+      this.#inTransit.shift()
+      this.#inTransitBytes -= chunk?.length ?? 0
       if (chunk === undefined) this.#sink.end()
       else if (this.#sink.writable) this.#isSinkFull = !this.#sink.write(chunk)
     }
   }
 
-  #arriveIn(leftMs: number): void {
+  #deliverIn(leftMs: number): void {
     this.#arrival ??= setTimeout(() => {
       this.#arrival = undefined
       this.#pass()

@@ -36,7 +36,7 @@ import type { HandshakeLimits } from './tls-handshakes.js'
 import { SharedTextFrame } from './web-socket-frame.js'
 import { WebSocketFraming } from './web-socket-framing.js'
 import { answerHandshake, asksForWebSocket, mqttSubprotocolOf } from './web-socket-handshake.js'
-import { pingOften } from './web-socket-pings.js'
+import { startPinging } from './web-socket-pings.js'
 
 export interface SharedPortHandlers {
   /** A server or tool has opened a link. Set the link's handlers before returning. */
@@ -155,7 +155,7 @@ export class SharedPort {
       admission: this.#admission,
       onFailedHandshake: (address, info) =>
         handlers.onRefusedClient?.({ address, dialect: 'tls', code: 'malformed', info }),
-      handOver: (socket, dialect, flaw) => this.#handOver(socket, dialect, flaw),
+      handOver: (socket, dialect, certificateError) => this.#handOver(socket, dialect, certificateError),
       refuse: (socket, dialect, info, code) => this.#refuse(socket, dialect, info, code),
       contain: (socket, handle) => this.#contain(socket, handle),
     })
@@ -200,7 +200,7 @@ export class SharedPort {
 
   async #listen(port: number): Promise<void> {
     const { host } = this.#options
-    const server = createServer(socketOptions, (socket) => this.#meet(socket))
+    const server = createServer(socketOptions, (socket) => this.#accept(socket))
     // The system caps the backlog. With Node's 511, a fleet that reconnects at once waits for TCP's retransmissions.
     await once(server.listen({ port, backlog: 65_535, ...(host === undefined ? {} : { host }) }), 'listening')
     // Later errors (too many open files) concern single connections, not the port.
@@ -224,7 +224,7 @@ export class SharedPort {
     const refusal = this.#admission.whyNoClient(request.socket)
     if (refusal !== undefined) return refusal.info
     response.once('close', this.#admission.clientLeft)
-    if (isStream) (request.socket as unknown as HttpGate).answersWithoutEnd()
+    if (isStream) (request.socket as unknown as HttpGate).startStreaming()
     return undefined
   }
 
@@ -271,7 +271,7 @@ export class SharedPort {
   }
 
   /** The entry point for every accepted socket. */
-  #meet(socket: Socket): void {
+  #accept(socket: Socket): void {
     this.#sockets.add(socket)
     // A socket closes once, and `once` would take 200 bytes more for each.
     socket.on('close', () => {
@@ -294,9 +294,9 @@ export class SharedPort {
     this.#handlers.onError?.(error)
   }
 
-  /** @param flaw why the peer's certificate does not allow a link, if that is so */
-  #handOver(socket: Socket, dialect: Dialect, flaw: string | undefined): void {
-    if (flaw !== undefined) return this.#refuse(socket, dialect, flaw)
+  /** @param certificateError why the peer's certificate does not allow a link, if that is so */
+  #handOver(socket: Socket, dialect: Dialect, certificateError: string | undefined): void {
+    if (certificateError !== undefined) return this.#refuse(socket, dialect, certificateError)
     const name = nameOf(socket)
     const host = hostOf(socket)
     switch (dialect) {
@@ -308,8 +308,8 @@ export class SharedPort {
             this.#handlers.onLink(link)
           },
           () => {
-            this.#detection.tls?.proved(host)
-            this.#admission.linkProved(name)
+            this.#detection.tls?.authenticated(host)
+            this.#admission.linkAuthenticated(name)
           },
         )
         return
@@ -383,7 +383,7 @@ export class SharedPort {
     if (refusal !== undefined)
       return this.#refuseClient(socket, 'http', { command: 'INVALID_MESSAGE', ...refusal })
     socket.write(answer as string)
-    pingOften(socket, this.#options.pingEveryMs)
+    startPinging(socket, this.#options.pingEveryMs)
     const framing =
       mqtt === undefined
         ? new WebSocketFraming(socket, this.#textFrame, this.#options.maxLineBytes)

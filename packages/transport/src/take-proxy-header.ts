@@ -19,7 +19,7 @@ export interface ProxyHeaderHandlers {
 export function takeProxyHeader(socket: Socket, withinMs: number, handlers: ProxyHeaderHandlers): void {
   // Buffer the header here until it is complete. Unshifting it earlier would retrigger this listener endlessly.
   let first: Buffer = Buffer.alloc(0)
-  const look = (): void => {
+  const onReadable = (): void => {
     const chunk = socket.read() as Buffer | null
     if (chunk !== null) first = first.length === 0 ? chunk : Buffer.concat([first, chunk])
     const header = readProxyHeader(first)
@@ -29,17 +29,17 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
         if (hasSeenEnd(socket)) socket.destroy()
         return
       case 'absent':
-        return goOn(first, () => handlers.onAbsent())
+        return proceed(first, () => handlers.onAbsent())
       case 'broken':
         return giveUp(header.info)
       case 'whole':
-        setOrigin(socket, placeOf(header.from, hostOf(socket)))
-        return goOn(first.subarray(header.bytes), () => handlers.onTaken())
+        setOrigin(socket, clientAddressOf(header.from, hostOf(socket)))
+        return proceed(first.subarray(header.bytes), () => handlers.onTaken())
     }
   }
-  const goOn = (rest: Buffer, then: () => void): void => {
+  const proceed = (rest: Buffer, then: () => void): void => {
     clearTimeout(timer)
-    socket.off('readable', look)
+    socket.off('readable', onReadable)
     if (rest.length > 0) socket.unshift(rest)
     else if (hasSeenEnd(socket)) return void socket.destroy()
     // Node processes the listener's removal on the next tick. A listener added before then would not be told of
@@ -60,9 +60,9 @@ export function takeProxyHeader(socket: Socket, withinMs: number, handlers: Prox
   })
   // Until the socket has an owner, its errors are ignored.
   socket.on('error', () => undefined)
-  socket.on('readable', look)
+  socket.on('readable', onReadable)
 }
 
 /** A loopback address in the header refers to the proxy's machine, so use the proxy's address instead. */
-const placeOf = (from: string | undefined, proxy: string): string =>
+const clientAddressOf = (from: string | undefined, proxy: string): string =>
   from === undefined || isLoopbackHost(from) ? proxy : from

@@ -33,9 +33,9 @@ export const defaultHandshakeLimits: HandshakeLimits = {
 }
 
 /** The most addresses of authenticated peers to remember. */
-const mostOurs = 1_024
+const maxKnownPeers = 1_024
 /** How often waiting connections are rechecked for a free slot. */
-const lookEveryMs = 100
+const retryEveryMs = 100
 /** The time budget for starting handshakes in one event-loop turn, so that heartbeats are not delayed. */
 const beginForMs = 4
 
@@ -59,16 +59,16 @@ export class TlsHandshakes {
   readonly #handlers: TlsHandshakeHandlers
   readonly #limits: HandshakeLimits
   /** Handshakes in progress, by `nameOf`, oldest first. */
-  readonly #underWay = new Map<string, Handshake>()
+  readonly #inProgress = new Map<string, Handshake>()
   /** The number of handshakes in progress, by address. */
   readonly #counts = new Map<string, number>()
   /** Waiting sockets by address, in round-robin order. No set is empty. */
   readonly #waiting = new Map<string, Set<Socket>>()
-  readonly #ours = new Set<string>()
+  readonly #knownPeers = new Set<string>()
   #trust: PeerTrust
   #newestIsNext = false
-  #nextLook: NodeJS.Immediate | undefined
-  #laterLook: NodeJS.Timeout | undefined
+  #immediate: NodeJS.Immediate | undefined
+  #retryTimer: NodeJS.Timeout | undefined
 
   constructor(
     identity: TlsIdentity,
@@ -89,19 +89,19 @@ export class TlsHandshakes {
       },
       (socket) => {
         const name = nameOf(socket)
-        const handshake = this.#underWay.get(name)
+        const handshake = this.#inProgress.get(name)
         // The handshake was evicted earlier in this turn.
         if (handshake === undefined) return void socket.destroy()
         copyOrigin(handshake.socket, socket)
         this.#ended(name)
-        const { flaw, certificate } = this.#trust.judge(socket)
+        const { flaw, certificate } = this.#trust.classify(socket)
         setCertificate(socket, certificate)
         handlers.onSecure(socket, flaw)
       },
     )
     // Destroying the TLS socket closes the underlying one, which frees its handshake slot.
     this.#server.on('tlsClientError', ({ code = '' }: NodeJS.ErrnoException, socket) => {
-      const address = hostOf(this.#underWay.get(nameOf(socket))?.socket ?? socket)
+      const address = hostOf(this.#inProgress.get(nameOf(socket))?.socket ?? socket)
       if (code.startsWith('ERR_SSL_')) handlers.onFailed?.(address, `the TLS handshake failed (${code})`)
       socket.destroy()
     })
@@ -124,47 +124,47 @@ export class TlsHandshakes {
     const waiting = this.#waiting.get(group) ?? new Set()
     this.#waiting.set(group, waiting.add(socket))
     socket.once('close', () => {
-      this.#waitsNoMore(group, socket)
+      this.#removeWaiting(group, socket)
     })
-    this.#lookSoon()
+    this.#startWaitingSoon()
   }
 
   /** Records that a link from this address has authenticated, which entitles it to the reserved slots. */
-  proved(host: string): void {
+  authenticated(host: string): void {
     const group = addressGroup(host)
-    this.#ours.delete(group)
-    this.#ours.add(group)
-    const [oldest] = this.#ours
-    if (this.#ours.size > mostOurs) this.#ours.delete(oldest!)
+    this.#knownPeers.delete(group)
+    this.#knownPeers.add(group)
+    const [oldest] = this.#knownPeers
+    if (this.#knownPeers.size > maxKnownPeers) this.#knownPeers.delete(oldest!)
   }
 
-  #waitsNoMore(group: string, socket: Socket): void {
+  #removeWaiting(group: string, socket: Socket): void {
     const waiting = this.#waiting.get(group)
     if (waiting?.delete(socket) === true && waiting.size === 0) this.#waiting.delete(group)
   }
 
-  #lookSoon(): void {
-    this.#nextLook ??= setImmediate(() => {
-      this.#nextLook = undefined
-      this.#look()
+  #startWaitingSoon(): void {
+    this.#immediate ??= setImmediate(() => {
+      this.#immediate = undefined
+      this.#startWaiting()
     })
   }
 
   /** Starts as many handshakes as the slots and the time budget allow, round-robin by address. */
-  #look(): void {
+  #startWaiting(): void {
     const untilMs = performance.now() + beginForMs
-    while (this.#beginOne()) if (performance.now() >= untilMs) return this.#lookSoon()
+    while (this.#beginOne()) if (performance.now() >= untilMs) return this.#startWaitingSoon()
     if (this.#waiting.size === 0) return
-    this.#laterLook ??= setTimeout(() => {
-      this.#laterLook = undefined
-      this.#look()
-    }, lookEveryMs).unref()
+    this.#retryTimer ??= setTimeout(() => {
+      this.#retryTimer = undefined
+      this.#startWaiting()
+    }, retryEveryMs).unref()
   }
 
   /** Starts one handshake. Returns false if no waiting connection can get a slot. */
   #beginOne(): boolean {
     for (const [group, waiting] of this.#waiting) {
-      if (!this.#hasPlace(group)) continue
+      if (!this.#findSlot(group)) continue
       // Alternate between the oldest and the newest socket, so that a flood of stalling peers cannot delay later ones.
       this.#newestIsNext = !this.#newestIsNext
       const socket = [...waiting].at(this.#newestIsNext ? -1 : 0)
@@ -178,30 +178,33 @@ export class TlsHandshakes {
   }
 
   /** Whether this address can get a handshake slot, evicting a stalled handshake if necessary. */
-  #hasPlace(group: string): boolean {
+  #findSlot(group: string): boolean {
     const { most, mostPerAddress, keptForLinks } = this.#limits
     if (this.#countOf(group) >= mostPerAddress)
-      return this.#pushOut(
+      return this.#evictStalled(
         group,
         `${mostPerAddress} concurrent TLS handshakes from ${group}, the per-address limit`,
       )
-    const places = this.#ours.has(group) ? most : most - keptForLinks
-    if (this.#underWay.size < places) return true
+    const slots = this.#knownPeers.has(group) ? most : most - keptForLinks
+    if (this.#inProgress.size < slots) return true
     if (!this.#isAnyStalled()) return false
     const [largest] = [...this.#counts].reduce((before, next) => (next[1] > before[1] ? next : before))
-    return this.#pushOut(largest, `${places} concurrent TLS handshakes, the limit for unauthenticated peers`)
+    return this.#evictStalled(
+      largest,
+      `${slots} concurrent TLS handshakes, the limit for unauthenticated peers`,
+    )
   }
 
   #isAnyStalled(): boolean {
-    for (const { sinceMs } of this.#underWay.values())
+    for (const { sinceMs } of this.#inProgress.values())
       return performance.now() - sinceMs > this.#limits.stalledAfterMs
     return false
   }
 
   /** Evicts this address's oldest handshake, if it has stalled. */
-  #pushOut(group: string, pool: string): boolean {
+  #evictStalled(group: string, pool: string): boolean {
     const nowMs = performance.now()
-    for (const [name, { socket, group: itsGroup, sinceMs }] of this.#underWay) {
+    for (const [name, { socket, group: itsGroup, sinceMs }] of this.#inProgress) {
       if (nowMs - sinceMs <= this.#limits.stalledAfterMs) return false
       if (itsGroup !== group) continue
       this.#ended(name)
@@ -214,10 +217,10 @@ export class TlsHandshakes {
 
   #begin(socket: Socket, group: string): void {
     const name = nameOf(socket)
-    this.#underWay.set(name, { socket, group, sinceMs: performance.now() })
+    this.#inProgress.set(name, { socket, group, sinceMs: performance.now() })
     this.#counts.set(group, this.#countOf(group) + 1)
     socket.once('close', () => {
-      if (this.#underWay.get(name)?.socket === socket) this.#ended(name)
+      if (this.#inProgress.get(name)?.socket === socket) this.#ended(name)
     })
     this.#server.emit('connection', socket)
   }
@@ -228,13 +231,13 @@ export class TlsHandshakes {
 
   /** Frees the slot of a handshake that has completed, failed or been evicted. */
   #ended(name: string): void {
-    const handshake = this.#underWay.get(name)
+    const handshake = this.#inProgress.get(name)
     if (handshake === undefined) return
-    this.#underWay.delete(name)
+    this.#inProgress.delete(name)
     const left = this.#countOf(handshake.group) - 1
     if (left > 0) this.#counts.set(handshake.group, left)
     else this.#counts.delete(handshake.group)
-    if (this.#waiting.size > 0) this.#lookSoon()
+    if (this.#waiting.size > 0) this.#startWaitingSoon()
   }
 }
 

@@ -6,7 +6,7 @@ import { availableParallelism, loadavg } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 /** The cap on the slowness factor. A machine that is slower than this counts as stuck. */
-const mostSlowness = 12
+const maxSlowness = 12
 /** The size of the CPU benchmark, which takes under a millisecond on an idle modern machine. */
 const rounds = 400_000
 const usualMs = 2
@@ -15,7 +15,7 @@ const usualMs = 2
 export function slowness(): number {
   // The load average per core. A process under test gets only its share of the CPU.
   const perCore = (loadavg()[0] ?? 0) / availableParallelism()
-  return Math.min(mostSlowness, Math.max(1, perCore, computingMs() / usualMs))
+  return Math.min(maxSlowness, Math.max(1, perCore, computingMs() / usualMs))
 }
 
 /** The benchmark's best time of four runs, since the first ones are not yet optimised. */

@@ -7,11 +7,11 @@ import { frameOf, type SharedTextFrame } from './web-socket-frame.js'
 import { makeReceiver, type Receiver } from './web-socket-receiver.js'
 
 /** Pings get no pong while this many bytes are unsent, so that a peer which does not read cannot fill memory. */
-const mostUnsentForPong = 65_536
+const maxUnsentForPong = 65_536
 
 /** WebSocket close codes (RFC 6455, section 7.4.1). */
 const closeCodes = {
-  inOrder: 1_000,
+  normal: 1_000,
   badFrame: 1_002,
   binary: 1_003,
   notUtf8: 1_007,
@@ -26,8 +26,8 @@ export class WebSocketFraming implements LineFraming {
   readonly #frames: SharedTextFrame
   readonly #receiver: Receiver
   #messages: Buffer[] = []
-  #flaw: string | undefined
-  #closeCode: number = closeCodes.inOrder
+  #error: string | undefined
+  #closeCode: number = closeCodes.normal
   #hasEnded = false
 
   constructor(socket: Socket, frames: SharedTextFrame, longestLineBytes = maxLineBytes) {
@@ -35,32 +35,32 @@ export class WebSocketFraming implements LineFraming {
     // Allow two more bytes for the line's CRLF.
     this.#receiver = makeReceiver(longestLineBytes + 2, {
       onMessage: (data, isBinary) => {
-        if (this.#flaw !== undefined) return
+        if (this.#error !== undefined) return
         if (frames.kind === 'binary') {
           if (isBinary) this.#messages.push(data)
-          else this.#give(closeCodes.binary, 'text frames are not supported: use binary frames')
-        } else if (isBinary) this.#give(closeCodes.binary, 'binary frames are not supported: use text frames')
-        else if (!isUtf8(data)) this.#give(closeCodes.notUtf8, `${jsonError}: not UTF-8`)
+          else this.#fail(closeCodes.binary, 'text frames are not supported: use binary frames')
+        } else if (isBinary) this.#fail(closeCodes.binary, 'binary frames are not supported: use text frames')
+        else if (!isUtf8(data)) this.#fail(closeCodes.notUtf8, `${jsonError}: not UTF-8`)
         else if (data.length > 0) this.#messages.push(data)
       },
       onPing: (data) => {
-        if (socket.writable && socket.writableLength < mostUnsentForPong) socket.write(frameOf('pong', data))
+        if (socket.writable && socket.writableLength < maxUnsentForPong) socket.write(frameOf('pong', data))
       },
       onEnd: () => {
         this.#hasEnded = true
       },
-      onFlaw: (code, info) => {
+      onError: (code, info) => {
         if (code === 'WS_ERR_UNSUPPORTED_MESSAGE_LENGTH')
-          this.#give(closeCodes.tooLong, `a line is longer than ${longestLineBytes} bytes`)
+          this.#fail(closeCodes.tooLong, `a line is longer than ${longestLineBytes} bytes`)
         else if (code === 'WS_ERR_TOO_MANY_BUFFERED_PARTS')
-          this.#give(closeCodes.tooMany, 'a WebSocket message has too many fragments')
-        else this.#give(closeCodes.badFrame, info)
+          this.#fail(closeCodes.tooMany, 'a WebSocket message has too many fragments')
+        else this.#fail(closeCodes.badFrame, info)
       },
     })
   }
 
   get flaw(): string | undefined {
-    return this.#flaw
+    return this.#error
   }
 
   get hasEnded(): boolean {
@@ -68,7 +68,7 @@ export class WebSocketFraming implements LineFraming {
   }
 
   unwrap(bytes: Buffer): Buffer | undefined {
-    if (this.#flaw !== undefined || this.#hasEnded) return undefined
+    if (this.#error !== undefined || this.#hasEnded) return undefined
     this.#receiver.take(bytes)
     const messages = this.#messages
     if (messages.length === 0) return undefined
@@ -92,9 +92,9 @@ export class WebSocketFraming implements LineFraming {
   }
 
   /** Records the first error only. Messages completed before it are still delivered. */
-  #give(closeCode: number, info: string): void {
-    if (this.#flaw !== undefined) return
+  #fail(closeCode: number, info: string): void {
+    if (this.#error !== undefined) return
     this.#closeCode = closeCode
-    this.#flaw = info
+    this.#error = info
   }
 }

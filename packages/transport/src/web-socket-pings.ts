@@ -8,7 +8,7 @@ import { frameOf } from './web-socket-frame.js'
 const ping = frameOf('ping', new Uint8Array())
 
 /** Pings until the socket closes, except while it has unsent output. */
-export function pingOften(socket: Socket, everyMs = 25_000): void {
+export function startPinging(socket: Socket, everyMs = 25_000): void {
   const timer = setInterval(() => {
     if (socket.writable && socket.writableLength === 0) socket.write(ping)
   }, everyMs)

@@ -6,9 +6,9 @@ import type { Writable } from 'node:stream'
 import * as ws from 'ws'
 
 /** Limits buffered chunks, so that a message sent byte by byte cannot cost a buffer object per byte. */
-const mostChunks = 4_096
+const maxChunks = 4_096
 /** Frames that one message may come in. */
-const mostFragments = 256
+const maxFragmentCount = 256
 
 interface ReceiverOptions {
   readonly isServer: true
@@ -29,7 +29,7 @@ export interface ReceiverHandlers {
   /** The peer has sent a close frame. */
   onEnd(): void
   /** A fatal protocol error. `code` is the `ws` library's error code. */
-  onFlaw(code: string, info: string): void
+  onError(code: string, info: string): void
 }
 
 export interface Receiver {
@@ -41,8 +41,8 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
   const receiver = new (ws as unknown as Library).Receiver({
     isServer: true,
     maxPayload: maxMessageBytes,
-    maxBufferedChunks: mostChunks,
-    maxFragments: mostFragments,
+    maxBufferedChunks: maxChunks,
+    maxFragments: maxFragmentCount,
     skipUTF8Validation: true,
   })
   receiver.on('message', (data: Buffer, isBinary: boolean) => {
@@ -55,7 +55,7 @@ export function makeReceiver(maxMessageBytes: number, handlers: ReceiverHandlers
     handlers.onEnd()
   })
   const taken = (error?: Error | null): void => {
-    if (error) handlers.onFlaw((error as NodeJS.ErrnoException).code ?? '', error.message)
+    if (error) handlers.onError((error as NodeJS.ErrnoException).code ?? '', error.message)
   }
   return {
     // Call `_write` directly, since the stream interface would report errors asynchronously.

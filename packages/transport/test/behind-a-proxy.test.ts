@@ -16,7 +16,7 @@ import {
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
 import { identityFrom, TestAuthority } from './support/certificates.js'
-import { proxyWords } from './support/proxy-words.js'
+import { proxyHeaderV2 } from './support/proxy-headers.js'
 import { RawClient } from './support/raw-client.js'
 import { echoLines, localhost, testPort } from './support/test-port.js'
 
@@ -44,12 +44,12 @@ async function behind(t: ExecutionContext, options: Partial<SharedPortOptions> =
 
 test('a client gets the address in the PROXY header, however the bytes are chunked', async (t) => {
   const { port, hosts } = await behind(t)
-  const all = Buffer.concat([proxyWords(), Buffer.from('"hello"\n')])
+  const all = Buffer.concat([proxyHeaderV2(), Buffer.from('"hello"\n')])
   const single = new RawClient(t, port)
   await single.write(...[...all].map((byte) => Buffer.from([byte])))
   t.deepEqual(await single.lineCount(1), [{ echo: 'hello' }])
   await fc.assert(
-    fc.asyncProperty(fc.constantFrom(header, proxyWords()), fc.nat(60), async (words, cut) => {
+    fc.asyncProperty(fc.constantFrom(header, proxyHeaderV2()), fc.nat(60), async (words, cut) => {
       const bytes = Buffer.concat([Buffer.from(words), Buffer.from('"hello"\n')])
       const client = new RawClient(t, port)
       await client.write(bytes.subarray(0, cut), bytes.subarray(cut))
@@ -65,7 +65,7 @@ test('a connection through a local proxy never counts as local', async (t) => {
   const { port, hosts } = await behind(t)
   const request = 'GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n'
   const local = 'PROXY TCP4 127.0.0.1 127.0.0.1 4000 443\r\n'
-  for (const words of [header, local, 'PROXY UNKNOWN\r\n', proxyWords({ command: 0x20 })]) {
+  for (const words of [header, local, 'PROXY UNKNOWN\r\n', proxyHeaderV2({ command: 0x20 })]) {
     const client = new RawClient(t, port)
     await client.write(Buffer.concat([Buffer.from(words), Buffer.from(request)]))
     t.regex(await client.ended(), /TLS: false, local: false$/)
@@ -91,7 +91,7 @@ test('the PROXY header is read before the TLS handshake', async (t) => {
   secure.write('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')
   await until(() => text.endsWith('TLS: true, local: false'))
   const another = connectPlain({ host: localhost, port })
-  another.write(proxyWords())
+  another.write(proxyHeaderV2())
   const client = connectTls({ socket: another, rejectUnauthorized: false })
   t.teardown(() => client.destroy())
   client.write('1\n')
@@ -137,7 +137,7 @@ test('a header from an unlisted address, and a proxy without a header, are refus
 
 test('a connection with an incomplete PROXY header times out', async (t) => {
   const { port, told } = await behind(t, { firstByteTimeoutMs: 50 })
-  for (const half of ['PROXY TCP4 203.0', proxyWords().subarray(0, 20), '']) {
+  for (const half of ['PROXY TCP4 203.0', proxyHeaderV2().subarray(0, 20), '']) {
     const client = new RawClient(t, port)
     await client.write(half)
     t.is(await client.ended(), '')

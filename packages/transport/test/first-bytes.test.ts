@@ -1,7 +1,7 @@
 import { dialectOf, type Dialect } from '@jwp/transport'
 import test from 'ava'
 
-const told: readonly (readonly [string, Dialect | undefined])[] = [
+const cases: readonly (readonly [string, Dialect | undefined])[] = [
   ['IPC', 'net-ipc'],
   ['IPC\x85{', 'net-ipc'],
   ['I', undefined],
@@ -41,7 +41,7 @@ const told: readonly (readonly [string, Dialect | undefined])[] = [
   ['', undefined],
 ]
 
-for (const [first, dialect] of told) {
+for (const [first, dialect] of cases) {
   test(`the prefix ${JSON.stringify(first)} ${dialect === undefined ? 'needs more bytes' : `is ${dialect}`}`, (t) => {
     t.is(dialectOf(Buffer.from(first, 'latin1')), dialect)
   })

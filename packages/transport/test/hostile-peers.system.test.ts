@@ -2,7 +2,7 @@
 import { defaultLinkLimits, type Link, until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import fc from 'fast-check'
-import { handshake, frame, json, message, packed } from './support/net-ipc-words.js'
+import { handshake, frame, json, message, packed } from './support/net-ipc-frames.js'
 import { RawClient } from './support/raw-client.js'
 import { ask, dial, echoLink, testPort } from './support/test-port.js'
 

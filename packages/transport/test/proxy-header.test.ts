@@ -2,7 +2,7 @@
 import { readProxyHeader } from '@jwp/transport'
 import test from 'ava'
 import fc from 'fast-check'
-import { extra, ipv4, ipv6, proxyWords } from './support/proxy-words.js'
+import { extra, ipv4, ipv6, proxyHeaderV2 } from './support/proxy-headers.js'
 
 const line = (text: string) => Buffer.from(text, 'latin1')
 
@@ -11,16 +11,16 @@ const whole: readonly (readonly [what: string, header: Buffer, from: string | un
   ['TCP6', line('PROXY TCP6 2001:db8::7 2001:db8::1 4000 443\r\n'), '2001:db8::7'],
   ['UNKNOWN', line('PROXY UNKNOWN\r\n'), undefined],
   ['UNKNOWN with trailing text', line('PROXY UNKNOWN ffff::1 nonsense 1 2 3\r\n'), undefined],
-  ['version 2, IPv4', proxyWords(), '203.0.113.7'],
-  ['version 2, IPv6', proxyWords({ family: 0x21, body: ipv6() }), '2001:db8::7'],
+  ['version 2, IPv4', proxyHeaderV2(), '203.0.113.7'],
+  ['version 2, IPv6', proxyHeaderV2({ family: 0x21, body: ipv6() }), '2001:db8::7'],
   [
     'version 2 with extensions',
-    proxyWords({ body: Buffer.concat([ipv4(), extra(), extra(300)]) }),
+    proxyHeaderV2({ body: Buffer.concat([ipv4(), extra(), extra(300)]) }),
     '203.0.113.7',
   ],
-  ['version 2, LOCAL', proxyWords({ command: 0x20, family: 0, body: Buffer.alloc(0) }), undefined],
-  ['version 2, LOCAL with an address', proxyWords({ command: 0x20 }), undefined],
-  ['version 2, a Unix socket', proxyWords({ family: 0x31, body: Buffer.alloc(216) }), undefined],
+  ['version 2, LOCAL', proxyHeaderV2({ command: 0x20, family: 0, body: Buffer.alloc(0) }), undefined],
+  ['version 2, LOCAL with an address', proxyHeaderV2({ command: 0x20 }), undefined],
+  ['version 2, a Unix socket', proxyHeaderV2({ family: 0x31, body: Buffer.alloc(216) }), undefined],
 ]
 
 for (const [what, header, from] of whole)
@@ -50,10 +50,10 @@ const broken: readonly (readonly [what: string, header: Buffer, info: RegExp])[]
   ['a port too high', line('PROXY TCP4 203.0.113.7 192.0.2.1 65536 2\r\n'), /two ports/],
   ['a missing port', line('PROXY TCP4 203.0.113.7 192.0.2.1 1\r\n'), /two ports/],
   ['another family', line('PROXY UDP4 203.0.113.7 192.0.2.1 1 2\r\n'), /neither TCP4 nor TCP6/],
-  ['a length too short for the addresses', proxyWords({ length: 11 }), /too short/],
-  ['an excessive length', proxyWords({ length: 65_535 }), /65551 bytes, over the limit of 4096/],
-  ['another version', proxyWords({ command: 0x31 }), /neither LOCAL nor PROXY/],
-  ['another command', proxyWords({ command: 0x22 }), /neither LOCAL nor PROXY/],
+  ['a length too short for the addresses', proxyHeaderV2({ length: 11 }), /too short/],
+  ['an excessive length', proxyHeaderV2({ length: 65_535 }), /65551 bytes, over the limit of 4096/],
+  ['another version', proxyHeaderV2({ command: 0x31 }), /neither LOCAL nor PROXY/],
+  ['another command', proxyHeaderV2({ command: 0x22 }), /neither LOCAL nor PROXY/],
 ]
 
 for (const [what, header, info] of broken)
@@ -63,7 +63,13 @@ for (const [what, header, info] of broken)
   })
 
 test('any input is classified within 4096 bytes', (t) => {
-  const starts = [line('PROXY '), line('PROXY TCP4 '), proxyWords().subarray(0, 12), proxyWords(), line('')]
+  const starts = [
+    line('PROXY '),
+    line('PROXY TCP4 '),
+    proxyHeaderV2().subarray(0, 12),
+    proxyHeaderV2(),
+    line(''),
+  ]
   fc.assert(
     fc.property(fc.constantFrom(...starts), fc.uint8Array({ maxLength: 40 }), (start, bytes) => {
       const first = Buffer.concat([start, bytes, Buffer.alloc(4_096)])

@@ -3,7 +3,7 @@ import { request } from 'node:http'
 import type { LineConnection } from '@jwp/lines'
 import { SharedPort, until } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { handshake, message } from './support/net-ipc-words.js'
+import { handshake, message } from './support/net-ipc-frames.js'
 import { RawClient } from './support/raw-client.js'
 import { ask, dial, echoLines, echoLink, localhost, testPort } from './support/test-port.js'
 

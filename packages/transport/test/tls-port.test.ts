@@ -6,7 +6,7 @@ import type { SharedPortHandlers } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '@jwp/transport'
 import { identityFrom, TestAuthority } from './support/certificates.js'
-import { handshake, message } from './support/net-ipc-words.js'
+import { handshake, message } from './support/net-ipc-frames.js'
 import { RawClient } from './support/raw-client.js'
 import { ask, dial, echoLines, echoLink, localhost, testPort } from './support/test-port.js'
 

@@ -5,7 +5,7 @@ import { until, type SharedPortHandlers, type SharedPortOptions } from '@jwp/tra
 import test, { type ExecutionContext } from 'ava'
 import { WebSocket } from 'ws'
 import { identityFrom, TestAuthority } from './support/certificates.js'
-import { clientFrame, framesIn, handshakeOf, type FrameFlaws } from './support/client-frames.js'
+import { clientFrame, framesIn, handshakeOf, type FrameOptions } from './support/client-frames.js'
 import { RawClient } from './support/raw-client.js'
 import { echoLines, localhost, testPort } from './support/test-port.js'
 
@@ -124,24 +124,24 @@ const bad: readonly (readonly [story: string, frames: Buffer[], info: RegExp, co
   ['an unknown opcode', [clientFrame('1', { opcode: 5 })], /opcode/, '1002'],
   [
     'a continuation without a first frame',
-    [clientFrame('1', { opcode: 0 } satisfies FrameFlaws)],
+    [clientFrame('1', { opcode: 0 } satisfies FrameOptions)],
     /opcode/,
     '1002',
   ],
   ['invalid JSON', [clientFrame('hello')], /JSON parse error/, '1000'],
 ]
 
-for (const [story, frames, info, code] of bad) {
-  test(`a client that sends ${story} gets an error, and other clients are unaffected`, async (t) => {
+for (const [what, frames, info, code] of bad) {
+  test(`a client that sends ${what} gets an error, and other clients are unaffected`, async (t) => {
     const { port } = await webPort(t, { maxLineBytes: tooLong })
     const [witness, heard] = await open(t, `ws://${localhost}:${port}`)
     const client = new RawClient(t, port)
     await client.write(handshakeOf(), Buffer.concat([clientFrame('1'), ...frames, clientFrame('2')]))
     await client.ended()
-    const [before, told, farewell, ...more] = framesIn(client.bytes)
+    const [before, told, closeFrame, ...more] = framesIn(client.bytes)
     t.is(before?.text, '{"echo":1}\n', 'what was right before it is answered')
     t.regex(told!.text, info)
-    t.deepEqual(farewell, { opcode: 8, text: code })
+    t.deepEqual(closeFrame, { opcode: 8, text: code })
     t.deepEqual(more, [])
     witness.send('"well?"')
     await until(() => heard.length === 1)
@@ -168,8 +168,8 @@ const refused: readonly (readonly [string, Record<string, string>, string, RegEx
   ['another subprotocol', { 'Sec-WebSocket-Protocol': 'mqtt, x' }, '/', /^HTTP\/1\.1 400 .*jwp\.v1/s],
   ['a forbidden origin', { Origin: 'null' }, '/', /^HTTP\/1\.1 403 .*not from there/s],
 ]
-for (const [story, headers, path, answer] of refused) {
-  test(`a WebSocket handshake with ${story} is refused with a reason`, async (t) => {
+for (const [what, headers, path, answer] of refused) {
+  test(`a WebSocket handshake with ${what} is refused with a reason`, async (t) => {
     const whyNoWebSocket: SharedPortHandlers['whyNoWebSocket'] = ({ headers: { origin } }) =>
       origin === undefined ? undefined : 'not from there'
     const { port } = await webPort(t, {}, { whyNoWebSocket })

@@ -1,13 +1,13 @@
 /** The subset of Node's `EventEmitter` that the client and its users need, for browsers. */
 type Listener = (...args: unknown[]) => void
 
-interface Listening {
+interface Registration {
   readonly call: Listener
   readonly once: boolean
 }
 
 export class EventEmitter {
-  readonly #listeners = new Map<string, readonly Listening[]>()
+  readonly #listeners = new Map<string, readonly Registration[]>()
 
   on(event: string, call: Listener): this {
     return this.#add(event, call, false)
@@ -22,7 +22,7 @@ export class EventEmitter {
   }
 
   off(event: string, call: Listener): this {
-    const listeners = this.#of(event)
+    const listeners = this.#listenersOf(event)
     const index = listeners.findLastIndex((each) => each.call === call)
     if (index !== -1) this.#listeners.set(event, listeners.toSpliced(index, 1))
     return this
@@ -39,11 +39,11 @@ export class EventEmitter {
   }
 
   listenerCount(event: string): number {
-    return this.#of(event).length
+    return this.#listenersOf(event).length
   }
 
   emit(event: string, ...args: unknown[]): boolean {
-    const listeners = this.#of(event)
+    const listeners = this.#listenersOf(event)
     for (const { call, once } of listeners) {
       if (once) this.off(event, call)
       call.apply(this, args)
@@ -54,11 +54,11 @@ export class EventEmitter {
   /** Listener lists are replaced rather than mutated, so an `emit` in progress is not affected. */
   #add(event: string, call: Listener, once: boolean): this {
     this.emit('newListener', event, call)
-    this.#listeners.set(event, [...this.#of(event), { call, once }])
+    this.#listeners.set(event, [...this.#listenersOf(event), { call, once }])
     return this
   }
 
-  #of(event: string): readonly Listening[] {
+  #listenersOf(event: string): readonly Registration[] {
     return this.#listeners.get(event) ?? []
   }
 }

@@ -1,7 +1,7 @@
 /** The browser implementation of the client's platform functions. `../shell/platform.ts` is the one for Node. */
 import type { AlarmClock } from '@jwp/protocol'
-import type { DialOutcome, DialPlan } from '../shell/server-line.js'
-import { WebSocketLine } from './web-socket-line.js'
+import type { DialOutcome, DialPlan } from '../shell/server-connection.js'
+import { WebSocketConnection } from './web-socket-connection.js'
 
 export { EventEmitter } from './event-emitter.js'
 
@@ -39,11 +39,11 @@ export const afterThisTurn = (call: () => void): void => {
   port2.postMessage(undefined)
 }
 
-export const afterThisCode = (call: () => void): void => {
+export const nextTick = (call: () => void): void => {
   queueMicrotask(call)
 }
 
-export function laterIfStillThere(waitMs: number, call: () => void): () => void {
+export function backgroundTimeout(waitMs: number, call: () => void): () => void {
   const timer = setTimeout(call, waitMs)
   return () => {
     clearTimeout(timer)
@@ -54,17 +54,17 @@ export function laterIfStillThere(waitMs: number, call: () => void): () => void 
  * Calls back when the device comes online or the page becomes visible, since its timers may have been suspended.
  * Returns a function that removes the listeners.
  */
-export function onWayBack(call: () => void): () => void {
+export function onReconnectHint(call: () => void): () => void {
   if (typeof addEventListener === 'undefined') return () => undefined
   const ended = new AbortController()
   const { signal } = ended
   addEventListener('online', call, { signal })
   addEventListener('pageshow', call, { signal })
   if (typeof document !== 'undefined') {
-    const look = (): void => {
+    const onVisibilityChange = (): void => {
       if (document.visibilityState === 'visible') call()
     }
-    document.addEventListener('visibilitychange', look, { signal })
+    document.addEventListener('visibilitychange', onVisibilityChange, { signal })
   }
   return () => {
     ended.abort()
@@ -75,11 +75,11 @@ export function onWayBack(call: () => void): () => void {
  * The default server URLs. The first is the folder that `client.js` was loaded from, which a proxy may map to the
  * servers. The second is the page's origin, for a copied or bundled library. Empty for a `file:` page.
  */
-export function homeServers(needsTls: boolean): readonly string[] {
+export function defaultServers(needsTls: boolean): readonly string[] {
   const folder = /^(https?:[^?#]*\/)client\.js(?:[?#]|$)/.exec(import.meta.url)?.[1]
   const origin = typeof location === 'undefined' ? undefined : `${location.origin}/`
-  const homes = new Set([folder, origin].filter((url): url is string => url?.startsWith('http') === true))
-  return [...homes].map((url) => (needsTls ? url.replace(/^https?/, 'wss') : url.replace(/^http/, 'ws')))
+  const urls = new Set([folder, origin].filter((url): url is string => url?.startsWith('http') === true))
+  return [...urls].map((url) => (needsTls ? url.replace(/^https?/, 'wss') : url.replace(/^http/, 'ws')))
 }
 
 /** @throws Error if a CA or client certificate is given: a page cannot configure its browser's TLS. */
@@ -102,7 +102,7 @@ export function dialServer(
   const socket = new WebSocket(url ?? `${tls ? 'wss' : 'ws'}://${host}:${port}/`, 'jwp.v1')
   socket.onopen = () => {
     socket.onclose = null
-    outcome.onOpen(new WebSocketLine(socket))
+    outcome.onOpen(new WebSocketConnection(socket))
   }
   // Browsers do not reveal why a connection failed.
   socket.onclose = () => {

@@ -17,7 +17,7 @@ export interface BegunSubscription {
 
 type Progress = Pick<LogProgress, 'end' | 'expectsRepeats' | 'furthest'>
 
-interface Late extends BegunSubscription {
+interface LateSubscription extends BegunSubscription {
   readonly after: LogIndex
   readonly until: LogIndex
 }
@@ -26,7 +26,7 @@ interface Late extends BegunSubscription {
 const queuedEntries = 65_536
 
 export class CatchingUp {
-  #all: Late[] = []
+  #all: LateSubscription[] = []
 
   begin(begun: BegunSubscription, { end, furthest, expectsRepeats }: Progress): void {
     if (furthest > end) this.#all.push({ ...begun, after: 0, until: 2 * furthest - end + queuedEntries })
@@ -41,14 +41,14 @@ export class CatchingUp {
    * @param isNew the message is no duplicate, so every matching subscription gets it anyway
    * @returns the late subscriptions that need this duplicate
    */
-  takersOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
+  recipientsOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
     const { topic, index } = broadcast
     if (this.#all.length === 0 || topic === undefined) return []
     this.#all = this.#all.filter(({ until }) => index <= until)
-    const takers = this.#all.filter(
+    const recipients = this.#all.filter(
       ({ filters, had, after }) =>
         index > after && filters.some((filter) => filterMatches(filter, topic)) && had.isNew(broadcast),
     )
-    return isNew ? [] : takers.map(({ subscription }) => subscription)
+    return isNew ? [] : recipients.map(({ subscription }) => subscription)
   }
 }

@@ -25,7 +25,7 @@ import { refusalCodeOf } from './refusal-code.js'
 import { RemovalWatches } from './removal-watches.js'
 import { Renewal } from './renewal.js'
 import { RetryBudget } from './retry-budget.js'
-import { ReturnedLines } from './returned-lines.js'
+import { WindowCredit } from './window-credit.js'
 import { Rooms } from './rooms.js'
 import type { SavedSession } from './saved-session.js'
 import {
@@ -47,7 +47,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #outbox = new Outbox()
   readonly #retryBudget = new RetryBudget()
   readonly #readFlow = new ReadFlow()
-  readonly #returnedLines: ReturnedLines
+  readonly #windowCredit: WindowCredit
   readonly #liveness: Liveness
   readonly #own: OwnMessages
   readonly #ownSecret: OwnSecret
@@ -63,11 +63,11 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   readonly #consuming: Consuming
   readonly #rooms: Rooms
   readonly #login: Login
-  #promisedMs: number | undefined
+  #requestedDeadlineMs: number | undefined
   readonly #closing: Closing
 
   constructor(options: ClientOptions) {
-    this.#returnedLines = new ReturnedLines(options.window)
+    this.#windowCredit = new WindowCredit(options.window)
     this.#liveness = new Liveness(options.limits)
     this.#own = new OwnMessages(options.limits)
     const ownSecret = (this.#ownSecret = new OwnSecret({
@@ -81,14 +81,14 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       outbox: this.#outbox,
       retryBudget: this.#retryBudget,
       readFlow: this.#readFlow,
-      returnedLines: this.#returnedLines,
+      windowCredit: this.#windowCredit,
       liveness: this.#liveness,
       own: this.#own,
       serverHasTopics: () => this.#login.serverHasTopics,
       serverHasRetained: () => this.#login.serverHasRetained,
       publisher: () => this.#login.session?.publisher,
     }
-    const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#lineIsOver() }))
+    const search = (this.#search = new ServerSearch({ ...shared, onLost: () => this.#onConnectionEnded() }))
     const progress = (this.#progress = new LogProgress({
       ...shared,
       search,
@@ -113,7 +113,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     const renewal = (this.#renewal = new Renewal({
       ...shared,
       isOnline: () => this.isOnline,
-      logInAgain: (why) => search.comeBack(why),
+      logInAgain: (why) => search.reconnect(why),
     }))
     const consuming = (this.#consuming = new Consuming(shared))
     this.#login = new Login({
@@ -164,7 +164,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
 
   handle(input: ClientInput, nowMs: number): readonly ClientEffect[] {
     this.#time.nowMs = nowMs
-    this.#liveness.wake(this.#promisedMs, nowMs)
+    this.#liveness.wake(this.#requestedDeadlineMs, nowMs)
     if (this.#search.phase.is !== 'stopped') this.#dispatch(input)
     else if (input.type === 'publish') this.#outbox.failed(input.ticket, false, 'the connection is closed')
     else if (input.type === 'change-secret') this.#ownSecret.isOver()
@@ -182,8 +182,8 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     if (!this.#closing.hasLoggedOut && this.#search.phase.is !== 'stopped') this.#rooms.flush()
     this.#removals.flush(this.isOnline && !this.#closing.hasLoggedOut)
     this.#adjustReading()
-    this.#returnLines()
-    this.#promisedMs = this.nextDeadlineMs()
+    this.#returnCredit()
+    this.#requestedDeadlineMs = this.nextDeadlineMs()
     return this.#outbox.take()
   }
 
@@ -221,7 +221,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
         if (this.#closing.hasLoggedOut && !this.#login.serverConfirmsLogout) return this.#stop(undefined)
         return this.#search.closed(input.info ?? 'the server closed the connection')
       case 'way-back':
-        return this.#wayBack()
+        return this.#onReconnectHint()
       case 'command':
         return this.#command(input.value, input.bytes ?? 0)
       case 'consumer':
@@ -319,13 +319,13 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
       case 'GAP':
         return this.#receiving.gap(fields)
       case 'AT':
-        return this.#progress.toldPlace(epochOf(fields))
+        return this.#progress.advanceTo(epochOf(fields))
       case 'SUBSCRIBED':
-        this.#progress.toldPlace(epochOf(fields))
+        this.#progress.advanceTo(epochOf(fields))
         this.#rooms.denied(deniedOf(fields), fields)
         return this.#subscribing.subscribed(fields)
       case 'UNSUBSCRIBED':
-        this.#progress.toldPlace(epochOf(fields))
+        this.#progress.advanceTo(epochOf(fields))
         if (fields['why'] !== undefined) this.#rooms.denied(filtersOf(fields), fields)
         return this.#subscribing.unsubscribed(fields)
       case 'REPLAYED':
@@ -375,9 +375,9 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   /** Skips the current wait: tries the next server if offline, or pings the current one if online. */
-  #wayBack(): void {
-    if (!this.#search.isOnline) this.#search.hurry()
-    else if (this.#liveness.asksNow(this.#time.nowMs)) this.#outbox.send({ command: 'PING' })
+  #onReconnectHint(): void {
+    if (!this.#search.isOnline) this.#search.skipBackoff()
+    else if (this.#liveness.shouldPingNow(this.#time.nowMs)) this.#outbox.send({ command: 'PING' })
   }
 
   /** Answers the server's PING. */
@@ -400,7 +400,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   }
 
   /** Resets per-connection state. The next connection starts unpaused, with a fresh heartbeat timeout. */
-  #lineIsOver(): void {
+  #onConnectionEnded(): void {
     this.#closing.hasLoggedOut = false
     this.#history.disconnected()
     this.#consuming.disconnected()
@@ -412,7 +412,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   #reading(paused: boolean): void {
     this.#readFlow.isFull = paused
     if (!paused && this.#readFlow.hasSkipped)
-      this.#search.comeBack('reconnecting to fetch messages that overflowed the queue')
+      this.#search.reconnect('reconnecting to fetch messages that overflowed the queue')
   }
 
   #adjustReading(): void {
@@ -432,9 +432,9 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
     this.#outbox.push({ type: change })
   }
 
-  #returnLines(): void {
+  #returnCredit(): void {
     if (!this.#search.isOnline || !this.#login.serverHasTopics || this.#closing.hasLoggedOut) return
-    const count = this.#returnedLines.take(this.#readFlow.mustReturn)
+    const count = this.#windowCredit.take(this.#readFlow.mustReturn)
     if (count > 0) this.#outbox.send({ command: 'RECEIVED', count })
   }
 

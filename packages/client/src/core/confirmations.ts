@@ -27,7 +27,7 @@ export class Confirmations {
   }
 
   /** Moves the confirmed position back after a log truncation. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#confirmed = Math.min(this.#confirmed, end)
   }
 
@@ -54,7 +54,7 @@ export class Confirmations {
     return end > this.#confirmed
   }
 
-  told(end: LogIndex): void {
+  sent(end: LogIndex): void {
     this.begin(end)
   }
 

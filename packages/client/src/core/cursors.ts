@@ -48,7 +48,7 @@ export class Cursors {
   readonly #reported = new Set<string>()
   readonly #cache = new Map<string, readonly Reader[]>()
   /** Filter positions as reported by the server at the last login. */
-  #told = new Map<string, LogIndex>()
+  #loginPositions = new Map<string, LogIndex>()
   /** The last gap that this program was told of. */
   #gap = { from: 0, to: 0 }
 
@@ -79,7 +79,7 @@ export class Cursors {
    * @param held positions that differ from the start of delivery
    */
   offer(filters: readonly string[], held: ReadonlyMap<string, LogIndex> = new Map()): void {
-    this.#told = new Map(held)
+    this.#loginPositions = new Map(held)
     for (const filter of held.keys()) this.#reported.add(filter)
     for (const filter of filters) {
       if (this.#isOpen(filter)) continue
@@ -120,7 +120,7 @@ export class Cursors {
       (filter) =>
         [
           filter,
-          Math.max(this.#unopened.get(filter) ?? this.#seen.end, this.#told.get(filter) ?? 0),
+          Math.max(this.#unopened.get(filter) ?? this.#seen.end, this.#loginPositions.get(filter) ?? 0),
         ] as const,
     )
     const isBehind = starts.some(
@@ -233,7 +233,7 @@ export class Cursors {
     reader.handled.handedOut(broadcast)
     // A running replay may include entries that have since been truncated. Their indexes mean nothing in the new log.
     if (this.#seen.has(epoch, index)) reader.handedUpTo = index
-    else reader.handled.cutTo(reader.handedUpTo)
+    else reader.handled.truncateTo(reader.handedUpTo)
     return 'backlog'
   }
 
@@ -256,18 +256,18 @@ export class Cursors {
   }
 
   /** Moves all positions back to `end` after a log truncation. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#gap.to = Math.min(this.#gap.to, end)
-    const cut = (positions: Map<string, LogIndex | undefined> | undefined): void => {
+    const truncate = (positions: Map<string, LogIndex | undefined> | undefined): void => {
       for (const [filter, position = 0] of positions ?? []) if (position > end) positions?.set(filter, end)
     }
-    cut(this.#unopened)
-    cut(this.#told)
+    truncate(this.#unopened)
+    truncate(this.#loginPositions)
     for (const reader of this.#readers.values()) {
-      reader.handled.cutTo(end)
+      reader.handled.truncateTo(end)
       if (reader.handedUpTo !== undefined) reader.handedUpTo = Math.min(reader.handedUpTo, end)
-      cut(reader.floors)
-      cut(reader.starts)
+      truncate(reader.floors)
+      truncate(reader.starts)
     }
   }
 

@@ -8,15 +8,15 @@ export class DurableFilters {
   readonly #ended = new Set<string>()
   readonly #kept = new Set<string>()
   /** Filters sent to the server on this connection. */
-  readonly #said = new Set<string>()
+  readonly #sent = new Set<string>()
   /** Filters added after the first login that have not been sent to any server. */
-  readonly #unsaid = new Set<string>()
+  readonly #unsent = new Set<string>()
   #hasLoggedIn = false
 
   want(filters: readonly string[]): void {
     for (const filter of filters) {
       const isKnown = this.#wanted.has(filter) || this.#ended.has(filter) || this.#kept.has(filter)
-      if (this.#hasLoggedIn && !isKnown) this.#unsaid.add(filter)
+      if (this.#hasLoggedIn && !isKnown) this.#unsent.add(filter)
       this.#wanted.add(filter)
       this.#ended.delete(filter)
     }
@@ -25,8 +25,8 @@ export class DurableFilters {
   /** Marks filters that no subscription uses any more for removal. */
   end(filters: readonly string[]): void {
     for (const filter of filters) {
-      const isUnsaid = this.#unsaid.delete(filter)
-      if (this.#wanted.delete(filter) && !isUnsaid) this.#ended.add(filter)
+      const isUnsent = this.#unsent.delete(filter)
+      if (this.#wanted.delete(filter) && !isUnsent) this.#ended.add(filter)
     }
   }
 
@@ -47,7 +47,7 @@ export class DurableFilters {
   loggedIn(kept: readonly string[]): readonly string[] {
     this.#hasLoggedIn = true
     this.#kept.clear()
-    this.#said.clear()
+    this.#sent.clear()
     this.keep(kept)
     return kept.filter((filter) => !this.#wanted.has(filter) && !this.#ended.has(filter))
   }
@@ -75,9 +75,9 @@ export class DurableFilters {
 
   /** Returns the new durable filters to send to the server, and marks them as sent. */
   takeBegun(): readonly string[] {
-    const begun = [...this.#wanted].filter((filter) => !this.#kept.has(filter) && !this.#said.has(filter))
-    for (const filter of begun) this.#said.add(filter)
-    this.#unsaid.clear()
+    const begun = [...this.#wanted].filter((filter) => !this.#kept.has(filter) && !this.#sent.has(filter))
+    for (const filter of begun) this.#sent.add(filter)
+    this.#unsent.clear()
     return begun
   }
 

@@ -41,7 +41,7 @@ export class Handled {
   }
 
   /** Moves the handled position back to `end` after a log truncation. */
-  cutTo(end: LogIndex): void {
+  truncateTo(end: LogIndex): void {
     this.#upTo = Math.min(this.#upTo, end)
   }
 }

@@ -7,7 +7,7 @@ import type { ClientLimits } from './options.js'
 /** A timer that fires this late means that the process was suspended. */
 const lateMs = 500
 /** A paused client cannot see the server's PINGs, so it sends its own at this interval. */
-const sayEveryMs = 5_000
+const pausedPingEveryMs = 5_000
 /** A PING is given this many round trips, as on server links: each TCP retransmission costs at least one. */
 const roundTripsPerPing = 4
 
@@ -21,7 +21,7 @@ export class Liveness {
   #waitingMs: number | undefined
   #isPaused = false
   /** While paused: when the last PING was sent. */
-  #saidMs = 0
+  #pausedPingMs = 0
   #roundTripMs = 0
 
   constructor(limits: ClientLimits) {
@@ -56,12 +56,12 @@ export class Liveness {
   /** Suspends the timeouts while the socket is not being read. */
   pause(nowMs: number): void {
     this.#isPaused = true
-    this.#saidMs = nowMs
+    this.#pausedPingMs = nowMs
   }
 
   resume(nowMs: number): void {
     this.#isPaused = false
-    this.#forgive(nowMs)
+    this.#restartTimeouts(nowMs)
   }
 
   /**
@@ -69,12 +69,12 @@ export class Liveness {
    * suspended, and the timeouts restart.
    */
   wake(promisedMs: number | undefined, nowMs: number): void {
-    if (promisedMs !== undefined && nowMs - promisedMs > lateMs) this.#forgive(nowMs)
+    if (promisedMs !== undefined && nowMs - promisedMs > lateMs) this.#restartTimeouts(nowMs)
   }
 
   nextDeadlineMs(): number {
-    const sayDueMs = this.#isPaused ? this.#saidMs + sayEveryMs : Infinity
-    return Math.min(this.#silenceDeadlineMs(), this.#ackDeadlineMs(), sayDueMs)
+    const pingDueMs = this.#isPaused ? this.#pausedPingMs + pausedPingEveryMs : Infinity
+    return Math.min(this.#silenceDeadlineMs(), this.#ackDeadlineMs(), pingDueMs)
   }
 
   /** The action that is due now, if any: ping the server or leave it. */
@@ -82,8 +82,8 @@ export class Liveness {
     const { ackWaitMs, pingEveryMs } = this.#limits
     if (nowMs >= this.#ackDeadlineMs())
       return { is: 'leave', why: `no message was committed within ${ackWaitMs} ms` }
-    if (this.#isPaused && nowMs >= this.#saidMs + sayEveryMs) {
-      this.#saidMs = nowMs
+    if (this.#isPaused && nowMs >= this.#pausedPingMs + pausedPingEveryMs) {
+      this.#pausedPingMs = nowMs
       return { is: 'ping' }
     }
     if (nowMs < this.#silenceDeadlineMs()) return undefined
@@ -97,7 +97,7 @@ export class Liveness {
    * Call when the connection may be dead. Returns whether to send a PING: not if one is outstanding or reading is
    * paused.
    */
-  asksNow(nowMs: number): boolean {
+  shouldPingNow(nowMs: number): boolean {
     if (this.#isPaused || this.#pingedMs !== undefined) return false
     this.#pingedMs = nowMs
     return true
@@ -122,7 +122,7 @@ export class Liveness {
     return this.#waitingMs + this.#limits.ackWaitMs
   }
 
-  #forgive(nowMs: number): void {
+  #restartTimeouts(nowMs: number): void {
     this.heard(nowMs)
     if (this.#waitingMs !== undefined) this.#waitingMs = nowMs
   }

@@ -88,8 +88,8 @@ export class LogProgress {
     this.#furthest = this.furthest
     if (lineageEnd(lineage) < this.#seen.end) this.#rewound(lineageEnd(lineage))
     this.#seen.startAt(lineage)
-    this.#handled.cutTo(this.#seen.end)
-    this.cursors.cutTo(this.#seen.end)
+    this.#handled.truncateTo(this.#seen.end)
+    this.cursors.truncateTo(this.#seen.end)
     // A resuming login gives the received position. The server still has to be told the handled one.
     this.#confirmations.begin(isUnconfirmed ? 0 : this.#confirmable)
   }
@@ -100,7 +100,7 @@ export class LogProgress {
    * epoch
    */
   jumpTo(lineage: Lineage, from: LogIndex): void {
-    this.#cutFrom(from)
+    this.#truncateFrom(from)
     this.#seen.startAt(lineage)
   }
 
@@ -116,12 +116,12 @@ export class LogProgress {
   /** Records that this entry, and therefore all earlier ones, have been received. */
   arrivedAt({ epoch, index }: LogPosition): void {
     if (this.#needs.readFlow.hasSkipped) return
-    this.#cutFrom(index)
+    this.#truncateFrom(index)
     this.#seen.reached(epoch, index)
   }
 
   /** Advances to a position up to which the server says it has sent all matching messages. */
-  toldPlace(place: LogPosition | undefined): void {
+  advanceTo(place: LogPosition | undefined): void {
     if (place === undefined || place.index <= this.#seen.end) return
     this.arrivedAt(place)
     this.confirmIfDue()
@@ -155,9 +155,9 @@ export class LogProgress {
     const cursors = (this.#serverHasCursors ? this.cursors.apartFrom(index) : []).map(([filter, at]) =>
       at > index ? ([filter, at, this.#seen.epochAt(at)!] as const) : ([filter, at] as const),
     )
-    const isNews = this.#confirmations.isBehind(index) || cursors.length > 0
-    this.#confirmations.told(index)
-    if (!isNews) return
+    const hasChanged = this.#confirmations.isBehind(index) || cursors.length > 0
+    this.#confirmations.sent(index)
+    if (!hasChanged) return
     const epoch = this.#seen.epochAt(index)
     this.#needs.outbox.send({
       command: 'DELIVERED',
@@ -184,12 +184,12 @@ export class LogProgress {
   }
 
   /** Handles a truncation: any entries received from `index` on are no longer in the log. */
-  #cutFrom(index: LogIndex): void {
+  #truncateFrom(index: LogIndex): void {
     if (index > this.#seen.end) return
     this.#furthest = this.furthest
     this.#rewound(index - 1)
-    this.#handled.cutTo(index - 1)
-    this.cursors.cutTo(index - 1)
-    this.#confirmations.cutTo(index - 1)
+    this.#handled.truncateTo(index - 1)
+    this.cursors.truncateTo(index - 1)
+    this.#confirmations.truncateTo(index - 1)
   }
 }

@@ -24,7 +24,7 @@ import type { Publishing } from './publishing.js'
 import type { ReadFlow } from './read-flow.js'
 import type { Renewal } from './renewal.js'
 import type { RetryBudget } from './retry-budget.js'
-import type { ReturnedLines } from './returned-lines.js'
+import type { WindowCredit } from './window-credit.js'
 import type { Rooms } from './rooms.js'
 import { welcomeOf, type Fields, type Welcome } from './server-lines.js'
 import type { ServerSearch } from './server-search.js'
@@ -61,7 +61,7 @@ export interface LoginNeeds {
   readonly presence: Pick<Presence, 'listed'>
   readonly liveness: Pick<Liveness, 'begin'>
   readonly readFlow: Pick<ReadFlow, 'openWindow'>
-  readonly returnedLines: Pick<ReturnedLines, 'begin'>
+  readonly windowCredit: Pick<WindowCredit, 'begin'>
   readonly retryBudget: Pick<RetryBudget, 'spendOnLag' | 'serverIsUpToDate'>
   readonly stop: (error: ClientStopError) => void
 }
@@ -125,7 +125,7 @@ export class Login {
     if (isTemporary(code)) return search.leave(info)
     if (code === 'bad-session' && this.#wasOnline && info.includes('predates the restore'))
       return this.#restored()
-    if (ownSecret.hasAnother()) return search.comeBack(info)
+    if (ownSecret.hasAnother()) return search.reconnect(info)
     const mayDiffer =
       options.hasTokenFunction === true || (options.hasTlsFunction === true && this.#wasOnline)
     const mayRetry = mayDiffer && !search.isOnline
@@ -153,21 +153,21 @@ export class Login {
     this.serverHasRetained = welcome.hasRetained === true
     this.serverConfirmsLogout = welcome.hasLogout === true
     this.isServerStrict = welcome.isStrict === true
-    const lacking = this.#lacking(welcome)
+    const lacking = this.#missingFeature(welcome)
     if (lacking !== undefined) return search.leave(`it does not support ${lacking}`)
     const resumed = this.#session !== undefined
     // This process gets its own publisher id, even in a session that another process started.
     this.#session = { token: welcome.session, publisher: welcome.publisher }
     // The session was replaced mid-stream. Only a resuming login makes the server continue from the client's log
     // position.
-    if (!resumed && progress.hasBegun) return search.comeBack('reconnecting to resume the new session')
+    if (!resumed && progress.hasBegun) return search.reconnect('reconnecting to resume the new session')
     if (!own.canResumeAt(welcome.expect)) return this.#serverIsBehind()
-    this.#goOn(phase, welcome, resumed)
+    this.#goOnline(phase, welcome, resumed)
     this.#needs.renewal.loggedIn(fields)
   }
 
   /** A feature that the client needs and this server lacks, if any. */
-  #lacking({
+  #missingFeature({
     hasTopics,
     hasRefusals,
     hasRaw,
@@ -188,7 +188,7 @@ export class Login {
   }
 
   /** Completes the login and goes online. */
-  #goOn(phase: LoggingIn, welcome: Welcome, resumed: boolean): void {
+  #goOnline(phase: LoggingIn, welcome: Welcome, resumed: boolean): void {
     const { options, outbox, search, progress, own, publishing, subscribing, presence } = this.#needs
     this.#needs.retryBudget.serverIsUpToDate()
     const hasLost = welcome.missed > 0
@@ -196,7 +196,7 @@ export class Login {
     search.learned(welcome.servers)
     search.loggedIn(phase)
     this.#needs.liveness.begin(this.#needs.time.nowMs)
-    this.#needs.returnedLines.begin()
+    this.#needs.windowCredit.begin()
     if (welcome.hasTopics && options.window !== undefined) this.#needs.readFlow.openWindow()
     // Part of the backlog expired while the client was offline.
     if (hasLost) outbox.report({ event: 'gap', from: 1, to: welcome.at, missed: welcome.missed })
@@ -255,6 +255,6 @@ export class Login {
       info: `${why ?? "the cluster has lost this session's messages"}: a new session begins`,
       code: 'new-session',
     })
-    search.comeBack('a new session is needed')
+    search.reconnect('a new session is needed')
   }
 }

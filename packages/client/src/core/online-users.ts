@@ -11,7 +11,7 @@ const maxNames = 4_096
 
 export class OnlineUsers {
   readonly #names = new Set<string>()
-  #isCut = false
+  #isTruncated = false
   #wasListed = false
 
   get names(): ReadonlySet<string> {
@@ -20,15 +20,15 @@ export class OnlineUsers {
 
   /** Whether `names` is incomplete because the list was truncated. */
   get isCut(): boolean {
-    return this.#isCut
+    return this.#isTruncated
   }
 
   /** Applies one presence change. Returns whether it should be reported. */
   change(username: string, online: boolean): boolean {
-    if (!online) return this.#names.delete(username) || this.#isCut
+    if (!online) return this.#names.delete(username) || this.#isTruncated
     if (this.#names.has(username)) return false
     if (this.#names.size < maxNames) this.#names.add(username)
-    else this.#isCut = true
+    else this.#isTruncated = true
     return true
   }
 
@@ -38,12 +38,12 @@ export class OnlineUsers {
     const isMore = isCut || names.length > maxNames
     const gone = isMore ? [] : [...this.#names].filter((name) => !listed.has(name))
     const come = [...listed].filter((name) => !this.#names.has(name))
-    const isNews = this.#wasListed
+    const isUpdate = this.#wasListed
     this.#wasListed = true
-    this.#isCut = isMore
+    this.#isTruncated = isMore
     this.#names.clear()
     for (const name of listed) this.#names.add(name)
-    if (!isNews) return []
+    if (!isUpdate) return []
     return [
       ...gone.map((name): [string, boolean] => [name, false]),
       ...come.map((name): [string, boolean] => [name, true]),

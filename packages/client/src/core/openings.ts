@@ -7,10 +7,10 @@ import type { BegunSubscription } from './catching-up.js'
 import type { Broadcast } from './effects.js'
 import { PastActivities } from './past-activities.js'
 
-type Place = Pick<Broadcast, 'epoch' | 'index'>
+type Position = Pick<Broadcast, 'epoch' | 'index'>
 export type MessageId = Pick<Broadcast, 'n' | 'publisher'>
 
-export interface SubscriptionWish {
+export interface SubscriptionRequest {
   /** The caller-assigned subscription id. */
   readonly subscription: number
   readonly filters: readonly string[]
@@ -28,24 +28,24 @@ export interface SubscriptionWish {
   readonly refreshes?: number | undefined
 }
 
-interface Opening extends SubscriptionWish {
+interface Opening extends SubscriptionRequest {
   from: ReplayStart | undefined
   /** How many servers have been asked. */
   asked: number
   /** Some server has answered: the program need not wait any more. */
   isAnswered: boolean
   /** The position at which the first server accepted the subscription. Every later message must be delivered. */
-  since: Place | undefined
+  since: Position | undefined
   hasMissed: boolean
   /** The position of the last replayed message. */
-  last: Place | undefined
+  last: Position | undefined
   readonly had: PastActivities
   /** Whether this is a refresh that omits messages which the subscription already has. */
   isPartial?: boolean
 }
 
 /** A subscription request that is ready to be sent to the server. */
-export interface OpeningQuestion extends SubscriptionWish {
+export interface OpeningRequest extends SubscriptionRequest {
   /** Whether this is the first time that the request is sent. */
   readonly isFirst: boolean
 }
@@ -76,9 +76,9 @@ export class Openings {
       if (waiting.isPartial !== true) return
       this.remove(waiting.subscription)
     }
-    const wish = { subscription: this.#nextRefresh++, filters, durable: false, from: undefined }
-    this.add({ ...wish, refreshes: subscription }, false)
-    const opening = this.#all.get(wish.subscription)!
+    const request = { subscription: this.#nextRefresh++, filters, durable: false, from: undefined }
+    this.add({ ...request, refreshes: subscription }, false)
+    const opening = this.#all.get(request.subscription)!
     opening.isPartial = known !== undefined
     for (const message of known ?? []) opening.had.isNew(message)
     this.#refreshes.add(opening)
@@ -97,7 +97,7 @@ export class Openings {
       if (filters.some((filter) => filterMatches(filter, topic))) had.isNew(broadcast)
   }
 
-  get(subscription: unknown): SubscriptionWish | undefined {
+  get(subscription: unknown): SubscriptionRequest | undefined {
     return typeof subscription === 'number' ? this.#all.get(subscription) : undefined
   }
 
@@ -109,10 +109,10 @@ export class Openings {
   }
 
   /** @param isAwaited the program may wait for the server's answer */
-  add(wish: SubscriptionWish, isAwaited = true): void {
+  add(request: SubscriptionRequest, isAwaited = true): void {
     const fresh = { asked: 0, isAnswered: !isAwaited, hasMissed: false, since: undefined, last: undefined }
-    const opening = { ...wish, ...fresh, had: new PastActivities() }
-    this.#all.set(wish.subscription, opening)
+    const opening = { ...request, ...fresh, had: new PastActivities() }
+    this.#all.set(request.subscription, opening)
     this.#unasked.add(opening)
   }
 
@@ -142,7 +142,7 @@ export class Openings {
    * Moves truncated replay positions back to `common`. Given a position in an unknown term, a server would replay its
    * whole log.
    */
-  rewound(common: Place): void {
+  rewound(common: Position): void {
     const isLost = (start: ReplayStart | undefined): boolean =>
       start !== undefined && 'index' in start && start.index > common.index && start.epoch !== common.epoch
     for (const opening of this.#all.values()) {
@@ -170,17 +170,17 @@ export class Openings {
    * Returns the requests to send now and marks them as sent. At most `maxFilters` filters may be pending, so the rest
    * wait.
    */
-  takeQuestions(): readonly OpeningQuestion[] {
-    const questions: OpeningQuestion[] = []
+  takeRequests(): readonly OpeningRequest[] {
+    const requests: OpeningRequest[] = []
     for (const opening of this.#unasked) {
       const { subscription, filters, durable, isBacklog = false, refreshes } = opening
       if (this.#askedFilters + filters.length > maxFilters) continue
       this.#askedFilters += filters.length
       this.#unasked.delete(opening)
       const isFirst = opening.asked++ === 0
-      questions.push({ subscription, filters, durable, from: restOf(opening), isFirst, isBacklog, refreshes })
+      requests.push({ subscription, filters, durable, from: restOf(opening), isFirst, isBacklog, refreshes })
     }
-    return questions
+    return requests
   }
 
   /** Filters that are still to be asked for. */
@@ -196,13 +196,13 @@ export class Openings {
    */
   answered(
     subscription: unknown,
-    place: Place | undefined,
+    place: Position | undefined,
     {
       hasPast,
       hasMissed,
       isComplete,
     }: { readonly hasPast: boolean; readonly hasMissed: boolean; readonly isComplete: boolean },
-  ): (BegunSubscription & SubscriptionWish) | undefined {
+  ): (BegunSubscription & SubscriptionRequest) | undefined {
     const opening = typeof subscription === 'number' ? this.#all.get(subscription) : undefined
     if (opening !== undefined) {
       opening.since ??= place
@@ -216,7 +216,7 @@ export class Openings {
   }
 
   /** @returns the subscription that gets this past message; undefined if there is none or the message is a duplicate */
-  takerOf(broadcast: Broadcast): number | undefined {
+  recipientOf(broadcast: Broadcast): number | undefined {
     const [opening] = this.#answered
     if (opening === undefined) return undefined
     const { epoch, index, past } = broadcast
@@ -230,7 +230,7 @@ export class Openings {
    * @param isComplete see `answered`
    * @returns the subscription if it is now live
    */
-  replayed(isComplete: boolean): (BegunSubscription & SubscriptionWish) | undefined {
+  replayed(isComplete: boolean): (BegunSubscription & SubscriptionRequest) | undefined {
     const opening = this.#answered.shift()
     if (opening === undefined || !isComplete) return undefined
     this.#drop(opening)

@@ -3,7 +3,7 @@ export class OwnFilters {
   /** The number of subscriptions that use each filter. */
   readonly #holders = new Map<string, number>()
   /** Filters sent to the server on this connection. */
-  #said = new Set<string>()
+  #sent = new Set<string>()
   /** Filters that the server has confirmed. */
   readonly #confirmed = new Set<string>()
 
@@ -35,22 +35,22 @@ export class OwnFilters {
   /** Returns the filters to send with LOGIN: all except those that must be subscribed afterwards. */
   takeForLogin(isForLater: (filter: string) => boolean): readonly string[] {
     this.#confirmed.clear()
-    this.#said = new Set([...this.#holders.keys()].filter((filter) => !isForLater(filter)))
-    return [...this.#said]
+    this.#sent = new Set([...this.#holders.keys()].filter((filter) => !isForLater(filter)))
+    return [...this.#sent]
   }
 
   /** Confirms the filters sent with a successful login, except those that `needsMore` selects. */
   loggedIn(needsMore: (filter: string) => boolean): readonly string[] {
-    return this.confirm([...this.#said].filter((filter) => !needsMore(filter)))
+    return this.confirm([...this.#sent].filter((filter) => !needsMore(filter)))
   }
 
   /** Returns the filters to subscribe and unsubscribe now, and marks them as sent. */
   takeChanges(): { readonly begun: readonly string[]; readonly ended: readonly string[] } {
-    const begun = [...this.#holders.keys()].filter((filter) => !this.#said.has(filter))
-    const ended = [...this.#said].filter((filter) => !this.#holders.has(filter))
-    for (const filter of begun) this.#said.add(filter)
+    const begun = [...this.#holders.keys()].filter((filter) => !this.#sent.has(filter))
+    const ended = [...this.#sent].filter((filter) => !this.#holders.has(filter))
+    for (const filter of begun) this.#sent.add(filter)
     for (const filter of ended) {
-      this.#said.delete(filter)
+      this.#sent.delete(filter)
       this.#confirmed.delete(filter)
     }
     return { begun, ended }
@@ -58,7 +58,7 @@ export class OwnFilters {
 
   /** Records the server's confirmation. @returns the filters that are still wanted */
   confirm(filters: readonly string[]): readonly string[] {
-    const held = filters.filter((filter) => this.#said.has(filter))
+    const held = filters.filter((filter) => this.#sent.has(filter))
     for (const filter of held) this.#confirmed.add(filter)
     return held
   }
@@ -68,7 +68,7 @@ export class OwnFilters {
     const wanted = filters.filter((filter) => this.#holders.has(filter))
     for (const filter of filters) {
       this.#holders.delete(filter)
-      this.#said.delete(filter)
+      this.#sent.delete(filter)
       this.#confirmed.delete(filter)
     }
     return wanted

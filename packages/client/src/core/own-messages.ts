@@ -84,7 +84,7 @@ export class OwnMessages {
   #keptBytes = 0
   #unsentBytes = 0
   /** The total size of the messages in flight, between `#loggedUpTo` and `#sentUpTo`. */
-  #flyingBytes = 0
+  #inFlightBytes = 0
 
   constructor(limits: ClientLimits) {
     this.#limits = limits
@@ -162,7 +162,7 @@ export class OwnMessages {
     const { windowSize, windowBytes } = this.#limits
     const end = Math.min(this.#lastId, this.#loggedUpTo + windowSize)
     const taken: NumberedMessage[] = []
-    while (this.#sentUpTo < end && (this.#flyingBytes < windowBytes || !this.isInFlight)) {
+    while (this.#sentUpTo < end && (this.#inFlightBytes < windowBytes || !this.isInFlight)) {
       const id = ++this.#sentUpTo
       const {
         activity,
@@ -176,7 +176,7 @@ export class OwnMessages {
         bytes,
         refusal,
       } = this.#messageOf(id)
-      this.#flyingBytes += bytes
+      this.#inFlightBytes += bytes
       if (id > this.#everSentUpTo) {
         this.#everSentUpTo = id
         this.#unsentBytes -= bytes
@@ -203,7 +203,7 @@ export class OwnMessages {
    * has settled or is unknown
    */
   withdraw(ticket: Ticket): 'unsent' | 'sent' | undefined {
-    const at = this.#placeOf(ticket)
+    const at = this.#indexOf(ticket)
     const id = this.#firstId + at
     if (this.#kept[at]?.ticket !== ticket || id <= this.#settledUpTo) return undefined
     if (isSurelyRefused(this.#kept[at])) return undefined
@@ -256,7 +256,7 @@ export class OwnMessages {
     this.#loggedUpTo = expect - 1
     this.#sentUpTo = expect - 1
     this.#sentBeforeUpTo = this.#everSentUpTo
-    this.#flyingBytes = 0
+    this.#inFlightBytes = 0
     this.#forgetOld()
   }
 
@@ -264,7 +264,7 @@ export class OwnMessages {
   logged(id: number): boolean {
     const upTo = Math.min(id, this.#sentUpTo)
     if (upTo <= this.#loggedUpTo) return false
-    while (this.#loggedUpTo < upTo) this.#flyingBytes -= this.#messageOf(++this.#loggedUpTo).bytes
+    while (this.#loggedUpTo < upTo) this.#inFlightBytes -= this.#messageOf(++this.#loggedUpTo).bytes
     this.#forgetOld()
     return true
   }
@@ -295,7 +295,7 @@ export class OwnMessages {
     this.#kept = [...open.unsent]
     this.#firstId = 1
     this.#loggedUpTo = this.#sentUpTo = this.#everSentUpTo = this.#sentBeforeUpTo = this.#settledUpTo = 0
-    this.#flyingBytes = 0
+    this.#inFlightBytes = 0
     this.#keptBytes = this.#unsentBytes = sumOfBytes(open.unsent)
     return open
   }
@@ -315,7 +315,7 @@ export class OwnMessages {
   }
 
   /** Finds a ticket's index in `#kept` by binary search, as tickets increase. */
-  #placeOf(ticket: Ticket): number {
+  #indexOf(ticket: Ticket): number {
     let low = 0
     let high = this.#kept.length
     while (low < high) {

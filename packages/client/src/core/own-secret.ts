@@ -15,21 +15,21 @@ export interface OwnSecretNeeds {
 
 export class OwnSecret {
   readonly #needs: OwnSecretNeeds
-  #now: string | undefined
+  #current: string | undefined
   /** The password change in progress. */
-  #asked: { readonly old: string; readonly new: string } | undefined
+  #pendingChange: { readonly old: string; readonly new: string } | undefined
   /** The new password of a change whose outcome is unknown. It is tried if the current one is rejected. */
-  #spare: string | undefined
+  #fallback: string | undefined
   #ticket: string | undefined
 
   constructor(needs: OwnSecretNeeds) {
     this.#needs = needs
-    this.#now = needs.options.secret
+    this.#current = needs.options.secret
   }
 
   /** The password for the next login. */
   get now(): string | undefined {
-    return this.#now
+    return this.#current
   }
 
   /**
@@ -50,30 +50,30 @@ export class OwnSecret {
 
   change(old: string, secret: string): void {
     if (this.#needs.options.username === anonymous) return this.#fail('anonymous has no password', false)
-    if (this.#asked !== undefined) return this.#fail('another password change is in progress', false)
-    this.#asked = { old, new: secret }
-    if (this.#needs.isOnline()) this.#ask()
+    if (this.#pendingChange !== undefined) return this.#fail('another password change is in progress', false)
+    this.#pendingChange = { old, new: secret }
+    if (this.#needs.isOnline()) this.#sendChange()
   }
 
   /** Completes or resends a pending password change after a successful login. */
   loggedIn(): void {
-    this.#spare = undefined
-    if (this.#asked === undefined) return
-    if (this.#now === this.#asked.new) this.changed()
-    else this.#ask()
+    this.#fallback = undefined
+    if (this.#pendingChange === undefined) return
+    if (this.#current === this.#pendingChange.new) this.changed()
+    else this.#sendChange()
   }
 
   changed(fields: Fields = {}): void {
     this.takeTicket(fields)
-    if (this.#asked === undefined) return
-    this.#now = this.#asked.new
+    if (this.#pendingChange === undefined) return
+    this.#current = this.#pendingChange.new
     this.#end(undefined)
   }
 
   refused(info: string, code?: RefusalCode): void {
-    if (this.#asked === undefined) return
+    if (this.#pendingChange === undefined) return
     const isUndecided = code === 'outcome-unknown'
-    if (isUndecided) this.#spare = this.#asked.new
+    if (isUndecided) this.#fallback = this.#pendingChange.new
     this.#end({ info, mayHaveHappened: isUndecided })
   }
 
@@ -84,29 +84,29 @@ export class OwnSecret {
 
   /** After a rejected login, switches to the other possible password. Returns false if there is none. */
   hasAnother(): boolean {
-    const other = this.#spare ?? this.#asked?.new
-    if (other === undefined || other === this.#now) return false
-    this.#spare = undefined
-    this.#now = other
+    const other = this.#fallback ?? this.#pendingChange?.new
+    if (other === undefined || other === this.#current) return false
+    this.#fallback = undefined
+    this.#current = other
     return true
   }
 
   /** Fails a pending password change because the client has stopped. */
   stop(info: string): void {
-    if (this.#asked !== undefined) this.#end({ info, mayHaveHappened: true })
+    if (this.#pendingChange !== undefined) this.#end({ info, mayHaveHappened: true })
   }
 
   isOver(): void {
     this.#fail('the connection is closed', false)
   }
 
-  #ask(): void {
-    const { old, new: newSecret } = this.#asked!
+  #sendChange(): void {
+    const { old, new: newSecret } = this.#pendingChange!
     this.#needs.outbox.send({ command: 'PASSWD', secret: old, newSecret })
   }
 
   #end(failure: { readonly info: string; readonly mayHaveHappened: boolean } | undefined): void {
-    this.#asked = undefined
+    this.#pendingChange = undefined
     this.#needs.outbox.push({ type: 'secret-answered', failure })
   }
 

@@ -70,7 +70,7 @@ export class Publishing {
       properties && utf8Length(JSON.stringify(properties)),
     )
     const whyNot =
-      topic === undefined ? undefined : this.#whyNotTo(topic, isRaw === true, properties !== undefined)
+      topic === undefined ? undefined : this.#topicError(topic, isRaw === true, properties !== undefined)
     if (!copy.ok) outbox.failed(ticket, false, copy.info)
     else if (whyNot !== undefined) outbox.failed(ticket, false, whyNot)
     else if (
@@ -103,8 +103,8 @@ export class Publishing {
 
   /** Fails a message whose caller has timed out. If it was already sent, it may still be published. */
   giveUp(ticket: Ticket, info: string): void {
-    const fate = this.#needs.own.withdraw(ticket)
-    if (fate !== undefined) this.#needs.outbox.failed(ticket, fate === 'sent', info)
+    const outcome = this.#needs.own.withdraw(ticket)
+    if (outcome !== undefined) this.#needs.outbox.failed(ticket, outcome === 'sent', info)
     this.#needs.onSettled()
   }
 
@@ -207,9 +207,9 @@ export class Publishing {
     if (level !== 'held') this.#logged(id)
     if (ackLevels.indexOf(level) >= ackLevels.indexOf(options.ackLevel))
       for (const { ticket, id: settled, refusal, isConditional } of own.settle(id)) {
-        const place = placeOf(settled, places)
-        const piece = isConditional && pieceOf(settled, places)
-        const isConflict = piece?.conflict === true
+        const place = positionOf(settled, places)
+        const range = isConditional && rangeOf(settled, places)
+        const isConflict = range?.conflict === true
         if (isConditional && place !== undefined) own.decided(settled, isConflict ? conflictInfo : undefined)
         // A refused message that has a log position was published after all, by an earlier server.
         if (refusal !== undefined && place === undefined) outbox.failed(ticket, true, refusal.info)
@@ -222,7 +222,7 @@ export class Publishing {
             mayHaveHappened: false,
             info: conflictInfo,
             reason: 'conflict',
-            ...(piece.current !== undefined && { current: piece.current }),
+            ...(range.current !== undefined && { current: range.current }),
           })
         else outbox.push({ type: 'settled', ticket, id: settled, level, place })
       }
@@ -253,7 +253,7 @@ export class Publishing {
     for (const { ticket } of unsent) outbox.failed(ticket, false, info, code)
   }
 
-  #whyNotTo(topic: string, isRaw: boolean, hasProperties: boolean): string | undefined {
+  #topicError(topic: string, isRaw: boolean, hasProperties: boolean): string | undefined {
     if (hasProperties && this.#needs.search.isOnline && !this.#needs.serverHasProperties())
       return 'this server does not support message properties: upgrade it'
     if (isRaw && this.#needs.search.isOnline && !this.#needs.serverHasRaw())
@@ -264,12 +264,12 @@ export class Publishing {
   }
 }
 
-const pieceOf = (id: number, places: readonly MessagePlace[]): MessagePlace | undefined =>
+const rangeOf = (id: number, places: readonly MessagePlace[]): MessagePlace | undefined =>
   places.find((each) => id >= each.id && id < each.id + each.count)
 
-function placeOf(id: number, places: readonly MessagePlace[]): LogPlace | undefined {
-  const piece = pieceOf(id, places)
-  if (piece === undefined) return undefined
-  const k = id - piece.id
-  return { epoch: piece.epoch, index: piece.index + k, timestamp: piece.timestamp + k }
+function positionOf(id: number, places: readonly MessagePlace[]): LogPlace | undefined {
+  const range = rangeOf(id, places)
+  if (range === undefined) return undefined
+  const k = id - range.id
+  return { epoch: range.epoch, index: range.index + k, timestamp: range.timestamp + k }
 }

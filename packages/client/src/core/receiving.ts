@@ -10,7 +10,7 @@ import type { Publishing } from './publishing.js'
 import type { ReadFlow } from './read-flow.js'
 import type { RemovalWatches } from './removal-watches.js'
 import type { Subscribing } from './subscribing.js'
-import type { ReturnedLines } from './returned-lines.js'
+import type { WindowCredit } from './window-credit.js'
 import { broadcastOf, epochOf, isCount, lineageOf, linePositionOf, type Fields } from './server-lines.js'
 import type { Rooms } from './rooms.js'
 import type { ServerSearch } from './server-search.js'
@@ -21,10 +21,10 @@ export interface ReceivingNeeds {
   readonly search: Pick<ServerSearch, 'isOnline' | 'isConnected' | 'leave'>
   readonly liveness: Pick<Liveness, 'heard'>
   readonly readFlow: Pick<ReadFlow, 'areAnswersAwaited' | 'mustSkip' | 'hasSkipped' | 'skip'>
-  readonly returnedLines: Pick<ReturnedLines, 'arrived'>
+  readonly windowCredit: Pick<WindowCredit, 'arrived'>
   readonly progress: LogProgress
   readonly publishing: Pick<Publishing, 'cameBack'>
-  readonly subscribing: Pick<Subscribing, 'lateTakersOf' | 'missed' | 'takerOf'>
+  readonly subscribing: Pick<Subscribing, 'lateRecipientsOf' | 'missed' | 'recipientOf'>
   readonly removals: Pick<RemovalWatches, 'checkAll' | 'repeated'>
   readonly rooms: Pick<Rooms, 'live' | 'reset' | 'retained'>
   /** This client's publisher id. */
@@ -40,16 +40,16 @@ export class Receiving {
 
   /** `bytes`: length of the line. */
   broadcast(fields: Fields, bytes: number): void {
-    const { search, returnedLines, readFlow, progress, outbox, publishing, subscribing, publisher } =
+    const { search, windowCredit, readFlow, progress, outbox, publishing, subscribing, publisher } =
       this.#needs
     if (!search.isOnline) return
-    returnedLines.arrived()
+    windowCredit.arrived()
     const broadcast = broadcastOf(fields, publisher())
     if (broadcast === undefined) {
       const place = linePositionOf(fields)
       return place === undefined
         ? search.leave('a broadcast without a log index')
-        : this.#passOver(place, 'it has no activity object')
+        : this.#skipUnreadable(place, 'it has no activity object')
     }
     if (broadcast.topic !== undefined && isMemberTopic(broadcast.topic)) {
       if (broadcast.past !== undefined) return this.#pastMember(broadcast, bytes)
@@ -66,7 +66,7 @@ export class Receiving {
       const isNew = progress.isNew(broadcast)
       for (const subscription of progress.cursors.passed(broadcast, isNew))
         outbox.push({ type: 'deliver', broadcast, bytes, subscription })
-      for (const subscription of subscribing.lateTakersOf(broadcast, isNew))
+      for (const subscription of subscribing.lateRecipientsOf(broadcast, isNew))
         if (progress.cursors.record(subscription, broadcast))
           outbox.push({
             ...{ type: 'deliver', broadcast: { ...broadcast, past: 'replayed' }, bytes },
@@ -82,13 +82,13 @@ export class Receiving {
   }
 
   unreadable({ place, info }: Extract<ClientInput, { type: 'unreadable' }>): void {
-    const { search, liveness, time, returnedLines } = this.#needs
+    const { search, liveness, time, windowCredit } = this.#needs
     if (!search.isConnected) return
     liveness.heard(time.nowMs)
     if (place === undefined) return search.leave('it does not speak the protocol')
     if (!search.isOnline) return
-    returnedLines.arrived()
-    this.#passOver(place, info)
+    windowCredit.arrived()
+    this.#skipUnreadable(place, info)
   }
 
   epoch(fields: Fields): void {
@@ -119,7 +119,7 @@ export class Receiving {
    */
   #pastMember(broadcast: Broadcast, bytes: number): void {
     const { readFlow, outbox, subscribing, rooms } = this.#needs
-    const subscription = subscribing.takerOf(broadcast)
+    const subscription = subscribing.recipientOf(broadcast)
     if (subscription === undefined || rooms.retained(subscription, broadcast)) return
     if (readFlow.mustSkip || readFlow.hasSkipped) readFlow.skip()
     else outbox.push({ type: 'deliver', broadcast, bytes, subscription })
@@ -129,7 +129,7 @@ export class Receiving {
   #past(broadcast: Broadcast, bytes: number): void {
     const { readFlow, progress, outbox, subscribing } = this.#needs
     if (readFlow.mustSkip || readFlow.hasSkipped) return readFlow.skip()
-    const subscription = subscribing.takerOf(broadcast)
+    const subscription = subscribing.recipientOf(broadcast)
     if (subscription === undefined) return
     // Record it for deduplication: after a truncation below its index, it would arrive again as a live message.
     progress.isNew(broadcast)
@@ -145,7 +145,7 @@ export class Receiving {
    * Skips an unreadable activity. Every server would send the same bytes, so it is reported once as missed and marked
    * as seen.
    */
-  #passOver(place: LinePosition, info: string): void {
+  #skipUnreadable(place: LinePosition, info: string): void {
     const { readFlow, progress, outbox } = this.#needs
     const { index, past } = place
     if (past !== undefined)

@@ -13,7 +13,7 @@ import type { ClientLimits } from './options.js'
 import { stableAfterMs } from './phase.js'
 
 /** After this long online, the reconnect backoff is reset. */
-const calmAfterMs = 10_000
+const backoffResetMs = 10_000
 /** More addresses than a real server sends. It bounds what a faulty server can make the client try. */
 const maxLearned = 64
 
@@ -23,12 +23,12 @@ export class Route {
   readonly #random: Random
   #learned: readonly Endpoint[] = []
   /** The server that supplied `#learned`. It does not list itself, yet may be the only one that restarts. */
-  #teller: Endpoint | undefined
+  #learnedFrom: Endpoint | undefined
   /** Tried in this round. */
   readonly #tried = new Set<string>()
   #lost: Endpoint | undefined
   #first: Endpoint | undefined
-  #roundsInVain = 0
+  #failedRounds = 0
   /** The seed whose connection was closed or redirected last, until it is tried again. */
   #closedSeed: Endpoint | undefined
   /** A discovered server timed out, and none has accepted a login since. */
@@ -41,11 +41,11 @@ export class Route {
   }
 
   /** Stores the failover addresses that a server has sent. */
-  learned(servers: readonly Endpoint[], teller: Endpoint): void {
+  learned(servers: readonly Endpoint[], source: Endpoint): void {
     this.#learned = servers.slice(0, maxLearned)
-    this.#teller = teller
+    this.#learnedFrom = source
     this.#closedSeed = undefined
-    if (!this.#isSeed(teller)) this.#areLearnedSilent = false
+    if (!this.#isSeed(source)) this.#areLearnedSilent = false
   }
 
   /** A connection that was online has ended, though its other end was reachable. */
@@ -69,7 +69,7 @@ export class Route {
   lost(endpoint: Endpoint, servedMs: number): void {
     this.#lost = endpoint
     if (servedMs >= stableAfterMs) this.#tried.clear()
-    if (servedMs >= calmAfterMs) this.#roundsInVain = 0
+    if (servedMs >= backoffResetMs) this.#failedRounds = 0
   }
 
   /** Tries this server next, even if it was already tried in this round. The caller limits repetitions. */
@@ -96,8 +96,8 @@ export class Route {
     this.#tried.clear()
     const { backoffMinMs, backoffMaxMs } = this.#limits
     const pauseMs =
-      Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#roundsInVain) * this.#random.between(0.5, 1.5)
-    this.#roundsInVain++
+      Math.min(backoffMaxMs, backoffMinMs * 2 ** this.#failedRounds) * this.#random.between(0.5, 1.5)
+    this.#failedRounds++
     return { pauseMs }
   }
 
@@ -115,7 +115,7 @@ export class Route {
 
   #candidates(): readonly Endpoint[] {
     const all = [...this.#learned, ...this.#seeds]
-    if (this.#teller !== undefined) all.push(this.#teller)
+    if (this.#learnedFrom !== undefined) all.push(this.#learnedFrom)
     const lost = this.#lost
     return lost === undefined ? all : [...all.filter((each) => endpointKey(each) !== endpointKey(lost)), lost]
   }

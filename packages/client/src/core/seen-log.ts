@@ -53,7 +53,7 @@ export class SeenLog {
    * far too much.
    */
   reached(epoch: Epoch, index: LogIndex): void {
-    if (index <= this.end) this.#cut(index - 1)
+    if (index <= this.end) this.#truncate(index - 1)
     const last = this.#lineage.at(-1)
     if (last?.[0] === epoch) {
       last[1] = index
@@ -63,7 +63,7 @@ export class SeenLog {
     this.#lineage.push([epoch, index])
   }
 
-  #cut(end: LogIndex): void {
+  #truncate(end: LogIndex): void {
     while (this.#lineage.length > 0 && (this.#lineage.at(-2)?.[1] ?? 0) >= end) this.#lineage.pop()
     const last = this.#lineage.at(-1)
     if (last !== undefined) last[1] = end

@@ -112,7 +112,7 @@ export class ServerSearch {
   }
 
   /** Skips the rest of the backoff and tries the next server. */
-  hurry(): void {
+  skipBackoff(): void {
     if (this.#phase.is === 'pausing') this.#tryNext()
   }
 
@@ -128,7 +128,7 @@ export class ServerSearch {
   }
 
   /** Disconnects, then immediately reconnects to the same server to resume the session. */
-  comeBack(why: string): void {
+  reconnect(why: string): void {
     if ('endpoint' in this.#phase) this.#route.prefer(this.#phase.endpoint)
     this.leave(why)
   }

@@ -4,7 +4,7 @@ import { DurableFilters } from './durable-filters.js'
 import { CatchingUp, type BegunSubscription } from './catching-up.js'
 import type { Broadcast } from './effects.js'
 import type { ClientInput } from './inputs.js'
-import { Openings, type MessageId, type OpeningQuestion, type SubscriptionWish } from './openings.js'
+import { Openings, type MessageId, type OpeningRequest, type SubscriptionRequest } from './openings.js'
 import type { ClientOptions } from './options.js'
 import type { LogProgress } from './log-progress.js'
 import type { Outbox } from './outbox.js'
@@ -72,8 +72,8 @@ export class Subscribing {
     }
     if (!search.isOnline) return
     if (!serverHasTopics()) return search.leave('it does not support topics')
-    this.#hold(this.#filters.confirmedOf(type === 'subscribe' ? filters : []))
-    this.#tellChanges()
+    this.#reportSubscribed(this.#filters.confirmedOf(type === 'subscribe' ? filters : []))
+    this.#sendChanges()
   }
 
   suspend(subscription: number): void {
@@ -90,7 +90,7 @@ export class Subscribing {
     this.#suspended.delete(subscription)
     const from = this.#needs.progress.cursors.resume(subscription)
     this.#openings.add({ subscription, filters, durable: true, from, isBacklog: true, hasRetained }, false)
-    if (this.#needs.search.isOnline) this.#tellChanges()
+    if (this.#needs.search.isOnline) this.#sendChanges()
   }
 
   rewound(common: Pick<Broadcast, 'epoch' | 'index'>): void {
@@ -104,14 +104,14 @@ export class Subscribing {
       // Opening and suspended subscriptions get their retained messages when they catch up.
       if (this.#openings.get(subscription) === undefined && !this.#suspended.has(subscription))
         this.#refresh(subscription, filters)
-    this.#tellChanges()
+    this.#sendChanges()
   }
 
   /** Fetches the retained messages that a subscription lacks. @returns false if an earlier fetch must end first */
   fetchRetained(subscription: number, known: Iterable<MessageId>): boolean {
     if (this.#openings.isRefreshing(subscription)) return false
     this.#refresh(subscription, this.#subscriptions.get(subscription) ?? [], known)
-    this.#tellChanges()
+    this.#sendChanges()
     return true
   }
 
@@ -159,16 +159,16 @@ export class Subscribing {
     progress.cursors.forget(gone)
     if (options.cursors === true) progress.cursors.offer(untaken, held)
     if (untaken.length > 0) this.#needs.outbox.push({ type: 'durable', filters: untaken })
-    this.#hold(
+    this.#reportSubscribed(
       this.#filters.loggedIn((filter) => this.#durable.isWanted(filter) && !this.#durable.isKept(filter)),
     )
-    this.#tellChanges()
+    this.#sendChanges()
   }
 
   subscribed(fields: Fields): void {
     const filters = filtersOf(fields)
     if (fields['durable'] === true) this.#durable.keep(filters)
-    this.#hold(this.#filters.confirm(filters))
+    this.#reportSubscribed(this.#filters.confirm(filters))
     const { id, replay, info, why } = fields
     const waiting = this.#refused(
       deniedOf(fields),
@@ -176,55 +176,55 @@ export class Subscribing {
       fields['reason'] === 'no-room',
     )
     const { readFlow } = this.#needs
-    const wish = this.#openings.get(id)
+    const request = this.#openings.get(id)
     const begun = this.#openings.answered(id, epochOf(fields), {
       hasPast: replay === true,
       hasMissed: isCount(fields['missed']) && fields['missed'] > 0,
       isComplete: !readFlow.hasSkipped,
     })
-    if (isCount(id) && wish?.refreshes === undefined && filters.length + waiting.length > 0)
+    if (isCount(id) && request?.refreshes === undefined && filters.length + waiting.length > 0)
       this.#needs.outbox.push({ type: 'ready', subscription: id })
-    if (wish !== undefined && this.#fetchesBacklog(wish, cursorsOf(fields))) return
+    if (request !== undefined && this.#fetchesBacklog(request, cursorsOf(fields))) return
     this.#began(begun)
-    if (typeof info === 'string') this.#tellIncomplete(info, wish, epochOf(fields)?.index)
-    this.#tellMissed(fields, wish)
+    if (typeof info === 'string') this.#reportIncomplete(info, request, epochOf(fields)?.index)
+    this.#reportMissed(fields, request)
   }
 
   /** If another run of the device created these filters, the subscription begins again, with their backlog. */
-  #fetchesBacklog(wish: SubscriptionWish, positions: ReadonlyMap<string, LogIndex>): boolean {
-    const { subscription, filters, durable } = wish
+  #fetchesBacklog(request: SubscriptionRequest, positions: ReadonlyMap<string, LogIndex>): boolean {
+    const { subscription, filters, durable } = request
     const { cursors } = this.#needs.progress
     if (positions.size === 0 || cursors.has(subscription)) return false
     cursors.learn(positions)
     const from = cursors.open(subscription, filters)
     this.#openings.remove(subscription)
     this.#openings.add({ subscription, filters, durable, from, isBacklog: true }, false)
-    this.#tellChanges()
+    this.#sendChanges()
     return true
   }
 
   /** @returns the subscription that gets this retained or replayed message */
-  takerOf(broadcast: Broadcast): number | undefined {
-    return this.#openings.takerOf(broadcast)
+  recipientOf(broadcast: Broadcast): number | undefined {
+    return this.#openings.recipientOf(broadcast)
   }
 
   /** Handles REPLAYED, which ends a subscription's retained and replayed messages. */
   replayed(fields: Fields): void {
-    const wish = this.#openings.get(fields['id'])
+    const request = this.#openings.get(fields['id'])
     this.#began(this.#openings.replayed(!this.#needs.readFlow.hasSkipped))
-    this.#tellMissed(fields, wish)
+    this.#reportMissed(fields, request)
   }
 
   /**
    * @param isNew the live message is no duplicate, so every matching subscription gets it
    * @returns the late subscriptions that need it although it is a duplicate
    */
-  lateTakersOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
+  lateRecipientsOf(broadcast: Broadcast, isNew: boolean): readonly number[] {
     this.#openings.passed(broadcast)
-    return this.#catchingUp.takersOf(broadcast, isNew)
+    return this.#catchingUp.recipientsOf(broadcast, isNew)
   }
 
-  #began(begun: (BegunSubscription & SubscriptionWish) | undefined): void {
+  #began(begun: (BegunSubscription & SubscriptionRequest) | undefined): void {
     if (begun === undefined) return
     const { outbox, options, progress } = this.#needs
     if (begun.refreshes === undefined) {
@@ -234,17 +234,17 @@ export class Subscribing {
       progress.cursors.began(begun.subscription, begun.had)
       outbox.push({ type: 'began', subscription: begun.subscription })
     }
-    if (this.#openings.waiting().size > 0) this.#tellChanges()
+    if (this.#openings.waiting().size > 0) this.#sendChanges()
   }
 
-  #tellMissed({ missed }: Fields, wish: SubscriptionWish | undefined): void {
+  #reportMissed({ missed }: Fields, request: SubscriptionRequest | undefined): void {
     if (!isCount(missed) || missed === 0) return
-    if (wish?.isBacklog === true) {
-      const from = (wish.from?.index ?? 0) + 1
+    if (request?.isBacklog === true) {
+      const from = (request.from?.index ?? 0) + 1
       return this.#needs.outbox.report({ event: 'gap', from, to: this.#needs.progress.end, missed })
     }
     const info = `up to ${missed} messages from before the subscription are past retention`
-    this.#tellIncomplete(info, wish, missed)
+    this.#reportIncomplete(info, request, missed)
   }
 
   /**
@@ -252,10 +252,10 @@ export class Subscribing {
    * event.
    * @param missed an upper bound
    */
-  #tellIncomplete(info: string, wish: SubscriptionWish | undefined, missed = 1): void {
+  #reportIncomplete(info: string, request: SubscriptionRequest | undefined, missed = 1): void {
     const { outbox, progress } = this.#needs
     outbox.report({ event: 'warning', info, code: 'replay-incomplete' })
-    if (wish?.from !== undefined && 'cursor' in wish.from)
+    if (request?.from !== undefined && 'cursor' in request.from)
       outbox.report({ event: 'gap', from: 1, to: progress.end, missed })
   }
 
@@ -291,29 +291,29 @@ export class Subscribing {
   }
 
   /** Sends SUBSCRIBE and UNSUBSCRIBE for everything that has changed since the last call. */
-  #tellChanges(): void {
+  #sendChanges(): void {
     const { outbox } = this.#needs
     const { begun, ended } = this.#filters.takeChanges()
-    const forGood = new Set(this.#durable.takeBegun())
-    const forNow = new Set(begun.filter((filter) => !this.#durable.isWanted(filter)))
-    for (const question of this.#openings.takeQuestions())
-      for (const filter of this.#open(question)) {
-        forNow.delete(filter)
-        forGood.delete(filter)
+    const newDurable = new Set(this.#durable.takeBegun())
+    const newTransient = new Set(begun.filter((filter) => !this.#durable.isWanted(filter)))
+    for (const request of this.#openings.takeRequests())
+      for (const filter of this.#open(request)) {
+        newTransient.delete(filter)
+        newDurable.delete(filter)
       }
     for (const filter of this.#openings.waiting())
       if (this.#isOnlyOpening(filter)) {
-        forNow.delete(filter)
-        forGood.delete(filter)
+        newTransient.delete(filter)
+        newDurable.delete(filter)
       }
     // Ending a non-durable subscription must not remove the device's durable filter.
-    const forNowOnly = ended.filter((filter) => !this.#durable.isKept(filter))
-    const over = [...new Set([...forNowOnly, ...this.#durable.takeEnded()])]
-    if (forNow.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...forNow] })
-    if (forGood.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...forGood], durable: true })
+    const endedTransient = ended.filter((filter) => !this.#durable.isKept(filter))
+    const over = [...new Set([...endedTransient, ...this.#durable.takeEnded()])]
+    if (newTransient.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...newTransient] })
+    if (newDurable.size > 0) outbox.send({ command: 'SUBSCRIBE', filters: [...newDurable], durable: true })
     if (over.length > 0) outbox.send({ command: 'UNSUBSCRIBE', filters: over })
     // Durable filters that the device already has need no confirmation from the server.
-    this.#hold(this.#filters.confirm(begun.filter((filter) => this.#durable.isKept(filter))))
+    this.#reportSubscribed(this.#filters.confirm(begun.filter((filter) => this.#durable.isKept(filter))))
   }
 
   #begin({ subscription, filters, durable = false, from, ongoing = [] }: Choice): void {
@@ -352,7 +352,7 @@ export class Subscribing {
     from,
     isFirst: isFirstServer,
     isBacklog,
-  }: OpeningQuestion): readonly string[] {
+  }: OpeningRequest): readonly string[] {
     const { outbox } = this.#needs
     const isFirst = isFirstServer && isBacklog !== true
     const begun = durable ? filters.filter((filter) => !this.#durable.isKept(filter)) : []
@@ -372,7 +372,7 @@ export class Subscribing {
     return asked
   }
 
-  #hold(filters: readonly string[]): void {
+  #reportSubscribed(filters: readonly string[]): void {
     if (filters.length > 0) this.#needs.outbox.push({ type: 'subscribed', filters })
   }
 }

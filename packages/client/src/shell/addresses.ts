@@ -1,7 +1,7 @@
 /** The option `servers`: `host:port`, `{ host, port }` or a WebSocket URL. */
 import type { Endpoint } from '@jwp/protocol'
 import { BadOption } from './errors.js'
-import { homeServers } from './platform.js'
+import { defaultServers } from './platform.js'
 import { shown } from './shown.js'
 
 export type ServerAddress = string | { readonly host: string; readonly port: number }
@@ -14,7 +14,7 @@ export function endpointsFrom({
   readonly servers?: unknown
   readonly tls?: unknown
 }): Endpoint[] {
-  const given: unknown = servers ?? homeServers(tls !== undefined)
+  const given: unknown = servers ?? defaultServers(tls !== undefined)
   const list: readonly unknown[] = Array.isArray(given) ? given : [given]
   if (list.length === 0)
     throw new BadOption("servers: at least one is required, such as servers: ['localhost:3781']")

@@ -52,7 +52,7 @@ export interface Broadcast<T = Activity> extends MessageProperties {
 }
 
 /** Converts the core's broadcast to the public type. */
-export function shownBroadcast(positioned: PositionedBroadcast): Broadcast {
+export function toPublicBroadcast(positioned: PositionedBroadcast): Broadcast {
   const { activity, topic, user, timestamp, index, epoch, publisher, n, own, past, deadLetter } = positioned
   const time = new Date(unixMsOfTimestamp(timestamp))
   const name = user === '' ? anonymous : user

@@ -10,9 +10,9 @@ import type { DialTls } from '@jwp/lines'
 import { MachineDriver, maxLineBytes, positionAtEnd, type ClientCommand, type Endpoint } from '@jwp/protocol'
 import { tlsOf } from './check-options.js'
 import { dialTlsFrom, type ConnectOptions } from './connect-options.js'
-import { afterThisCode, afterThisTurn, alarmClock, dialServer, dialTlsOf, onWayBack } from './platform.js'
+import { nextTick, afterThisTurn, alarmClock, dialServer, dialTlsOf, onReconnectHint } from './platform.js'
 import { noteRawPayload } from './raw-payload.js'
-import type { ServerLine } from './server-line.js'
+import type { ServerConnection } from './server-connection.js'
 
 /** Matches the JSON fields that follow the activity in a line of a history page. */
 const historyAtEnd = /,"history":true,"epoch":"(?:[^"\\]|\\.)*",[^{}]*\}\s*$/
@@ -28,9 +28,9 @@ export class ClientDriver {
   /** The error from the last call of the `tls` function. */
   #tlsFailure: string | undefined
   /** Fetches the password or token to add to a login; undefined if the core already has the credentials. */
-  readonly #proof: (() => Promise<{ secret: string } | { token: string }>) | undefined
+  readonly #fetchCredentials: (() => Promise<{ secret: string } | { token: string }>) | undefined
   readonly #stopListening: () => void
-  #line: ServerLine | undefined
+  #connection: ServerConnection | undefined
   #dialling: { cancel(): void } | undefined
   #isPaused = false
   /** Lines queued during this turn, to be written together. */
@@ -48,8 +48,8 @@ export class ClientDriver {
     observe: (effect: ClientEffect) => void,
   ) {
     if (token !== undefined)
-      this.#proof = async () => ({ token: typeof token === 'function' ? await token() : token })
-    else if (typeof secret === 'function') this.#proof = async () => ({ secret: await secret() })
+      this.#fetchCredentials = async () => ({ token: typeof token === 'function' ? await token() : token })
+    else if (typeof secret === 'function') this.#fetchCredentials = async () => ({ secret: await secret() })
     this.#core = new ClientCore({
       ...options,
       secret: typeof secret === 'function' ? undefined : secret,
@@ -68,7 +68,7 @@ export class ClientDriver {
         this.handle({ type: 'tick' })
       },
     })
-    this.#stopListening = onWayBack(() => {
+    this.#stopListening = onReconnectHint(() => {
       this.handle({ type: 'way-back' })
     })
   }
@@ -110,12 +110,12 @@ export class ClientDriver {
         // precedence.
         return (effect.command.command === 'LOGIN' || effect.command.command === 'RENEW') &&
           effect.command.secret === undefined &&
-          this.#proof !== undefined
-          ? this.#logIn(effect.command, this.#proof)
+          this.#fetchCredentials !== undefined
+          ? this.#logIn(effect.command, this.#fetchCredentials)
           : this.#send(effect.command)
       case 'pause':
         this.#isPaused = true
-        return this.#line?.pause()
+        return this.#connection?.pause()
       case 'resume':
         this.#isPaused = false
         return this.#resume()
@@ -123,20 +123,20 @@ export class ClientDriver {
         return this.#disconnect()
       case 'stop':
         this.#stopListening()
-        return this.#tell(effect)
+        return this.#notify(effect)
       default:
-        return this.#tell(effect)
+        return this.#notify(effect)
     }
   }
 
   /**
    * Rethrows a listener's exception asynchronously, so that the program sees it and the remaining effects still run.
    */
-  #tell(effect: ClientEffect): void {
+  #notify(effect: ClientEffect): void {
     try {
       this.#observe(effect)
     } catch (error) {
-      afterThisCode(() => {
+      nextTick(() => {
         throw error
       })
     }
@@ -147,9 +147,9 @@ export class ClientDriver {
    * again.
    */
   #resume(): void {
-    const line = this.#line
+    const line = this.#connection
     queueMicrotask(() => {
-      if (this.#line === line && !this.#isPaused) line?.resume()
+      if (this.#connection === line && !this.#isPaused) line?.resume()
     })
   }
 
@@ -173,7 +173,7 @@ export class ClientDriver {
       this.#tlsFailure = undefined
     } catch (error) {
       const info = `the previous TLS settings stay in use: ${error instanceof Error ? error.message : String(error)}`
-      if (info !== this.#tlsFailure) this.#tell({ type: 'report', event: { event: 'warning', info } })
+      if (info !== this.#tlsFailure) this.#notify({ type: 'report', event: { event: 'warning', info } })
       this.#tlsFailure = info
     }
   }
@@ -197,15 +197,15 @@ export class ClientDriver {
     )
   }
 
-  #attach(line: ServerLine): void {
-    this.#line = line
+  #attach(line: ServerConnection): void {
+    this.#connection = line
     this.#isPaused = false
     line.onValue = (value, bytes, text) => {
       noteRawPayload(value, text)
-      if (this.#line === line) this.handle({ type: 'command', value, bytes })
+      if (this.#connection === line) this.handle({ type: 'command', value, bytes })
     }
     line.onUnreadable = (info, end) => {
-      if (this.#line === line)
+      if (this.#connection === line)
         this.handle({
           type: 'unreadable',
           place: end === undefined ? undefined : positionAtEnd(end),
@@ -214,25 +214,25 @@ export class ClientDriver {
         })
     }
     line.onClosed = () => {
-      if (this.#line === line) this.#lost()
+      if (this.#connection === line) this.#lost()
     }
   }
 
   #lost(info?: string): void {
-    this.#line = undefined
+    this.#connection = undefined
     this.#outgoing = []
     this.handle({ type: 'disconnected', info })
   }
 
   /** Sends LOGIN or RENEW with the password or token that the program supplies. */
-  #logIn(command: ClientCommand, proof: () => Promise<object>): void {
-    const line = this.#line
-    proof().then(
+  #logIn(command: ClientCommand, fetchCredentials: () => Promise<object>): void {
+    const line = this.#connection
+    fetchCredentials().then(
       (given) => {
-        if (this.#line === line) this.#send({ ...command, ...given })
+        if (this.#connection === line) this.#send({ ...command, ...given })
       },
       (error: unknown) => {
-        if (this.#line !== line) return
+        if (this.#connection !== line) return
         const info = `no secret: ${error instanceof Error ? error.message : String(error)}`
         // The login is still valid, and the core tries again.
         if (command.command === 'RENEW')
@@ -256,8 +256,8 @@ export class ClientDriver {
     this.#dialling?.cancel()
     this.#dialling = undefined
     this.#flush()
-    const line = this.#line
-    this.#line = undefined
+    const line = this.#connection
+    this.#connection = undefined
     line?.close()
   }
 
@@ -267,7 +267,7 @@ export class ClientDriver {
     this.#outgoing = []
     const text = `${lines.join('\n')}\n`
     // A server rejects WebSocket messages longer than its line limit. A UTF-16 unit takes up to three bytes.
-    if (3 * text.length <= maxLineBytes) this.#line?.send(text)
-    else for (const line of lines) this.#line?.send(`${line}\n`)
+    if (3 * text.length <= maxLineBytes) this.#connection?.send(text)
+    else for (const line of lines) this.#connection?.send(`${line}\n`)
   }
 }

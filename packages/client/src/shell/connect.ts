@@ -3,7 +3,7 @@ import type { ClientTls } from '@jwp/lines'
 import { Connection } from './connection.js'
 import { checkConnectOptions, tlsOf } from './check-options.js'
 import type { ConnectOptions } from './connect-options.js'
-import { inTime } from './deadline.js'
+import { startTimeout } from './deadline.js'
 import { connectDefaults } from './defaults.js'
 import { NotConnected } from './errors.js'
 
@@ -41,12 +41,12 @@ function firstTls(
   let end = (): void => undefined
   return new Promise<ClientTls>((resolve, reject) => {
     const abort = (): void => reject(new NotConnected('aborted while connecting'))
-    const met = inTime(withinMs, () =>
+    const cancelTimeout = startTimeout(withinMs, () =>
       reject(new NotConnected(`the tls function did not answer within ${withinMs} ms`)),
     )
     signal?.addEventListener('abort', abort)
     end = () => {
-      met()
+      cancelTimeout()
       signal?.removeEventListener('abort', abort)
     }
     tlsOf(source).then(resolve, reject)
@@ -58,7 +58,7 @@ function open(options: ConnectOptions, withinMs: number, tls?: ClientTls): Promi
     const connection = new Connection(options, tls)
     let why = 'aborted while connecting'
     let last = 'no server has responded yet'
-    const met = inTime(withinMs, () => {
+    const cancelTimeout = startTimeout(withinMs, () => {
       why = `no server accepted the login within ${withinMs} ms (${last})`
       void connection.close({ now: true })
     })
@@ -67,13 +67,13 @@ function open(options: ConnectOptions, withinMs: number, tls?: ClientTls): Promi
       last = info.includes(at) ? info : `${at}: ${info}`
     }
     const failed = (error: Error | undefined): void => {
-      met()
+      cancelTimeout()
       reject(error ?? new NotConnected(why))
     }
     connection.on('disconnected', lost)
     connection.once('closed', failed)
     connection.once('connected', () => {
-      met()
+      cancelTimeout()
       connection.off('disconnected', lost)
       connection.off('closed', failed)
       connection.pauseForOneTurn()

@@ -4,7 +4,7 @@ import { anonymous, inboxKindOf, visibleText, type Activity, type Endpoint } fro
 import { isMemberTopic } from '@jwp/protocol/internal'
 import { defaultClientLimits, textOfSession, type ClientEffect, type ClientEvent } from '@jwp/client/core'
 import { endpointsFrom } from './addresses.js'
-import { shownBroadcast, type Broadcast, type Payload } from './broadcast.js'
+import { toPublicBroadcast, type Broadcast, type Payload } from './broadcast.js'
 import {
   checkCloseOptions,
   checkConsume,
@@ -22,7 +22,7 @@ import { ClientDriver } from './client-driver.js'
 import { emitReport, type ConnectionEvents, type Emit } from './connection-events.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { Consumers } from './consumers.js'
-import { inTime, timeLeftAfter } from './deadline.js'
+import { startTimeout, timeLeftAfter } from './deadline.js'
 import { closeDefaults, connectDefaults, requestDefaults } from './defaults.js'
 import {
   credentialsFrom,
@@ -40,7 +40,7 @@ import { OpenSends, type Receipt } from './open-sends.js'
 import { wirePropertiesOf, type MessageProperties } from './properties.js'
 import { isRawPayload, rawActivityOf } from './raw-payload.js'
 import { Readers } from './readers.js'
-import { ReadingBrake } from './reading-brake.js'
+import { Backpressure } from './backpressure.js'
 import { replyAddressOf } from './reply-address.js'
 import { Requests } from './requests.js'
 import type { Room, RoomOptions } from './room.js'
@@ -69,7 +69,7 @@ interface SendOptions extends MessageProperties {
 export class Connection extends EventEmitter<ConnectionEvents> implements AsyncIterable<Broadcast> {
   readonly #driver: ClientDriver
   readonly #sends = new OpenSends()
-  readonly #brake = new ReadingBrake((paused, hasBytesLeft) =>
+  readonly #backpressure = new Backpressure((paused, hasBytesLeft) =>
     this.#driver.handle({
       type: 'reading',
       paused,
@@ -87,7 +87,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   readonly #requests = new Requests({
     publisher: () => this.#driver.session?.publisher,
     subscribe: (filter) => {
-      this.#brake.report()
+      this.#backpressure.report()
       return this.#readers.subscribe([filter], false)
     },
     awaitAnswers: (areAwaited) => this.#driver.handle({ type: 'answers', areAwaited }),
@@ -95,7 +95,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     giveUp: (ticket, info) => this.#driver.handle({ type: 'give-up', ticket, info }),
   })
   readonly #pages: OpenPages = new OpenPages((input) => {
-    this.#brake.report()
+    this.#backpressure.report()
     this.#driver.handle(input)
   })
   readonly #consumers: Consumers = new Consumers({
@@ -117,7 +117,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   /** Pending `close` calls, resolved when the connection has ended. */
   readonly #closers: (() => void)[] = []
   readonly #onNewListener = (event: unknown): void => {
-    if (event === 'broadcast') this.#readers.listenerComes()
+    if (event === 'broadcast') this.#readers.listenerAdded()
   }
   readonly #emit: Emit = (event, ...args) => emitGuarded(this, event, args)
 
@@ -135,7 +135,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
         maxBytes: options.maxBufferedBytes ?? connectDefaults.maxBufferedBytes,
       },
       resumedFilters: resumes?.filters,
-      brake: this.#brake,
+      backpressure: this.#backpressure,
       handle: (input) => this.#driver.handle(input),
       emit: this.#emit,
       hasListeners: () => this.listenerCount('broadcast') > 0,
@@ -230,8 +230,8 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   #pauseOneTurn(): void {
     const holder = {}
-    this.#brake.set(holder, true)
-    afterThisTurn(() => this.#brake.set(holder, false))
+    this.#backpressure.set(holder, true)
+    afterThisTurn(() => this.#backpressure.set(holder, false))
   }
 
   /**
@@ -356,7 +356,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   presence<State = Activity>(topic: string, options: RoomOptions = {}): Room<State> {
     checkRoom(topic, options, this.#rooms.has(topic) ? 0 : this.#rooms.size + this.#readers.filters.size)
     const room = this.#rooms.open(topic, options)
-    this.#brake.report()
+    this.#backpressure.report()
     // As in `subscribe`: unread broadcasts must not hold up the members.
     this.#readers.endWait()
     return room as Room<State>
@@ -416,7 +416,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
 
   #join(...member: Parameters<Consumers['start']>): Promise<Consumer> {
     const consumer = this.#consumers.start(...member)
-    this.#brake.report()
+    this.#backpressure.report()
     // As in `subscribe`: unread broadcasts must not hold up the jobs.
     this.#readers.endWait()
     return consumer
@@ -549,7 +549,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     const call = ++this.#renewalCount
     const failure = await new Promise<LoginFailed | undefined>((resolve) => {
       this.#renewals.set(call, resolve)
-      this.#brake.report()
+      this.#backpressure.report()
       this.#driver.handle({ type: 'renew', call })
     })
     if (failure !== undefined) throw failure
@@ -578,11 +578,11 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     if (!now) this.#readers.settle()
     this.#stopReading()
     await new Promise<void>((resolve) => {
-      const met = inTime(withinMs, () => {
+      const cancelTimeout = startTimeout(withinMs, () => {
         this.#driver.handle({ type: 'close', gracefully: false })
       })
       this.#closers.push(() => {
-        met()
+        cancelTimeout()
         resolve()
       })
       this.#driver.handle({ type: 'close', gracefully: !now })
@@ -604,7 +604,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
   #observe(effect: ClientEffect): void {
     switch (effect.type) {
       case 'answer':
-        return this.#requests.cameEarly(shownBroadcast(effect.broadcast))
+        return this.#requests.cameEarly(toPublicBroadcast(effect.broadcast))
       case 'history':
         return this.#pages.answered(effect)
       case 'consuming':

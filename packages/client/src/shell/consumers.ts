@@ -1,7 +1,7 @@
 /** Runs the handlers of `connection.consume()`, and reports their results once per turn. */
 import { consumeLimits } from '@jwp/protocol'
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
-import { shownBroadcast } from './broadcast.js'
+import { toPublicBroadcast } from './broadcast.js'
 import type { ConsumeOptions, Consumer, Job } from './consume-options.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
 import { afterThisTurn } from './platform.js'
@@ -123,7 +123,7 @@ export class Consumers {
     await open.firstTurn
     if (!this.#open.has(consumer)) return
     try {
-      await open.handler(Object.assign(shownBroadcast(broadcast), { topic: broadcast.topic!, attempt }))
+      await open.handler(Object.assign(toPublicBroadcast(broadcast), { topic: broadcast.topic!, attempt }))
     } catch (error) {
       why = error instanceof Error ? String(error.message) : shown(error)
       this.#needs.warn(`attempt ${attempt} at a job of the group ${open.group} has failed: ${why}`)

@@ -2,9 +2,9 @@
 const longestTimerMs = 2_147_483_647
 
 /** Starts a timeout, and returns a function that cancels it. A timeout of `Infinity` never fires. */
-export function inTime(withinMs: number, missed: () => void): () => void {
+export function startTimeout(withinMs: number, onTimeout: () => void): () => void {
   if (withinMs > longestTimerMs) return () => undefined
-  const timer = setTimeout(missed, withinMs)
+  const timer = setTimeout(onTimeout, withinMs)
   return () => {
     clearTimeout(timer)
   }
@@ -14,9 +14,9 @@ export function inTime(withinMs: number, missed: () => void): () => void {
 export function timeLeftAfter(work: Promise<unknown>, withinMs: number): Promise<number> {
   const untilMs = performance.now() + withinMs
   return new Promise((resolve) => {
-    const met = inTime(withinMs, () => resolve(0))
+    const cancelTimeout = startTimeout(withinMs, () => resolve(0))
     void work.then(() => {
-      met()
+      cancelTimeout()
       resolve(Math.max(0, untilMs - performance.now()))
     })
   })

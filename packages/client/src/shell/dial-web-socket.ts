@@ -2,7 +2,7 @@
 import type { DialAttempt, DialTls } from '@jwp/lines'
 import { maxPlaceBytes } from '@jwp/protocol'
 import type { WebSocket } from 'ws'
-import type { DialOutcome, ServerLine } from './server-line.js'
+import type { DialOutcome, ServerConnection } from './server-connection.js'
 
 /** A peer that does not answer our close frame must not keep the program alive. */
 const closeTimeoutMs = 2_000
@@ -22,7 +22,7 @@ export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: Di
       opening.on('error', fail)
       opening.once('open', () => {
         isOver = true
-        outcome.onOpen(new NodeWebSocketLine(opening))
+        outcome.onOpen(new NodeWebSocketConnection(opening))
       })
     })
     .catch(fail)
@@ -34,10 +34,10 @@ export function dialWebSocket(url: string, tls: DialTls | undefined, outcome: Di
   }
 }
 
-class NodeWebSocketLine implements ServerLine {
-  onValue: ServerLine['onValue']
-  onUnreadable: ServerLine['onUnreadable']
-  onClosed: ServerLine['onClosed']
+class NodeWebSocketConnection implements ServerConnection {
+  onValue: ServerConnection['onValue']
+  onUnreadable: ServerConnection['onUnreadable']
+  onClosed: ServerConnection['onClosed']
   readonly #socket: WebSocket
   /** Received lines, undispatched from index `#next` on. Undefined marks the end of the connection. */
   #lines: (string | undefined)[] = []
@@ -49,11 +49,11 @@ class NodeWebSocketLine implements ServerLine {
     this.#socket = socket
     socket.on('message', (data: Buffer) => {
       for (const line of data.toString().split('\n')) if (line !== '') this.#lines.push(line)
-      this.#hand()
+      this.#dispatch()
     })
     socket.on('close', () => {
       this.#lines.push(undefined)
-      this.#hand()
+      this.#dispatch()
     })
   }
 
@@ -69,7 +69,7 @@ class NodeWebSocketLine implements ServerLine {
   resume(): void {
     this.#isPaused = false
     this.#socket.resume()
-    this.#hand()
+    this.#dispatch()
   }
 
   close(): void {
@@ -79,18 +79,18 @@ class NodeWebSocketLine implements ServerLine {
     setTimeout(() => this.#socket.terminate(), closeTimeoutMs).unref()
   }
 
-  #hand(): void {
+  #dispatch(): void {
     while (!this.#isPaused && !this.#isClosed && this.#next < this.#lines.length) {
       const line = this.#lines[this.#next++]
       if (line === undefined) this.onClosed?.()
-      else this.#handOne(line)
+      else this.#dispatchLine(line)
     }
     if (this.#next < this.#lines.length && !this.#isClosed) return
     this.#lines = []
     this.#next = 0
   }
 
-  #handOne(line: string): void {
+  #dispatchLine(line: string): void {
     let value: unknown
     try {
       value = JSON.parse(line)

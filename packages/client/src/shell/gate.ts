@@ -1,5 +1,5 @@
 /** A condition that requests wait for. Unlike a pending promise, it keeps nothing of a waiter that has timed out. */
-import { inTime } from './deadline.js'
+import { startTimeout } from './deadline.js'
 import { NotPublished } from './errors.js'
 
 export class Gate {
@@ -23,11 +23,11 @@ export class Gate {
       }
       if (this.#outcome !== undefined) return finish()
       const waiter = (): void => {
-        met()
+        cancelTimeout()
         this.#waiters.delete(waiter)
         finish()
       }
-      const met = inTime(Math.max(0, untilMs - performance.now()), waiter)
+      const cancelTimeout = startTimeout(Math.max(0, untilMs - performance.now()), waiter)
       this.#waiters.add(waiter)
     })
   }

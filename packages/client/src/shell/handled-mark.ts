@@ -7,12 +7,12 @@ interface Positioned {
 }
 
 export class HandledMark<Item extends Positioned> {
-  readonly #tell: (item: Item) => void
+  readonly #report: (item: Item) => void
   #last: Item | undefined
   #isScheduled = false
 
-  constructor(tell: (item: Item) => void) {
-    this.#tell = tell
+  constructor(report: (item: Item) => void) {
+    this.#report = report
   }
 
   /** Marks this item and all earlier ones as handled. */
@@ -29,6 +29,6 @@ export class HandledMark<Item extends Positioned> {
   flush(): void {
     const last = this.#last
     this.#last = undefined
-    if (last !== undefined) this.#tell(last)
+    if (last !== undefined) this.#report(last)
   }
 }

@@ -1,7 +1,7 @@
 /** The promises of `connection.history()` and `connection.retained()`. */
 import type { Activity, HistoryGap } from '@jwp/protocol'
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
-import { shownBroadcast, type Broadcast } from './broadcast.js'
+import { toPublicBroadcast, type Broadcast } from './broadcast.js'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
 import type { HistoryOptions } from './history-options.js'
 
@@ -48,14 +48,14 @@ export class OpenPages {
     }
     const { messages, gap, ...rest } = await this.#ask(id, { type: 'history', request }, signal)
     const cursor = after === undefined ? rest.before : rest.after
-    return { messages: messages.map(shownBroadcast), cursor, ...rest, ...(gap && { gap }) }
+    return { messages: messages.map(toPublicBroadcast), cursor, ...rest, ...(gap && { gap }) }
   }
 
   async readRetained(topic: string, signal: HistoryOptions['signal']): Promise<Broadcast | undefined> {
     const id = ++this.#lastId
     const { messages, gap } = await this.#ask(id, { type: 'retained', id, topic }, signal)
     if (gap !== undefined) throw new Refused('retained: the message cannot be parsed')
-    return messages[0] && shownBroadcast({ ...messages[0], past: 'retained' })
+    return messages[0] && toPublicBroadcast({ ...messages[0], past: 'retained' })
   }
 
   async #ask(

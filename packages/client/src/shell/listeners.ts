@@ -1,12 +1,12 @@
 /** Isolates the library from a program that throws in, or removes, event listeners. */
-import { afterThisCode, EventEmitter } from './platform.js'
+import { nextTick, EventEmitter } from './platform.js'
 
 /** A listener's exception is rethrown as an uncaught one, outside of the library's own work. */
 export function emitGuarded(emitter: object, event: string, args: unknown[]): boolean {
   try {
     return (emitter as { emit(event: string, ...args: unknown[]): boolean }).emit(event, ...args)
   } catch (error) {
-    afterThisCode(() => {
+    nextTick(() => {
       throw error
     })
     return true

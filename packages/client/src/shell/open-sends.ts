@@ -2,7 +2,7 @@
 import type { AckLevel } from '@jwp/protocol'
 import type { ClientEffect, Ticket } from '@jwp/client/core'
 import { cursorAt } from '@jwp/protocol/internal'
-import { inTime } from './deadline.js'
+import { startTimeout } from './deadline.js'
 import { MaybePublished, MessageRefused, NotPublished } from './errors.js'
 
 /** The acknowledgement of a published message. */
@@ -25,7 +25,7 @@ interface OpenSend {
   resolve(receipt: Receipt): void
   reject(error: Error): void
   /** Cancels the send's timeout. */
-  met(): void
+  cancelTimeout(): void
 }
 
 export class OpenSends {
@@ -37,12 +37,12 @@ export class OpenSends {
   }
 
   /** @param onLate called if the send has not settled within `withinMs` */
-  add(send: Omit<OpenSend, 'met'>, withinMs: number, onLate: (ticket: Ticket) => void): Ticket {
+  add(send: Omit<OpenSend, 'cancelTimeout'>, withinMs: number, onLate: (ticket: Ticket) => void): Ticket {
     const ticket = this.#nextTicket++
-    const met = inTime(withinMs, () => {
+    const cancelTimeout = startTimeout(withinMs, () => {
       onLate(ticket)
     })
-    this.#open.set(ticket, { ...send, met })
+    this.#open.set(ticket, { ...send, cancelTimeout })
     return ticket
   }
 
@@ -69,7 +69,7 @@ export class OpenSends {
   #take(ticket: Ticket): OpenSend | undefined {
     const send = this.#open.get(ticket)
     this.#open.delete(ticket)
-    send?.met()
+    send?.cancelTimeout()
     return send
   }
 }

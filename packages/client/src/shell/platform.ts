@@ -13,7 +13,7 @@ import {
 } from '@jwp/lines'
 import { maxFinishedLineBytes, maxPlaceBytes } from '@jwp/protocol'
 import { dialWebSocket } from './dial-web-socket.js'
-import type { DialOutcome, DialPlan, ServerLine } from './server-line.js'
+import type { DialOutcome, DialPlan, ServerConnection } from './server-connection.js'
 
 export { EventEmitter } from 'node:events'
 
@@ -28,12 +28,12 @@ export const randomSeed = (): number => randomInt(2 ** 32)
 export const afterThisTurn = (call: () => void): void => void setImmediate(call)
 
 /** Runs the callback right after the current call stack, before any I/O. */
-export const afterThisCode = (call: () => void): void => {
+export const nextTick = (call: () => void): void => {
   process.nextTick(call)
 }
 
 /** Starts a timer that does not keep the process alive. Returns a function that cancels it. */
-export function laterIfStillThere(waitMs: number, call: () => void): () => void {
+export function backgroundTimeout(waitMs: number, call: () => void): () => void {
   const timer = setTimeout(call, waitMs)
   timer.unref()
   return () => {
@@ -42,13 +42,13 @@ export function laterIfStillThere(waitMs: number, call: () => void): () => void 
 }
 
 /** Listens for hints that the network is back. Node has none, so this does nothing. */
-export const onWayBack =
+export const onReconnectHint =
   (_call: () => void): (() => void) =>
   () =>
     undefined
 
 /** The default servers. Only browsers have any. */
-export const homeServers = (_needsTls: boolean): readonly string[] => []
+export const defaultServers = (_needsTls: boolean): readonly string[] => []
 
 /** @throws Error if `ca` is not a valid certificate. */
 export const dialTlsOf = (tls: ClientTls | undefined): DialTls | undefined => tls && asClient(tls)
@@ -62,7 +62,7 @@ export function dialServer(
     { host: hostname, port, tls },
     {
       onOpen: (connection) => {
-        const line: ServerLine = {
+        const line: ServerConnection = {
           onValue: undefined,
           onUnreadable: undefined,
           onClosed: undefined,

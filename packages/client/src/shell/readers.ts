@@ -1,13 +1,13 @@
 /** Hands messages to a program's listeners, loops and subscriptions, and tells the core how far they are handled. */
 import type { Epoch, ReplayStart } from '@jwp/protocol'
 import type { Broadcast as PositionedBroadcast, ClientEffect, ClientInput } from '@jwp/client/core'
-import { shownBroadcast, type Broadcast } from './broadcast.js'
+import { toPublicBroadcast, type Broadcast } from './broadcast.js'
 import { BroadcastQueue } from './broadcast-queue.js'
 import type { Emit } from './connection-events.js'
 import { NotAllowed, Refused } from './errors.js'
 import { HandledMark } from './handled-mark.js'
-import { afterThisCode, afterThisTurn } from './platform.js'
-import type { ReadingBrake } from './reading-brake.js'
+import { nextTick, afterThisTurn } from './platform.js'
+import type { Backpressure } from './backpressure.js'
 import { ResumedFilters } from './resumed-filters.js'
 import type { Subscription } from './subscription.js'
 import type { SubscriptionHandlers } from './subscription-handlers.js'
@@ -28,7 +28,7 @@ interface LogPlace {
 export interface ReadersNeeds {
   readonly limits: SubscriptionsNeeds['limits']
   readonly resumedFilters: readonly string[] | undefined
-  readonly brake: ReadingBrake
+  readonly backpressure: Backpressure
   readonly handle: (input: ClientInput) => void
   readonly emit: Emit
   /** Whether there are listeners for the `broadcast` event. */
@@ -60,7 +60,7 @@ export class Readers {
     this.#queue = new BroadcastQueue(
       needs.limits,
       (isFull, hasBytesLeft) => {
-        needs.brake.set(this.#queue, isFull, hasBytesLeft)
+        needs.backpressure.set(this.#queue, isFull, hasBytesLeft)
       },
       () => {
         this.#iterating = false
@@ -71,7 +71,7 @@ export class Readers {
     )
     this.#subscriptions = new Subscriptions({
       limits: needs.limits,
-      onFull: (queue, isFull, hasBytesLeft) => needs.brake.set(queue, isFull, hasBytesLeft),
+      onFull: (queue, isFull, hasBytesLeft) => needs.backpressure.set(queue, isFull, hasBytesLeft),
       onHandled: (broadcast) => {
         if (broadcast.past === undefined) this.#handled.done(broadcast)
       },
@@ -112,7 +112,7 @@ export class Readers {
 
   /** Starts the time in which the program is to begin reading. */
   awaitFirst(): void {
-    this.#unread.begin(firstReaderLimitMs, () => this.#letGoIfFull())
+    this.#unread.begin(firstReaderLimitMs, () => this.#discardUnreadIfFull())
     if (this.#resumed.filters.size > 0) {
       this.#hasSubscribed = true
       this.#resumed.startTimer((warning) => this.#needs.emit('warning', warning))
@@ -122,7 +122,7 @@ export class Readers {
   /** From now on, broadcasts are kept for the first reader only until the queue fills. */
   endWait(): void {
     this.#unread.endWait()
-    this.#letGoIfFull()
+    this.#discardUnreadIfFull()
   }
 
   subscribe(
@@ -144,15 +144,15 @@ export class Readers {
   }
 
   iterator(): AsyncIterator<Broadcast> {
-    const gap = this.#unread.readerCame()
+    const gap = this.#unread.readerStarted()
     if (gap !== undefined) afterThisTurn(() => this.#needs.emit('gap', gap))
     this.#iterating = true
     return this.#queue
   }
 
-  listenerComes(): void {
+  listenerAdded(): void {
     // Deferred, because `newListener` fires before the listener is added.
-    if (this.#unread.isAwaited) afterThisCode(() => this.#giveToListeners())
+    if (this.#unread.isAwaited) nextTick(() => this.#giveToListeners())
   }
 
   observe(effect: ClientEffect): void {
@@ -180,7 +180,7 @@ export class Readers {
 
   /** Reports the handled position to the core immediately. Broadcasts that still await a first reader are discarded. */
   confirm(): void {
-    if (this.#unread.isAwaited) this.#letGo()
+    if (this.#unread.isAwaited) this.#discardUnread()
     this.#handled.flush()
   }
 
@@ -190,7 +190,7 @@ export class Readers {
    */
   settle(): void {
     this.#isClosing = true
-    if (this.#unread.isAwaited) this.#letGo()
+    if (this.#unread.isAwaited) this.#discardUnread()
     this.#queue.settle()
     this.#subscriptions.settle()
   }
@@ -216,7 +216,7 @@ export class Readers {
   }
 
   #deliver(positioned: PositionedBroadcast, bytes: number, subscription: number | undefined): void {
-    const broadcast = shownBroadcast(positioned)
+    const broadcast = toPublicBroadcast(positioned)
     const { topic } = broadcast
     if (subscription !== undefined) return this.#subscriptions.deliverPast(subscription, broadcast, bytes)
     this.#lastDelivered = broadcast
@@ -226,13 +226,13 @@ export class Readers {
     }
     if (this.#unread.isAwaited && !this.#isClosing) {
       this.#queue.push(broadcast, bytes)
-      return this.#letGoIfFull()
+      return this.#discardUnreadIfFull()
     }
     const isHeard = this.#needs.emit('broadcast', broadcast)
     if (this.#iterating) this.#queue.push(broadcast, bytes)
     // A broadcast without a listener also counts as handled, unless the connection is closing.
     else if (isHeard || !this.#isClosing) this.#handled.done(broadcast)
-    if (!isHeard && !this.#iterating) this.#unread.letGo(broadcast)
+    if (!isHeard && !this.#iterating) this.#unread.dropped(broadcast)
   }
 
   /** Subscriptions are read at different speeds, so the slowest determines the handled position. */
@@ -253,7 +253,7 @@ export class Readers {
     while (this.#unread.isAwaited && this.#needs.hasListeners()) {
       const broadcast = this.#queue.take()
       if (broadcast === undefined) {
-        this.#unread.readerCame()
+        this.#unread.readerStarted()
         return
       }
       this.#needs.emit('broadcast', broadcast)
@@ -261,15 +261,15 @@ export class Readers {
     }
   }
 
-  #letGoIfFull(): void {
-    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#letGo()
+  #discardUnreadIfFull(): void {
+    if (this.#unread.isAwaited && this.#unread.isWaitOver && this.#queue.isFull) this.#discardUnread()
   }
 
   /** Stops waiting for a first reader. Queued and future unread broadcasts count as handled. */
-  #letGo(): void {
+  #discardUnread(): void {
     this.#unread.giveUp()
     for (const broadcast of this.#queue.drop()) {
-      this.#unread.letGo(broadcast)
+      this.#unread.dropped(broadcast)
       this.#handled.done(broadcast)
     }
   }

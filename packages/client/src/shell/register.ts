@@ -5,12 +5,12 @@ import type { Endpoint } from '@jwp/protocol'
 import { checkRegisterOptions, tlsOf } from './check-options.js'
 import { endpointsFrom } from './addresses.js'
 import { dialTlsFrom } from './connect-options.js'
-import { inTime } from './deadline.js'
+import { startTimeout } from './deadline.js'
 import { registerDefaults } from './defaults.js'
 import { RegisterFailed } from './errors.js'
 import { dialServer } from './platform.js'
 import type { RegisterOptions } from './register-options.js'
-import type { ServerLine } from './server-line.js'
+import type { ServerConnection } from './server-connection.js'
 
 /**
  * Registers a user, who can log in at any server immediately.
@@ -35,9 +35,9 @@ function open(
   endpoint: Endpoint,
   tls: DialTls | undefined,
   withinMs: number,
-): Promise<ServerLine | RegisterFailed> {
+): Promise<ServerConnection | RegisterFailed> {
   return new Promise((resolve) => {
-    const met = inTime(withinMs, () => {
+    const cancelTimeout = startTimeout(withinMs, () => {
       attempt.cancel()
       resolve(new RegisterFailed(`not registered: ${endpoint.hostname}:${endpoint.port} does not answer`))
     })
@@ -45,11 +45,11 @@ function open(
       { ...endpoint, tls },
       {
         onOpen: (connection) => {
-          met()
+          cancelTimeout()
           resolve(connection)
         },
         onFailure: (info) => {
-          met()
+          cancelTimeout()
           resolve(new RegisterFailed(`not registered: ${info}`))
         },
       },
@@ -58,7 +58,7 @@ function open(
 }
 
 function ask(
-  connection: ServerLine,
+  connection: ServerConnection,
   { username, secret, withinMs = registerDefaults.withinMs }: RegisterOptions,
 ): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -5,7 +5,7 @@
 import { answerTopicOf } from '@jwp/protocol'
 import type { Ticket } from '@jwp/client/core'
 import type { Broadcast } from './broadcast.js'
-import { inTime } from './deadline.js'
+import { startTimeout } from './deadline.js'
 import { NotAnswered } from './errors.js'
 import { Gate } from './gate.js'
 import type { Subscription } from './subscription.js'
@@ -30,7 +30,7 @@ export interface Publication {
   readonly receipt: Promise<{ readonly id: number }>
 }
 
-interface Question {
+interface PendingRequest {
   readonly resolve: (answer: Broadcast) => void
   readonly reject: (error: Error) => void
 }
@@ -39,9 +39,9 @@ interface Inbox {
   readonly publisher: string
   readonly ready: Gate
   /** Requests that are not acknowledged yet. A reply may arrive before the receipt. */
-  readonly leaving: Map<Ticket, Question>
+  readonly leaving: Map<Ticket, PendingRequest>
   /** Acknowledged requests, by message id. */
-  readonly published: Map<number, Question>
+  readonly published: Map<number, PendingRequest>
   /** Why the inbox has closed. */
   end?: string
 }
@@ -51,7 +51,7 @@ export class Requests {
   #inbox: Inbox | undefined
   /** Opens at the next login. */
   #login = new Gate()
-  readonly #open = new Set<Question>()
+  readonly #open = new Set<PendingRequest>()
   /** The program has made a request. */
   isUsed = false
 
@@ -74,16 +74,16 @@ export class Requests {
     return new Promise((resolve, reject) => {
       const { ticket, receipt } = publish(leftMs)
       let id: number | undefined
-      const met = inTime(leftMs, () => {
+      const cancelTimeout = startTimeout(leftMs, () => {
         if (id === undefined) return this.#needs.giveUp(ticket, `not acknowledged within ${withinMs} ms`)
         inbox.published.delete(id)
-        question.reject(new NotAnswered(`request to ${topic} timed out after ${withinMs} ms`))
+        request.reject(new NotAnswered(`request to ${topic} timed out after ${withinMs} ms`))
       })
       const settle = (): void => {
-        met()
-        this.#setOpen(question, false)
+        cancelTimeout()
+        this.#setOpen(request, false)
       }
-      const question: Question = {
+      const request: PendingRequest = {
         resolve: (answer) => {
           settle()
           resolve(answer)
@@ -93,18 +93,18 @@ export class Requests {
           reject(error)
         },
       }
-      inbox.leaving.set(ticket, question)
-      this.#setOpen(question, true)
+      inbox.leaving.set(ticket, request)
+      this.#setOpen(request, true)
       receipt.then(
         (published) => {
           id = published.id
           if (!inbox.leaving.delete(ticket)) return
-          if (inbox.end === undefined) inbox.published.set(id, question)
-          else question.reject(noMoreAnswers(inbox.end))
+          if (inbox.end === undefined) inbox.published.set(id, request)
+          else request.reject(noMoreAnswers(inbox.end))
         },
         (error: Error) => {
           inbox.leaving.delete(ticket)
-          question.reject(error)
+          request.reject(error)
         },
       )
     })
@@ -119,10 +119,10 @@ export class Requests {
     this.#login.fail(error ?? new Error('the connection was closed'))
   }
 
-  #setOpen(question: Question, isOpen: boolean): void {
+  #setOpen(request: PendingRequest, isOpen: boolean): void {
     const wereAwaited = this.#open.size > 0
-    if (isOpen) this.#open.add(question)
-    else this.#open.delete(question)
+    if (isOpen) this.#open.add(request)
+    else this.#open.delete(request)
     const areAwaited = this.#open.size > 0
     if (areAwaited !== wereAwaited) this.#needs.awaitAnswers(areAwaited)
   }
@@ -164,10 +164,10 @@ export class Requests {
   #answered(answer: Broadcast, { leaving, published }: Inbox): void {
     const id = Number(answer.topic!.split('/').at(-1))
     const ticket = this.#needs.ticketOf(id)
-    const question = published.get(id) ?? (ticket === undefined ? undefined : leaving.get(ticket))
+    const request = published.get(id) ?? (ticket === undefined ? undefined : leaving.get(ticket))
     published.delete(id)
     if (ticket !== undefined) leaving.delete(ticket)
-    question?.resolve(answer)
+    request?.resolve(answer)
   }
 
   async #answerFrom(answers: Subscription, inbox: Inbox): Promise<string> {

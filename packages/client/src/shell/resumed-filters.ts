@@ -1,6 +1,6 @@
 /** The filters of a resumed session stay subscribed until the program subscribes to them itself, but not for ever. */
 import { visibleText } from '@jwp/protocol'
-import { laterIfStillThere } from './platform.js'
+import { backgroundTimeout } from './platform.js'
 
 const resumedLimitMs = 30_000
 
@@ -15,7 +15,7 @@ export class ResumedFilters {
   }
 
   startTimer(warn: (warning: string) => void): void {
-    this.#stopTimer = laterIfStillThere(resumedLimitMs, () => {
+    this.#stopTimer = backgroundTimeout(resumedLimitMs, () => {
       const left = [...this.filters]
       this.release(left)
       if (left.length > 0)

@@ -4,7 +4,7 @@ import { depthOf, roomLimits } from '@jwp/protocol/internal'
 import type { ClientInput, RoomEffect, RoomMember } from '@jwp/client/core'
 import { BadOption, NotAllowed, NotConnected, Refused } from './errors.js'
 import { emitGuarded } from './listeners.js'
-import { afterThisCode } from './platform.js'
+import { nextTick } from './platform.js'
 import { Room, type RoomOptions } from './room.js'
 
 export interface OpenRoomsNeeds {
@@ -123,7 +123,7 @@ export class OpenRooms {
       ] as const
     })
     if (!watch.isChangeDue)
-      afterThisCode(() => {
+      nextTick(() => {
         watch.isChangeDue = false
         if (this.#watches.has(number)) emitGuarded(room, 'change', [])
       })

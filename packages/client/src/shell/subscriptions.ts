@@ -34,7 +34,7 @@ interface Reader {
 }
 
 /** The maximum number of topics whose matching queues are cached. */
-const maxRemembered = 10_000
+const maxCachedTopics = 10_000
 
 export class Subscriptions {
   readonly handlers = new SubscriptionHandlers()
@@ -44,7 +44,7 @@ export class Subscriptions {
   #count = 0
   /** How many subscriptions hold each filter. */
   readonly #holders = new Map<string, number>()
-  readonly #takers = new Map<string, readonly BroadcastQueue<Broadcast>[]>()
+  readonly #queuesByTopic = new Map<string, readonly BroadcastQueue<Broadcast>[]>()
   /** Subscriptions whose queues hold the connection back. */
   readonly #full = new Set<number>()
   readonly #handled = new Map<number, Broadcast>()
@@ -113,9 +113,9 @@ export class Subscriptions {
 
   /** Queues a live message for all matching subscriptions. Returns false if there is none. */
   deliver(broadcast: Broadcast, bytes: number): boolean {
-    const takers = this.#takersOf(broadcast.topic!)
-    for (const queue of takers) queue.push(broadcast, bytes)
-    return takers.length > 0
+    const queues = this.#queuesFor(broadcast.topic!)
+    for (const queue of queues) queue.push(broadcast, bytes)
+    return queues.length > 0
   }
 
   /** For each subscription, the last message that it has handled since the previous call. */
@@ -147,7 +147,7 @@ export class Subscriptions {
     if (reader === undefined) return
     reader.hasBegun = !reader.isSuspended
     reader.isInHistory = false
-    this.#takers.clear()
+    this.#queuesByTopic.clear()
   }
 
   /** Ends, with this error, every subscription that has one of the denied filters. */
@@ -213,7 +213,7 @@ export class Subscriptions {
     this.#full.delete(number)
     reader.isSuspended = true
     reader.hasBegun = false
-    this.#takers.clear()
+    this.#queuesByTopic.clear()
     this.#needs.onSuspended(number, true)
     this.#needs.onFull(reader.queue, false)
     return true
@@ -230,25 +230,25 @@ export class Subscriptions {
       if (others > 0) this.#holders.set(filter, others)
       else this.#holders.delete(filter)
     }
-    this.#takers.clear()
+    this.#queuesByTopic.clear()
     queue.end(error)
     this.#needs.onFull(queue, false)
     subscription.over(error ?? new Error('the subscription has ended'))
     this.#needs.onEnded(subscription.filters, number)
   }
 
-  #takersOf(topic: string): readonly BroadcastQueue<Broadcast>[] {
-    let takers = this.#takers.get(topic)
-    if (takers !== undefined) return takers
-    takers = [...this.#readers.values()]
+  #queuesFor(topic: string): readonly BroadcastQueue<Broadcast>[] {
+    let queues = this.#queuesByTopic.get(topic)
+    if (queues !== undefined) return queues
+    queues = [...this.#readers.values()]
       .filter(
         ({ subscription, hasBegun }) =>
           hasBegun && subscription.filters.some((each) => filterMatches(each, topic)),
       )
       .map(({ queue }) => queue)
-    if (this.#takers.size >= maxRemembered) this.#takers.clear()
-    this.#takers.set(topic, takers)
-    return takers
+    if (this.#queuesByTopic.size >= maxCachedTopics) this.#queuesByTopic.clear()
+    this.#queuesByTopic.set(topic, queues)
+    return queues
   }
 }
 

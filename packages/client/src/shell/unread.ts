@@ -2,7 +2,7 @@
  * Whether the program reads the broadcasts: not yet, yes, or never. Broadcasts that come before the first reader wait
  * for it, but not for ever: the program may only publish.
  */
-import { laterIfStillThere } from './platform.js'
+import { backgroundTimeout } from './platform.js'
 
 interface Positioned {
   readonly index: number
@@ -32,7 +32,7 @@ export class Unread {
 
   begin(limitMs: number, onOver: () => void): void {
     if (this.#is !== 'awaited' || this.#stopTimer !== undefined) return
-    this.#stopTimer = laterIfStillThere(limitMs, () => {
+    this.#stopTimer = backgroundTimeout(limitMs, () => {
       this.#isWaitOver = true
       onOver()
     })
@@ -47,7 +47,7 @@ export class Unread {
    * Records that a reader has started. Returns, once, the range of broadcasts dropped before then, to be reported as a
    * gap.
    */
-  readerCame(): MissedByReaders | undefined {
+  readerStarted(): MissedByReaders | undefined {
     this.#stopTimer?.()
     this.#is = 'come'
     const missed = this.#missed
@@ -64,7 +64,7 @@ export class Unread {
   }
 
   /** Records a broadcast that was dropped unread. */
-  letGo({ index }: Positioned): void {
+  dropped({ index }: Positioned): void {
     if (this.#is !== 'given up') return
     const { from = index, missed = 0 } = this.#missed ?? {}
     this.#missed = { from: Math.min(from, index), to: index, missed: missed + 1 }

@@ -2,11 +2,11 @@
 import type { AckLevel, Endpoint } from '@jwp/protocol'
 import type { ClientLimits } from '@jwp/client/core'
 import { CoreBench } from './core-bench.js'
-import { ModelNetwork } from './model-network.js'
+import { ModelCluster } from './model-cluster.js'
 
 export class ClientInModel {
   readonly bench: CoreBench
-  readonly network: ModelNetwork
+  readonly network: ModelCluster
   /** What was handed to the user, in order. */
   readonly delivered: {
     readonly publisher: string
@@ -23,7 +23,7 @@ export class ClientInModel {
   #dialling: Endpoint | undefined
 
   constructor(serverCount: number, ackLevel: AckLevel, limits: Partial<ClientLimits> = {}) {
-    this.network = new ModelNetwork(serverCount)
+    this.network = new ModelCluster(serverCount)
     const seeds = this.network.applied.map((_, server) => ({ hostname: 'jwp.test', port: server + 1 }))
     this.bench = new CoreBench({ seeds, ackLevel, limits })
     this.bench.give({ type: 'start' })

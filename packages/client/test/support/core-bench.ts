@@ -161,7 +161,7 @@ export const messages = (bench: CoreBench) =>
 export const ids = (bench: CoreBench) => messages(bench).map(({ id }) => id)
 
 /** Fails over to the next server, whose LOGIN_SUCCESS has the fields in `welcome`. Returns the LOGIN command. */
-export function moveOn(bench: CoreBench, welcome: object): Record<string, unknown> {
+export function failOver(bench: CoreBench, welcome: object): Record<string, unknown> {
   bench.give({ type: 'disconnected' })
   bench.give({ type: 'connected' })
   const login = linesIn(bench.take()).find(({ command }) => command === 'LOGIN')!

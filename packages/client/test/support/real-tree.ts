@@ -52,7 +52,7 @@ export async function join(t: ExecutionContext, options: ConnectOptions): Promis
   return connection
 }
 
-export function notes(connection: Connection): string[] {
+export function collectTexts(connection: Connection): string[] {
   const heard: string[] = []
   connection.on('broadcast', ({ activity }) => heard.push(String(activity['text'])))
   return heard

@@ -33,7 +33,7 @@ export class ScriptedServer {
     this.#listening = new Promise((resolve) => this.#server.listen(0, '127.0.0.1', resolve))
   }
 
-  static async start(onLine: ScriptedServer['onLine'] = answerWell): Promise<ScriptedServer> {
+  static async start(onLine: ScriptedServer['onLine'] = answerNormally): Promise<ScriptedServer> {
     const server = new ScriptedServer(onLine)
     await server.#listening
     return server
@@ -66,7 +66,7 @@ export class ScriptedServer {
 }
 
 /** The default script: behaves like a single healthy server that logs and acknowledges immediately. */
-export function answerWell(line: Line, connection: LineConnection, server: ScriptedServer): void {
+export function answerNormally(line: Line, connection: LineConnection, server: ScriptedServer): void {
   switch (line['command']) {
     case 'LOGIN': {
       const resume = line['resume'] as { lineage: [string, number][] } | undefined

@@ -31,13 +31,13 @@ export interface LeadershipOptions {
 /** A standby waits this multiple of the lease, to allow for clock drift. */
 const standbyFactor = 1.1
 const renewalsPerLease = 4
-const looksPerLease = 5
+const pollsPerLease = 5
 /** Renewal continues for this many lease durations after the last request, which is longer than a standby's wait. */
 const busyLeases = 2
 /** An idle leader writes once per this many lease durations. A standby without requests waits twice as long. */
 const idleLeases = 30
 /** The maximum number of distinct errors reported during one store outage. */
-const maxTroublesReported = 8
+const maxReportedErrors = 8
 
 interface Term {
   /** The previous term's ceiling. This term issues timestamps above it. */
@@ -82,12 +82,12 @@ export class Leadership {
   #call: Call | undefined
   #nextCallMs = 0
   #wanted: Timestamp = 0
-  #trouble: string | undefined
+  #storeError: string | undefined
   /** The errors reported since the store last answered. */
-  readonly #troublesReported = new Set<string>()
+  readonly #reportedErrors = new Set<string>()
   #hasStore = true
   /** The last reported leadership state: `leads`, `none` or the leader's address. */
-  #told = 'none'
+  #reportedState = 'none'
   #ending: 'no' | 'wanted' | 'done' = 'no'
   #terms = 0
   #busyUntilMs = -Infinity
@@ -101,13 +101,13 @@ export class Leadership {
     this.#now = now
     this.#dispatch(input)
     this.#act()
-    this.#tell()
+    this.#reportState()
     return this.#effects.splice(0)
   }
 
   /** The next deadline, on the monotonic clock. */
   nextDeadlineMs(): number | undefined {
-    const until = this.#told === 'leads' ? this.#term?.namedUntil.steadyMs : undefined
+    const until = this.#reportedState === 'leads' ? this.#term?.namedUntil.steadyMs : undefined
     if (this.#call !== undefined || this.#ending === 'done') return until
     // After a store failure, wait for the retry time even if the lease is free.
     const isFree = this.#term === undefined && this.#hasStore
@@ -161,7 +161,7 @@ export class Leadership {
 
   /** The last error from the store, while it is unavailable. */
   get trouble(): string | undefined {
-    return this.#trouble
+    return this.#storeError
   }
 
   leaseLeftMs(now: Moment): number {
@@ -259,10 +259,10 @@ export class Leadership {
     const { id, place, leaseMs } = this.#options
     // Reserve timestamps for one lease, since a clock that cannot write for longer is no longer the leader. The next
     // leader starts at the ceiling, so a larger reserve would only push its timestamps ahead of real time.
-    const room = timestampAtUnixMs(this.#now.unixMs) + leaseMs * ticksPerMs
+    const reserved = timestampAtUnixMs(this.#now.unixMs) + leaseMs * ticksPerMs
     const above = this.#floor
     const released = this.#ending === 'wanted'
-    const ceiling = released ? above : Math.max(above, this.#wanted, room)
+    const ceiling = released ? above : Math.max(above, this.#wanted, reserved)
     const record = { leader: id, place, leaseMs, ceiling, released }
     this.#call = { kind: 'write', record, above, sent: this.#now }
     this.#effects.push({ type: 'write-lease', ifRevision: this.#view!.revision, record })
@@ -315,26 +315,26 @@ export class Leadership {
     }
     this.#term = undefined
     this.#wanted = 0
-    this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / looksPerLease
+    this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / pollsPerLease
   }
 
   #failed(info: string): void {
     this.#call = undefined
-    this.#trouble = info
+    this.#storeError = info
     // Report each distinct error, such as a timeout that is followed by an invalid record.
-    if (!this.#troublesReported.has(info) && this.#troublesReported.size < maxTroublesReported) {
-      this.#troublesReported.add(info)
+    if (!this.#reportedErrors.has(info) && this.#reportedErrors.size < maxReportedErrors) {
+      this.#reportedErrors.add(info)
       this.#effects.push({ type: 'report', event: { event: 'store-lost', info } })
     }
     this.#hasStore = false
-    this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / looksPerLease
+    this.#nextCallMs = this.#now.steadyMs + this.#options.leaseMs / pollsPerLease
     // If the release cannot be written, the standbys wait for the lease to expire.
     if (this.#ending === 'wanted') this.#end()
   }
 
   #storeAnswers(): void {
-    this.#trouble = undefined
-    this.#troublesReported.clear()
+    this.#storeError = undefined
+    this.#reportedErrors.clear()
     if (!this.#hasStore) this.#effects.push({ type: 'report', event: { event: 'store-back' } })
     this.#hasStore = true
   }
@@ -346,19 +346,19 @@ export class Leadership {
   }
 
   /** Reports a change of leadership, once. */
-  #tell(): void {
+  #reportState(): void {
     if (this.#ending !== 'no') return
     const leader = this.leaderAt(this.#now)
     const isLeading = this.isLeading(this.#now)
     const now = isLeading ? 'leads' : leader === undefined ? 'none' : `${leader.host}:${leader.port}`
-    if (now === this.#told) return
+    if (now === this.#reportedState) return
     if (isLeading) this.#effects.push({ type: 'report', event: { event: 'leads' } })
-    else if (this.#told === 'leads')
+    else if (this.#reportedState === 'leads')
       this.#effects.push({
         type: 'report',
-        event: { event: 'lease-lost', why: this.#trouble ?? 'it was not renewed in time' },
+        event: { event: 'lease-lost', why: this.#storeError ?? 'it was not renewed in time' },
       })
     if (leader !== undefined) this.#effects.push({ type: 'report', event: { event: 'follows', leader } })
-    this.#told = now
+    this.#reportedState = now
   }
 }

@@ -87,7 +87,7 @@ export class SharedClock {
     if (this.#clock !== undefined && this.leadership.mayServe(now))
       return this.#execute(this.#clock.handle(input, now.unixMs), now)
     if (!this.leadership.isWaking(now) || this.#held.length >= defaultClockCoreOptions.maxWaiting)
-      return [this.#sendOn(input.asker, input.request.nonce, now)]
+      return [this.#redirect(input.asker, input.request.nonce, now)]
     this.#held.push(input)
     return []
   }
@@ -119,10 +119,10 @@ export class SharedClock {
   }
 
   #dismiss(core: ClockCore, effects: SharedClockEffect[], now: Moment): void {
-    for (const { asker, nonce } of core.dismissWaiting()) effects.push(this.#sendOn(asker, nonce, now))
+    for (const { asker, nonce } of core.dismissWaiting()) effects.push(this.#redirect(asker, nonce, now))
   }
 
-  #sendOn(asker: AskerId, nonce: number, now: Moment): Extract<ClockEffect, { type: 'answer' }> {
+  #redirect(asker: AskerId, nonce: number, now: Moment): Extract<ClockEffect, { type: 'answer' }> {
     this.#notLeader++
     const leader = this.leadership.leaderAt(now)
     const message: ClockMessage =

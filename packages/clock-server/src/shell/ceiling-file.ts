@@ -36,7 +36,7 @@ export class CeilingFile {
     }
   }
 
-  get isThere(): boolean {
+  get exists(): boolean {
     return existsSync(this.path)
   }
 

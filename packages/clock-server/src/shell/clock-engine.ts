@@ -3,7 +3,7 @@ import type { AskerId, ClockInput } from '@jwp/clock-server/core'
 import type { ClockMessage, ClockAddress } from '@jwp/protocol'
 import type { RecordStore } from './record-keeper.js'
 
-export type AskerInput = Extract<ClockInput, { type: 'request' } | { type: 'asker-gone' }>
+export type ClientInput = Extract<ClockInput, { type: 'request' } | { type: 'asker-gone' }>
 
 export type Answer = (asker: AskerId, message: ClockMessage) => void
 
@@ -40,7 +40,7 @@ export interface ClockEngine {
   readonly records: RecordStore
   /** Extra fields for `/status`. */
   readonly about: object
-  handle(input: AskerInput): void
+  handle(input: ClientInput): void
   /** Resolves when all pending work has finished or been abandoned. */
   stop(): Promise<void>
 }

@@ -1,11 +1,12 @@
 /** A standalone clock, which stores its ceiling in a file. */
+import { existsSync } from 'node:fs'
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { nodeAlarmClock } from '@jwp/lines'
 import { MachineDriver } from '@jwp/protocol'
+import { LockedByProcess, lockForProcess } from '@jwp/transport'
 import PQueue from 'p-queue'
-import { CeilingFile } from './ceiling-file.js'
-import type { Answer, AskerInput, ClockEngine, ClockState } from './clock-engine.js'
-import { lockFile, wasLocked } from './file-lock.js'
+import { CeilingFile, CeilingFileError } from './ceiling-file.js'
+import type { Answer, ClientInput, ClockEngine, ClockState } from './clock-engine.js'
 import { RecordFile } from './record-file.js'
 
 export interface FileClockOptions {
@@ -32,7 +33,7 @@ export class FileClock implements ClockEngine {
     this.#options = options
     this.#file = new CeilingFile(options.path)
     const { path } = this.#file
-    if (wasLocked(path) && !this.#file.isThere) this.loss = lossWords(path)
+    if (wasLocked(path) && !this.#file.exists) this.loss = missingFileWarning(path)
     this.#unlock = lockFile(path)
     try {
       this.#core = new ClockCore({ ...defaultClockCoreOptions, ceiling: this.#file.read() })
@@ -57,7 +58,7 @@ export class FileClock implements ClockEngine {
    * later writes, since requests may already be arriving.
    * @throws a file system error
    */
-  async prove(): Promise<void> {
+  async checkWritable(): Promise<void> {
     const { ceiling } = this.#core.state
     try {
       await this.#disk.add(() => this.#file.write(ceiling))
@@ -75,7 +76,7 @@ export class FileClock implements ClockEngine {
     return { file: this.#file.path }
   }
 
-  handle(input: AskerInput): void {
+  handle(input: ClientInput): void {
     this.#driver.handle(input)
   }
 
@@ -105,5 +106,27 @@ export class FileClock implements ClockEngine {
  * A missing file is only a warning: servers guard against duplicates themselves, and without a clock they would fall
  * back to one machine's time.
  */
-const lossWords = (path: string): string =>
+const missingFileWarning = (path: string): string =>
   `${path} is missing but was used before: restarting from this host's wall clock. Servers request timestamps above their last one, so their log gets no duplicates; other programs may see a timestamp twice. If you have a copy of the file, stop the clock and restore it`
+
+/**
+ * Two clocks on one file could serve one timestamp twice.
+ * @throws CeilingFileError while another living process holds the lock.
+ * @returns a function that gives the lock back
+ */
+function lockFile(path: string): () => void {
+  try {
+    return lockForProcess(path)
+  } catch (error) {
+    if (!(error instanceof LockedByProcess)) throw error
+    throw new CeilingFileError(
+      'locked',
+      `${error.holder} already runs a clock on ${path}: stop it, or use another --file`,
+    )
+  }
+}
+
+/** Whether a clock has ever used this path. The lock file remains after the clock exits. */
+function wasLocked(path: string): boolean {
+  return existsSync(`${path}.lock`)
+}

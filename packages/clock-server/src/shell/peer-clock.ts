@@ -9,12 +9,12 @@ import {
 } from '@jwp/clock-server/core'
 import { dialLines, nodeAlarmClock, type DialAttempt } from '@jwp/lines'
 import { isLoopbackHost, MachineDriver, type ClockAddress } from '@jwp/protocol'
-import type { Answer, AskerInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
+import type { Answer, ClientInput, ClockEngine, ClockState, LeadershipState } from './clock-engine.js'
 import type { ClockLog } from './clock-log.js'
 import { EtcdGateway, type EtcdCredentials } from './etcd/etcd-gateway.js'
 import { etcdLease, etcdRecords } from './etcd/etcd-records.js'
 import type { RecordStore } from './record-keeper.js'
-import { EtcdTrouble, type EtcdRecord } from './etcd/etcd-record.js'
+import { EtcdError, type EtcdRecord } from './etcd/etcd-record.js'
 
 export interface PeerClockOptions {
   readonly id: string
@@ -111,7 +111,7 @@ export class PeerClock implements ClockEngine {
     return { etcd: endpoints, key, leaseMs, ...this.leadership }
   }
 
-  handle(input: AskerInput): void {
+  handle(input: ClientInput): void {
     this.#driver.handle(input)
   }
 
@@ -146,7 +146,7 @@ export class PeerClock implements ClockEngine {
   #call(ask: () => Promise<SharedClockInput>): void {
     void ask()
       .catch((error: unknown): SharedClockInput => {
-        if (!(error instanceof EtcdTrouble)) throw error
+        if (!(error instanceof EtcdError)) throw error
         this.#storeFailures++
         return { type: 'store-failed', info: error.message }
       })

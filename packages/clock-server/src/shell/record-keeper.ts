@@ -24,7 +24,7 @@ export interface RecordStore {
   checkWritable(): Promise<void>
 }
 
-export interface RecordAsker {
+export interface RecordClient {
   /** The client has presented a certificate from the cluster's CA, or runs on this machine. */
   readonly isTrusted: boolean
   answer(result: RecordResult): void
@@ -36,7 +36,7 @@ const maxWaiting = 4_096
 const sha256Hex = (text: string): string => createHash('sha256').update(text).digest('hex')
 
 export class RecordKeeper {
-  #waiting: (readonly [RecordRequest, RecordAsker])[] = []
+  #waiting: (readonly [RecordRequest, RecordClient])[] = []
   #serving: Promise<void> | undefined
 
   /** @param secret lets a server on another machine create the record without TLS */
@@ -45,16 +45,16 @@ export class RecordKeeper {
     private readonly secret: string | undefined,
   ) {}
 
-  ask(request: RecordRequest, asker: RecordAsker): void {
+  ask(request: RecordRequest, client: RecordClient): void {
     const { nonce, write } = request
     const info =
       this.#waiting.length >= maxWaiting
         ? 'too many requests are waiting'
-        : write?.ifVersion === 0 && !asker.isTrusted && !this.#isProved(write)
+        : write?.ifVersion === 0 && !client.isTrusted && !this.#isProved(write)
           ? "only an authenticated server may create it: use TLS, or start the clock with that server's secret (JWP_SECRET)"
           : undefined
-    if (info !== undefined) return asker.answer({ type: 'RECORD_RESULT', nonce, info })
-    this.#waiting.push([request, asker])
+    if (info !== undefined) return client.answer({ type: 'RECORD_RESULT', nonce, info })
+    this.#waiting.push([request, client])
     this.#serving ??= this.#serve()
   }
 
@@ -83,12 +83,12 @@ export class RecordKeeper {
       try {
         let stored = await this.store.read()
         let whyReadOnly: Promise<string | undefined> | undefined
-        for (const [{ nonce, write }, asker] of batch) {
+        for (const [{ nonce, write }, client] of batch) {
           if (write !== undefined && appliesTo(stored.record, write, sha256Hex))
             stored = await this.store.write(stored.revision, write.record)
           // Servers read the record to learn whether a failover could change it.
           const info = write === undefined ? await (whyReadOnly ??= this.#whyReadOnly()) : undefined
-          asker.answer({
+          client.answer({
             type: 'RECORD_RESULT',
             nonce,
             record: stored.record,
@@ -98,8 +98,8 @@ export class RecordKeeper {
         }
       } catch (error) {
         const info = (error as Error).message
-        for (const [{ nonce }, asker] of batch.slice(answered))
-          asker.answer({ type: 'RECORD_RESULT', nonce, info })
+        for (const [{ nonce }, client] of batch.slice(answered))
+          client.answer({ type: 'RECORD_RESULT', nonce, info })
       }
     }
     this.#serving = undefined

@@ -3,6 +3,8 @@
  * shares.
  */
 import { randomBytes } from 'node:crypto'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
 import { clockOptions, clockPeersOptions } from '@jwp/clock-server/options'
 import { clockProtocolVersions, isLoopbackHost, softwareVersion, type ClockAddress } from '@jwp/protocol'
 import type { RecordRequest } from '@jwp/protocol/internal'
@@ -16,7 +18,7 @@ import {
   type Link,
 } from '@jwp/transport'
 import { FileAddonUnavailable } from '@jwp/transport/internal'
-import { AskerLinks } from './asker-links.js'
+import { ClientLinks } from './client-links.js'
 import { CeilingFileError } from './ceiling-file.js'
 import type { ClockEngine, LeadershipState } from './clock-engine.js'
 import { ClockLog, type ClockLogSettings } from './clock-log.js'
@@ -27,7 +29,6 @@ import { answerTime } from './get-time.js'
 import { httpRoutes } from './http-routes.js'
 import { PeerClock } from './peer-clock.js'
 import { RecordKeeper } from './record-keeper.js'
-import { defaultCeilingPath } from './state-folder.js'
 
 /**
  * The options of `startClock`. The scalar ones are described in `core/clock-options.ts`, and the structured ones here.
@@ -87,7 +88,7 @@ export async function startClock(options: ClockProcessOptions): Promise<RunningC
 class ClockShell implements RunningClock {
   readonly #options: ClockProcessOptions
   readonly #log: ClockLog
-  readonly #askers = new AskerLinks(
+  readonly #clients = new ClientLinks(
     (input) => {
       this.#engine?.handle(input)
     },
@@ -119,7 +120,7 @@ class ClockShell implements RunningClock {
       version: softwareVersion,
       protocol: clockProtocolVersions,
       port: this.port,
-      servers: this.#askers.size,
+      servers: this.#clients.size,
       ...engine?.about,
       ...engine?.state,
     }
@@ -138,8 +139,8 @@ class ClockShell implements RunningClock {
     if (peers !== undefined) this.#joinPeers(peers)
     else await this.#openFile(file ?? defaultCeilingPath(this.port))
     const { tls } = this.#options
-    const worry = tls && certificateWarning(tls, Date.now())
-    if (worry !== undefined) this.#log.warn(worry)
+    const warning = tls && certificateWarning(tls, Date.now())
+    if (warning !== undefined) this.#log.warn(warning)
     this.#log.info(`listening on port ${this.port}`, { port: this.port, ...this.#engine?.about })
   }
 
@@ -186,7 +187,7 @@ class ClockShell implements RunningClock {
       key,
       leaseMs,
       answer: (asker, message) => {
-        this.#askers.answer(asker, message)
+        this.#clients.answer(asker, message)
       },
       log: this.#log,
     })
@@ -199,12 +200,12 @@ class ClockShell implements RunningClock {
       const clock = new FileClock({
         path,
         answer: (asker, message) => {
-          this.#askers.answer(asker, message)
+          this.#clients.answer(asker, message)
         },
         onFailure: (info) => void this.#end({ exitCode: 1, info }),
       })
       this.#engine = clock
-      await clock.prove()
+      await clock.checkWritable()
       if (clock.loss !== undefined) this.#log.warn(clock.loss)
     } catch (error) {
       this.#port.close()
@@ -221,7 +222,7 @@ class ClockShell implements RunningClock {
   async #end(reason: { exitCode: number; info: string }): Promise<void> {
     if (this.#ending) return
     this.#ending = true
-    this.#askers.closeAll()
+    this.#clients.closeAll()
     await this.#records?.settled()
     await this.#engine?.stop()
     if (reason.exitCode === 0) this.#log.info(reason.info)
@@ -237,7 +238,7 @@ class ClockShell implements RunningClock {
     const leadership = (): LeadershipState | undefined => this.#engine?.leadership
     const http = httpRoutes({
       status: () => this.status(),
-      metrics: () => clockMetrics(this.#engine!, () => this.#askers.size),
+      metrics: () => clockMetrics(this.#engine!, () => this.#clients.size),
       leadership,
     })
     try {
@@ -250,7 +251,7 @@ class ClockShell implements RunningClock {
         },
         {
           onLink: (link) => {
-            this.#askers.meet(link)
+            this.#clients.accept(link)
           },
           onRefusedLink: (link, info) => {
             link.send({ type: 'TIME_REFUSED', nonce: 0, info })
@@ -307,4 +308,11 @@ function checkPeers(peers: ClockPeersOptions): void {
 function checkValues(options: Options, given: object, others: readonly string[], prefix = ''): void {
   const fault = faultAmong(options, given, { prefix, others })
   if (fault !== undefined) throw new CannotStartClock('bad-option', fault)
+}
+
+/** Where the clock's ceiling lives by default: it must outlive the process and the login, unlike the runtime folder. */
+function defaultCeilingPath(port: number): string {
+  const { JWP_RUNTIME_DIR, XDG_STATE_HOME } = process.env
+  const folder = JWP_RUNTIME_DIR ?? join(XDG_STATE_HOME ?? join(homedir(), '.local', 'state'), 'jwp')
+  return join(folder, `clock-${port}.json`)
 }

@@ -252,13 +252,13 @@ const longestShown = 60
 /** Formats a value for an error message, truncating it if long. */
 export function shownBriefly(value: unknown): string {
   const isPlain = typeof value !== 'object' && typeof value !== 'function' && typeof value !== 'string'
-  const words =
+  const shown =
     isPlain || value === null
       ? String(value)
       : typeof value === 'string'
         ? JSON.stringify(withoutUserInfo(value))
         : `a ${typeof value}`
-  return words.length > longestShown ? `${words.slice(0, longestShown)}…` : words
+  return shown.length > longestShown ? `${shown.slice(0, longestShown)}…` : shown
 }
 
 /** Hides the user name and password of a URL, which may contain any character. */

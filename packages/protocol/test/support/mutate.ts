@@ -1,14 +1,14 @@
 /** Generates corrupted copies of a value, each with one nested part replaced. */
 import fc, { type Arbitrary } from 'fast-check'
 
-type Place = readonly (string | number)[]
+type Path = readonly (string | number)[]
 
-function placesOf(value: unknown, at: Place = []): Place[] {
+function pathsOf(value: unknown, at: Path = []): Path[] {
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return [at]
-  return [at, ...Object.entries(value).flatMap(([key, each]) => placesOf(each, [...at, key]))]
+  return [at, ...Object.entries(value).flatMap(([key, each]) => pathsOf(each, [...at, key]))]
 }
 
-function replaced(value: unknown, [key, ...rest]: Place, by: unknown): unknown {
+function replaced(value: unknown, [key, ...rest]: Path, by: unknown): unknown {
   if (key === undefined) return typeof by === 'function' ? (by as (value: unknown) => unknown)(value) : by
   const copy = (Array.isArray(value) ? [...(value as unknown[])] : { ...(value as object) }) as Record<
     string,
@@ -50,6 +50,6 @@ const otherBytes = fc
 
 export function mutated(value: unknown): Arbitrary<unknown> {
   return fc
-    .tuple(fc.constantFrom(...placesOf(value)), fc.oneof({ weight: 4, arbitrary: wrong }, otherBytes))
-    .map(([place, by]) => replaced(value, place, by))
+    .tuple(fc.constantFrom(...pathsOf(value)), fc.oneof({ weight: 4, arbitrary: wrong }, otherBytes))
+    .map(([path, by]) => replaced(value, path, by))
 }

@@ -55,7 +55,7 @@ const levels = optional(
     { requiredKeys: ['log', 'speaks'] },
   ),
 )
-const asker = {
+const joinFields = {
   levels,
   id,
   name,
@@ -235,7 +235,7 @@ const part = fc.record({
 
 const fields = {
   AUTHENTICATE: fc.record({
-    ...asker,
+    ...joinFields,
     secret: text,
     mysecret: text,
     lineage,
@@ -258,7 +258,7 @@ const fields = {
     you: address,
   }),
   REFUSE: fc.record({ why, position: optional(position), redirect: optional(address), levels }),
-  CHECK: fc.record({ ...asker, nonce: count }),
+  CHECK: fc.record({ ...joinFields, nonce: count }),
   CHECK_RESULT: fc.record({
     nonce: count,
     ok: flag,

@@ -1,6 +1,6 @@
 /** Builds valid and invalid client WebSocket frames, and parses the server's frames. */
 
-export interface FrameFlaws {
+export interface FrameOptions {
   /** 1 for text, 2 for binary, 0 for a continuation. */
   readonly opcode?: number
   readonly isLast?: boolean
@@ -10,9 +10,9 @@ export interface FrameFlaws {
   readonly length?: number
 }
 
-export function clientFrame(text: string, flaws: FrameFlaws = {}): Buffer {
+export function clientFrame(text: string, options: FrameOptions = {}): Buffer {
   const payload = Buffer.from(text)
-  const { opcode = 1, isLast = true, isMasked = true, reservedBits = 0, length = payload.length } = flaws
+  const { opcode = 1, isLast = true, isMasked = true, reservedBits = 0, length = payload.length } = options
   const isShort = length < 126
   const head = Buffer.alloc(isShort ? 2 : 10)
   head[0] = (isLast ? 0x80 : 0) | reservedBits | opcode

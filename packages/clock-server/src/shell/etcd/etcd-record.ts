@@ -27,7 +27,7 @@ export interface EtcdRecordOptions<Value> {
 }
 
 /** An etcd call has failed, or its outcome is unknown. The message is human-readable. */
-export class EtcdTrouble extends Error {}
+export class EtcdError extends Error {}
 
 interface KeyValue {
   readonly mod_revision?: string
@@ -54,7 +54,7 @@ export class EtcdRecord<Value> {
   readonly #options: EtcdRecordOptions<Value>
   readonly #key: string
   /** The index of the endpoint in use. */
-  #at = 0
+  #endpointIndex = 0
   /** The etcd cluster id from the first response. */
   #cluster: string | undefined
 
@@ -63,7 +63,7 @@ export class EtcdRecord<Value> {
     this.#key = toBase64(options.key)
   }
 
-  /** @throws EtcdTrouble */
+  /** @throws EtcdError */
   async read(): Promise<EtcdView<Value>> {
     return this.#viewOf((await this.#call('range', { key: this.#key })) as RangeAnswer)
   }
@@ -71,7 +71,7 @@ export class EtcdRecord<Value> {
   /**
    * Writes if the record's revision is this one (0: if there is none).
    * @returns the new revision, or the record that is there instead
-   * @throws EtcdTrouble
+   * @throws EtcdError
    */
   async write(
     ifRevision: number,
@@ -85,14 +85,15 @@ export class EtcdRecord<Value> {
     })) as TxnAnswer
     if (answer.succeeded !== true) return { instead: this.#viewOf(answer.responses?.[0]?.response_range) }
     const revision = Number(answer.header?.revision)
-    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('the response has no revision')
+    if (!Number.isSafeInteger(revision) || revision < 1)
+      throw this.#unusableEndpoint('the response has no revision')
     return { revision }
   }
 
   /**
    * Sends a write whose condition never holds. etcd checks its quota, alarms and permissions before the condition, and
    * stores no new revision.
-   * @throws EtcdTrouble
+   * @throws EtcdError
    */
   async checkWritable(): Promise<void> {
     const key = this.#key
@@ -106,47 +107,48 @@ export class EtcdRecord<Value> {
     const [found] = range?.kvs ?? []
     if (found === undefined) return { revision: 0, record: undefined }
     const revision = Number(found.mod_revision)
-    if (!Number.isSafeInteger(revision) || revision < 1) throw this.#isNoEtcd('the response has no revision')
+    if (!Number.isSafeInteger(revision) || revision < 1)
+      throw this.#unusableEndpoint('the response has no revision')
     try {
       const text = Buffer.from(found.value ?? '', 'base64').toString()
       return { revision, record: this.#options.parse(JSON.parse(text)) }
     } catch (error) {
       if (!(error instanceof MalformedMessage) && !(error instanceof SyntaxError)) throw error
       // Never treat a damaged record as missing: restarting from zero could repeat timestamps.
-      throw new EtcdTrouble(this.#options.describeDamage(error.message))
+      throw new EtcdError(this.#options.describeDamage(error.message))
     }
   }
 
   async #call(what: 'range' | 'txn', body: object): Promise<unknown> {
     const { endpoints, gateway, key, timeoutMs } = this.#options
-    const endpoint = endpoints[this.#at]!
+    const endpoint = endpoints[this.#endpointIndex]!
     const signal = AbortSignal.timeout(timeoutMs)
     try {
       const { status, body: text } = await gateway.post(endpoint, `/v3/kv/${what}`, body, signal)
-      if (status !== 200) throw this.#isNoEtcd(describeRefusal(status, text, key))
+      if (status !== 200) throw this.#unusableEndpoint(describeRefusal(status, text, key))
       const answer = JSON.parse(text) as { header?: Header } | null
       this.#checkCluster(answer?.header?.cluster_id)
       return answer
     } catch (error) {
       // The next call goes to the next member.
-      this.#at = (this.#at + 1) % endpoints.length
-      if (error instanceof EtcdTrouble) throw error
-      if (error instanceof SyntaxError) throw this.#isNoEtcd('invalid JSON', endpoint)
+      this.#endpointIndex = (this.#endpointIndex + 1) % endpoints.length
+      if (error instanceof EtcdError) throw error
+      if (error instanceof SyntaxError) throw this.#unusableEndpoint('invalid JSON', endpoint)
       const cause = signal.aborted ? `timed out after ${timeoutMs} ms` : causeOf(error)
-      throw new EtcdTrouble(`etcd at ${endpoint} is unreachable: ${cause}`)
+      throw new EtcdError(`etcd at ${endpoint} is unreachable: ${cause}`)
     }
   }
 
   /** Rejects a changed cluster id: a different or recreated etcd does not have the stored ceiling. */
   #checkCluster(cluster: string | undefined): void {
-    if (cluster === undefined) throw this.#isNoEtcd('the response has no cluster ID')
+    if (cluster === undefined) throw this.#unusableEndpoint('the response has no cluster ID')
     this.#cluster ??= cluster
     if (cluster !== this.#cluster)
-      throw this.#isNoEtcd('the etcd cluster ID changed; if that is intended, restart all clocks')
+      throw this.#unusableEndpoint('the etcd cluster ID changed; if that is intended, restart all clocks')
   }
 
-  #isNoEtcd(why: string, endpoint = this.#options.endpoints[this.#at]): EtcdTrouble {
-    return new EtcdTrouble(`${endpoint} is not a usable etcd endpoint: ${why}`)
+  #unusableEndpoint(why: string, endpoint = this.#options.endpoints[this.#endpointIndex]): EtcdError {
+    return new EtcdError(`${endpoint} is not a usable etcd endpoint: ${why}`)
   }
 }
 
@@ -157,7 +159,7 @@ function describeRefusal(status: number, body: string, key: string): string {
     return 'it has no JSON gateway (HTTP 404): check the client port, and set enable-grpc-gateway to true, which a configuration file of etcd must do explicitly'
   if (body.includes('CommonName of client'))
     return 'its JSON gateway rejects a client certificate with a common name: use an --etcd-cert without one, and --etcd-user'
-  const message = wordsOf(body) ?? `HTTP ${status}`
+  const message = errorMessageOf(body) ?? `HTTP ${status}`
   if (message.includes('user name is empty'))
     return 'it requires authentication: set --etcd-user and --etcd-password-file'
   if (message.includes('authentication failed')) return `${message}: check --etcd-user and its password`
@@ -169,10 +171,10 @@ function describeRefusal(status: number, body: string, key: string): string {
 }
 
 /** The error message in an etcd response, such as `no leader` or `permission denied`. */
-function wordsOf(text: string): string | undefined {
+function errorMessageOf(text: string): string | undefined {
   try {
     const { message, error } = JSON.parse(text) as { message?: unknown; error?: unknown }
-    return [message, error].find((words) => typeof words === 'string')
+    return [message, error].find((each) => typeof each === 'string')
   } catch {
     return undefined
   }
@@ -184,5 +186,5 @@ function causeOf(error: unknown): string {
   if (alert !== undefined) return `it refused the TLS handshake (${alert}): check --etcd-cert and --etcd-key`
   if (/SELF_SIGNED|UNABLE_TO_(VERIFY|GET_ISSUER)/.test(code)) return `${message}: check --etcd-ca`
   // When several addresses have failed, the error has a code but no message.
-  return [message.trim(), code].find((words) => words !== '') ?? name
+  return [message.trim(), code].find((each) => each !== '') ?? name
 }

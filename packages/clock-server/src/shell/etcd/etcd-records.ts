@@ -4,9 +4,9 @@ import { clusterRecordShape } from '@jwp/protocol/internal'
 import type { RecordStore } from '../record-keeper.js'
 import { EtcdRecord, type EtcdRecordOptions } from './etcd-record.js'
 
-type Place = Omit<EtcdRecordOptions<unknown>, 'describeDamage' | 'parse'>
+type RecordLocation = Omit<EtcdRecordOptions<unknown>, 'describeDamage' | 'parse'>
 
-export const etcdLease = (options: Place): EtcdRecord<LeaseRecord> =>
+export const etcdLease = (options: RecordLocation): EtcdRecord<LeaseRecord> =>
   new EtcdRecord({
     ...options,
     parse: leaseRecordFromWire,
@@ -15,7 +15,7 @@ export const etcdLease = (options: Place): EtcdRecord<LeaseRecord> =>
   })
 
 /** The record of a strict cluster. Any clock serves it, leader or not: the transaction decides. */
-export function etcdRecords(options: Place): RecordStore {
+export function etcdRecords(options: RecordLocation): RecordStore {
   const etcd = new EtcdRecord({
     ...options,
     parse: (value) => clusterRecordShape(value, 'the record'),

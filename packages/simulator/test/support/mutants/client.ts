@@ -12,7 +12,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     title: 'a client leaves the server whose line it cannot take',
     file: 'client/dist/core/receiving.js',
-    from: 'this.#passOver(place, info);\n    }',
+    from: 'this.#skipUnreadable(place, info);\n    }',
     to: 'search.leave(info);\n    }',
     in: 'processes',
   },
@@ -34,7 +34,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     title: 'a client says its filters once, and not at the next login',
     file: 'client/dist/core/own-filters.js',
-    from: 'return [...this.#said];',
+    from: 'return [...this.#sent];',
     to: 'return [];',
     in: 'processes',
   },

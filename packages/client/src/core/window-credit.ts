@@ -3,10 +3,10 @@
  * for which the client has not returned credit. Credit is returned while the receive queue has capacity. Messages
  * already in transit when it fills are kept, which adds at most one window.
  */
-export class ReturnedLines {
+export class WindowCredit {
   /** The window in messages, or undefined if the socket is paused instead. */
   readonly #window: number | undefined
-  #open = 0
+  #unreturned = 0
 
   constructor(window: number | undefined) {
     this.#window = window
@@ -14,18 +14,18 @@ export class ReturnedLines {
 
   /** Resets the count for a new connection. */
   begin(): void {
-    this.#open = 0
+    this.#unreturned = 0
   }
 
   arrived(): void {
-    this.#open++
+    this.#unreturned++
   }
 
   /** The credit to return now, or 0. Returning half a window at a time saves commands without stalling the server. */
   take(mustReturn: boolean): number {
-    if (this.#window === undefined || !mustReturn || this.#open < this.#window / 2) return 0
-    const count = this.#open
-    this.#open = 0
+    if (this.#window === undefined || !mustReturn || this.#unreturned < this.#window / 2) return 0
+    const count = this.#unreturned
+    this.#unreturned = 0
     return count
   }
 }

@@ -25,7 +25,7 @@ interface ModelConnection {
   told: number
 }
 
-export class ModelNetwork {
+export class ModelCluster {
   readonly log: Entry[] = []
   /** How much of the log each server has applied. */
   readonly applied: number[]
@@ -126,14 +126,14 @@ export class ModelNetwork {
 
   /** A new root begins, without the last `cut` entries of the log, which are pending again. */
   changeRoot(cut: number): void {
-    this.#cutTo(Math.max(0, this.log.length - cut), () => true)
+    this.#truncateTo(Math.max(0, this.log.length - cut), () => true)
     this.#terms++
     this.log.push({ epoch: this.#epoch, publisher: undefined, n: 0, text: 'marker' })
   }
 
   /** A new root, and all servers that had the client's own entries in the tail of the log are dead. */
   loseTail(cut: number, owner: string): void {
-    this.#cutTo(Math.max(0, this.log.length - cut), (entry) => entry.publisher !== owner)
+    this.#truncateTo(Math.max(0, this.log.length - cut), (entry) => entry.publisher !== owner)
     this.#pending.delete(owner)
     this.#terms++
     this.log.push({ epoch: this.#epoch, publisher: undefined, n: 0, text: 'marker' })
@@ -205,7 +205,7 @@ export class ModelNetwork {
     if (n > this.#lastNumber(publisher, this.log.length)) waiting.set(n, text)
   }
 
-  #cutTo(end: number, survives: (entry: Entry) => boolean): void {
+  #truncateTo(end: number, survives: (entry: Entry) => boolean): void {
     const cut = this.log.splice(end)
     for (const entry of cut)
       if (entry.publisher !== undefined && survives(entry)) this.#pend(entry.publisher, entry.n, entry.text)

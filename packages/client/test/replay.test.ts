@@ -3,7 +3,7 @@
  * failover.
  */
 import test from 'ava'
-import { broadcastLine, CoreBench, eventsIn, linesIn, moveOn } from './support/core-bench.js'
+import { broadcastLine, CoreBench, eventsIn, linesIn, failOver } from './support/core-bench.js'
 
 const epoch = '1.root#1'
 const place = (index: number): object => ({ epoch, index })
@@ -70,14 +70,14 @@ test('each subscription sends its own SUBSCRIBE, and goes live immediately if th
   ])
   bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 1, ...place(9) })
   t.deepEqual(got(bench), ['ready 1', 'began 1'])
-  t.deepEqual(moveOn(bench, {})['subscribe'], ['a'], 'the first one has it')
+  t.deepEqual(failOver(bench, {})['subscribe'], ['a'], 'the first one has it')
   t.deepEqual(linesIn(bench.take()), [{ command: 'SUBSCRIBE', filters: ['a'], id: 2 }])
 })
 
 test("a retained message does not move the client's log position", (t) => {
   const bench = reading()
   bench.say(past(3, 1, 'retained'))
-  const { resume } = moveOn(bench, { lineage: [[epoch, 9]], at: 9 })
+  const { resume } = failOver(bench, { lineage: [[epoch, 9]], at: 9 })
   t.deepEqual((resume as { lineage: unknown }).lineage, [[epoch, 9]])
 })
 
@@ -96,7 +96,7 @@ test('after a failover, a replay continues from the last replayed message withou
   const bench = reading({ last: 3 })
   bench.say(past(4, 2, 'replayed'))
   bench.say(past(6, 4, 'replayed'))
-  t.is(moveOn(bench, {})['subscribe'], undefined, 'what is new must not come before the rest')
+  t.is(failOver(bench, {})['subscribe'], undefined, 'what is new must not come before the rest')
   t.deepEqual(linesIn(bench.take()), [{ command: 'SUBSCRIBE', filters: ['a'], id: 1, from: place(6) }])
   bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 1, replay: true, ...place(12) })
   // The new server's log has message 4 at a different index.
@@ -114,7 +114,7 @@ for (const [asked, next] of [
 ] as const)
   test(`after a failover, a subscription from ${JSON.stringify(asked)} requests everything published since it was confirmed`, (t) => {
     const bench = reading(asked)
-    moveOn(bench, {})
+    failOver(bench, {})
     t.deepEqual(
       linesIn(bench.take()).map(({ from }) => from),
       [next],
@@ -129,7 +129,7 @@ test('an unreadable retained message causes a warning, and does not move the log
   t.deepEqual(eventsIn(bench.take()), [
     { event: 'warning', info: 'the activity at 3 cannot be read: too long' },
   ])
-  t.deepEqual((moveOn(bench, {})['resume'] as { lineage: unknown }).lineage, [[epoch, 9]])
+  t.deepEqual((failOver(bench, {})['resume'] as { lineage: unknown }).lineage, [[epoch, 9]])
 })
 
 test('a subscription that ends during its replay gets no further messages', (t) => {
@@ -151,7 +151,7 @@ test('replayed messages that were dropped from a full queue are requested again'
   bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 2, ...place(11) })
   t.deepEqual(got(bench), ['ready 1', 'replayed 2 for 1', 'ready 2'], 'neither has begun')
   bench.give({ type: 'reading', paused: false })
-  moveOn(bench, {})
+  failOver(bench, {})
   t.deepEqual(
     linesIn(bench.take()).map(({ from }) => from),
     [place(4), place(11)],
@@ -162,7 +162,7 @@ test('a message that the replay omitted is still delivered as retained after a f
   const bench = reading({ last: 3 })
   bench.say(past(4, 1, 'replayed'))
   bench.say(past(6, 3, 'replayed'))
-  moveOn(bench, {})
+  failOver(bench, {})
   bench.say({ command: 'SUBSCRIBED', filters: ['a'], id: 1, replay: true, ...place(12) })
   bench.take()
   bench.say(past(5, 2, 'retained'))

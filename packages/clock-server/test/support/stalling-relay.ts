@@ -2,7 +2,7 @@
 import type { ExecutionContext } from 'ava'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 
-export class DeafRelay {
+export class StallingRelay {
   readonly #server: Server
   readonly #target: Socket
   private constructor(server: Server, target: Socket) {
@@ -11,7 +11,7 @@ export class DeafRelay {
   }
 
   /** Starts a relay for a single connection to `targetPort`. */
-  static async before(t: ExecutionContext, targetPort: number): Promise<DeafRelay> {
+  static async before(t: ExecutionContext, targetPort: number): Promise<StallingRelay> {
     const target = connect(targetPort, '127.0.0.1')
     target.on('error', () => undefined)
     const server = createServer((socket) => {
@@ -23,7 +23,7 @@ export class DeafRelay {
       target.destroy()
       server.close()
     })
-    return new DeafRelay(server, target)
+    return new StallingRelay(server, target)
   }
 
   get port(): number {

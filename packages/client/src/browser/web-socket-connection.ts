@@ -4,22 +4,22 @@
  * rest from a server's log once it is ready.
  */
 import { maxPlaceBytes } from '@jwp/protocol'
-import type { ServerLine } from '../shell/server-line.js'
+import type { ServerConnection } from '../shell/server-connection.js'
 
 /** The buffer limit, in characters. A higher value disconnects slow pages less often but uses more memory. */
-const mostKept = 4_194_304
+const maxBufferedLength = 4_194_304
 
-export class WebSocketLine implements ServerLine {
-  onValue: ServerLine['onValue']
-  onUnreadable: ServerLine['onUnreadable']
-  onClosed: ServerLine['onClosed']
+export class WebSocketConnection implements ServerConnection {
+  onValue: ServerConnection['onValue']
+  onUnreadable: ServerConnection['onUnreadable']
+  onClosed: ServerConnection['onClosed']
   readonly #socket: WebSocket
   /** Received lines. Those from index `#next` on have not been dispatched yet. */
   #lines: string[] = []
   #next = 0
-  #keptLength = 0
+  #bufferedLength = 0
   #isPaused = false
-  #isHanding = false
+  #isDispatching = false
   /** No more data is accepted from the socket. */
   #isOver = false
   #isClosed = false
@@ -27,11 +27,11 @@ export class WebSocketLine implements ServerLine {
   constructor(socket: WebSocket) {
     this.#socket = socket
     socket.onmessage = ({ data }: MessageEvent<unknown>) => {
-      if (!this.#isOver) this.#take(String(data))
+      if (!this.#isOver) this.#receive(String(data))
     }
     socket.onclose = () => {
       this.#isOver = true
-      this.#hand()
+      this.#dispatch()
     }
   }
 
@@ -45,7 +45,7 @@ export class WebSocketLine implements ServerLine {
 
   resume(): void {
     this.#isPaused = false
-    this.#hand()
+    this.#dispatch()
   }
 
   close(): void {
@@ -54,35 +54,35 @@ export class WebSocketLine implements ServerLine {
     this.#socket.close()
   }
 
-  #take(text: string): void {
+  #receive(text: string): void {
     for (const line of text.split('\n')) if (line !== '') this.#lines.push(line)
-    this.#keptLength += text.length
-    this.#hand()
-    if (this.#keptLength <= mostKept || this.#isClosed) return
+    this.#bufferedLength += text.length
+    this.#dispatch()
+    if (this.#bufferedLength <= maxBufferedLength || this.#isClosed) return
     this.#isOver = true
     this.#socket.close()
   }
 
-  #hand(): void {
+  #dispatch(): void {
     // Guards against re-entry from a handler that pauses and resumes.
-    if (this.#isHanding) return
-    this.#isHanding = true
+    if (this.#isDispatching) return
+    this.#isDispatching = true
     try {
       while (!this.#isPaused && !this.#isClosed && this.#next < this.#lines.length)
-        this.#handOne(this.#lines[this.#next++]!)
+        this.#dispatchLine(this.#lines[this.#next++]!)
     } finally {
-      this.#isHanding = false
+      this.#isDispatching = false
     }
     if (this.#isPaused || this.#isClosed) return
     this.#lines = []
     this.#next = 0
-    this.#keptLength = 0
+    this.#bufferedLength = 0
     if (!this.#isOver) return
     this.#isClosed = true
     this.onClosed?.()
   }
 
-  #handOne(line: string): void {
+  #dispatchLine(line: string): void {
     let value: unknown
     try {
       value = JSON.parse(line)

@@ -25,25 +25,25 @@ interface Member {
   /** The speed of the member's monotonic clock relative to real time. */
   readonly rate: number
   /** The offsets of the member's monotonic clock and wall clock. */
-  watchOffMs: number
-  calendarOffMs: number
+  monotonicOffsetMs: number
+  wallOffsetMs: number
 }
 
-export interface Broken {
+export interface Violation {
   readonly promise: 'once' | 'rises' | 'above what the asker has' | 'below the ceiling'
   readonly told: string
 }
 
-export class ClockParliament {
+export class SimulatedClocks {
   readonly members: Member[]
-  readonly broken: Broken[] = []
+  readonly violations: Violation[] = []
   readonly grants: { readonly start: number; readonly end: number }[] = []
   /** The leadership events reported, each prefixed with its member's index. */
   readonly reports: string[] = []
   view: LeaseView = { revision: 0, record: undefined }
   nowMs = 0
   /** Writes whose sender has given up on them, and that may still arrive. */
-  readonly #astray: Call[] = []
+  readonly #delayedWrites: Call[] = []
   #runs = 0
   #highest = 0
   #highestCeiling = 0
@@ -57,17 +57,17 @@ export class ClockParliament {
       call: undefined,
       isPaused: false,
       rate,
-      watchOffMs: 0,
-      calendarOffMs: 0,
+      monotonicOffsetMs: 0,
+      wallOffsetMs: 0,
     }))
     for (const i of rates.keys()) this.#handle(i, { type: 'start' })
   }
 
   moment(i: number): Moment {
-    const { rate, watchOffMs, calendarOffMs } = this.members[i]!
+    const { rate, monotonicOffsetMs, wallOffsetMs } = this.members[i]!
     return {
-      steadyMs: 5_000 + this.nowMs * rate + watchOffMs,
-      unixMs: Math.floor(someday + this.nowMs + calendarOffMs),
+      steadyMs: 5_000 + this.nowMs * rate + monotonicOffsetMs,
+      unixMs: Math.floor(someday + this.nowMs + wallOffsetMs),
     }
   }
 
@@ -102,20 +102,20 @@ export class ClockParliament {
   giveUp(i: number): void {
     const member = this.members[i]!
     if (member.call === undefined || member.isPaused) return
-    this.#strand(member)
+    this.#abandonCall(member)
     this.#handle(i, { type: 'store-failed', info: 'no answer' })
   }
 
   /** Executes the oldest write whose sender has timed out. */
-  arriveAstray(): void {
-    const call = this.#astray.shift()
+  deliverDelayedWrite(): void {
+    const call = this.#delayedWrites.shift()
     if (call !== undefined) this.#execute(call)
   }
 
   /** The process dies, and another one takes its place. */
   crash(i: number): void {
     const member = this.members[i]!
-    this.#strand(member)
+    this.#abandonCall(member)
     member.isPaused = false
     member.core = this.#newCore()
     this.#handle(i, { type: 'start' })
@@ -161,9 +161,9 @@ export class ClockParliament {
     })
   }
 
-  #strand(member: Member): void {
+  #abandonCall(member: Member): void {
     if (member.call?.call.type === 'write-lease' && member.call.answer === undefined)
-      this.#astray.push(member.call.call)
+      this.#delayedWrites.push(member.call.call)
     member.call = undefined
   }
 
@@ -185,19 +185,19 @@ export class ClockParliament {
       else if (effect.type === 'answer' && effect.message.type === 'GRANT') {
         const { start, count } = effect.message
         const atLeast = input.type === 'request' ? input.request.atLeast : 0
-        this.#judge(start, start + count - 1, atLeast, `clock ${i} at ${this.nowMs}`)
+        this.#checkGrant(start, start + count - 1, atLeast, `clock ${i} at ${this.nowMs}`)
       }
     }
   }
 
-  #judge(start: number, end: number, atLeast: number, who: string): void {
-    const accuse = (promise: Broken['promise']): void => {
-      this.broken.push({ promise, told: `${who} grants ${start} to ${end}, highest ${this.#highest}` })
+  #checkGrant(start: number, end: number, atLeast: number, who: string): void {
+    const report = (promise: Violation['promise']): void => {
+      this.violations.push({ promise, told: `${who} grants ${start} to ${end}, highest ${this.#highest}` })
     }
-    if (this.grants.some((other) => start <= other.end && other.start <= end)) accuse('once')
-    if (start <= this.#highest) accuse('rises')
-    if (start <= atLeast) accuse('above what the asker has')
-    if (end >= this.#highestCeiling) accuse('below the ceiling')
+    if (this.grants.some((other) => start <= other.end && other.start <= end)) report('once')
+    if (start <= this.#highest) report('rises')
+    if (start <= atLeast) report('above what the asker has')
+    if (end >= this.#highestCeiling) report('below the ceiling')
     this.grants.push({ start, end })
     this.#highest = Math.max(this.#highest, end)
   }

@@ -1,5 +1,5 @@
 /** Pauses reading from the connection while any holder, normally a full queue, applies backpressure. */
-export class ReadingBrake {
+export class Backpressure {
   readonly #onChange: (paused: boolean, hasBytesLeft: boolean) => void
   /** For each holder, whether it is still below its byte limit. */
   readonly #holders = new Map<object, boolean>()

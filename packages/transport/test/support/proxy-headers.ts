@@ -1,7 +1,7 @@
 /** Headers of the PROXY protocol, version 2, as proxies make them. */
 const signature = Buffer.from('0d0a0d0a000d0a515549540a', 'hex')
 
-export interface ProxyWords {
+export interface ProxyHeaderFields {
   /** 0x21: PROXY; 0x20: LOCAL. */
   readonly command?: number
   /** 0x11: TCP over IPv4; 0x21: over IPv6. */
@@ -12,12 +12,12 @@ export interface ProxyWords {
   readonly length?: number
 }
 
-export function proxyWords({
+export function proxyHeaderV2({
   command = 0x21,
   family = 0x11,
   body = ipv4(),
   length = body.length,
-}: ProxyWords = {}): Buffer {
+}: ProxyHeaderFields = {}): Buffer {
   return Buffer.concat([signature, Buffer.from([command, family, length >> 8, length & 255]), body])
 }
 

@@ -23,7 +23,7 @@ const limits = {
   keptForLinks: 4,
   stalledAfterMs: 3_600_000,
 }
-const places = limits.most - limits.keptForLinks
+const slots = limits.most - limits.keptForLinks
 /** Far more connections than there are slots, from enough addresses to fill them all. */
 const addresses = ['127.0.0.2', '127.0.0.3', '127.0.0.4'].flatMap((address) =>
   Array<string>(20).fill(address),
@@ -78,7 +78,7 @@ test('unknown peers that fill all unreserved handshake slots cannot lock out a k
   const hello = await clientHello()
   const stalled = addresses.map((address) => stall(t, port, address, hello))
   // Connections with a slot get an answer, and the others wait.
-  await until(() => stalled.filter(({ isAnswered }) => isAnswered).length === places)
+  await until(() => stalled.filter(({ isAnswered }) => isAnswered).length === slots)
 
   // Use all reserved slots at once, three times in a row.
   for (let round = 0; round < 3; round++) {
@@ -90,6 +90,6 @@ test('unknown peers that fill all unreserved handshake slots cannot lock out a k
       link.close()
     }
   }
-  t.is(stalled.filter(({ isAnswered }) => isAnswered).length, places, 'they got none of the kept places')
+  t.is(stalled.filter(({ isAnswered }) => isAnswered).length, slots, 'they got none of the kept places')
   t.is(stalled.filter(({ isClosed }) => isClosed).length, 0, 'none was closed for it')
 })

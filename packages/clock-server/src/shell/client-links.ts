@@ -14,42 +14,42 @@ import {
 } from '@jwp/protocol'
 import type { Link } from '@jwp/transport'
 import { recordRequestShape, type RecordRequest } from '@jwp/protocol/internal'
-import type { AskerInput } from './clock-engine.js'
+import type { ClientInput } from './clock-engine.js'
 
 /**
  * The most requests allowed in one frame. A server has only one open, but a hostile frame could hold tens of thousands
  * and delay other clients.
  */
-const maxQuestionsPerFrame = 1_024
+const maxRequestsPerFrame = 1_024
 
-export class AskerLinks {
-  readonly #handle: (input: AskerInput) => void
-  readonly #askers = new Map<AskerId, Link>()
+export class ClientLinks {
+  readonly #handle: (input: ClientInput) => void
+  readonly #links = new Map<AskerId, Link>()
   /** Links with buffered answers. */
   readonly #unflushed = new Set<Link>()
   /** The version of the protocol that each link speaks. */
-  readonly #spoken = new WeakMap<Link, number>()
+  readonly #versions = new WeakMap<Link, number>()
   /** Links whose last request used the packed format. */
   readonly #packed = new WeakSet<Link>()
-  #nextAsker = 1
+  #nextId = 1
 
   constructor(
-    handle: (input: AskerInput) => void,
+    handle: (input: ClientInput) => void,
     private readonly askRecord: (request: RecordRequest, link: Link) => void,
   ) {
     this.#handle = handle
   }
 
   get size(): number {
-    return this.#askers.size
+    return this.#links.size
   }
 
-  meet(link: Link): void {
-    const asker = this.#nextAsker++
-    this.#askers.set(asker, link)
+  accept(link: Link): void {
+    const asker = this.#nextId++
+    this.#links.set(asker, link)
     link.onMessages = (messages) => {
-      if (messages.length > maxQuestionsPerFrame)
-        return this.#refuse(asker, link, `more than ${maxQuestionsPerFrame} requests in one frame`)
+      if (messages.length > maxRequestsPerFrame)
+        return this.#refuse(asker, link, `more than ${maxRequestsPerFrame} requests in one frame`)
       for (const raw of messages) if (!this.#received(asker, link, raw)) return
     }
     link.onClosed = () => {
@@ -63,12 +63,12 @@ export class AskerLinks {
   }
 
   answer(asker: AskerId, message: ClockMessage): void {
-    const link = this.#askers.get(asker)
+    const link = this.#links.get(asker)
     if (link === undefined) return
     link.send(
       message.type === 'GRANT' && this.#packed.has(link)
         ? packClockMessage(message)
-        : clockMessageToWire(message, this.#spoken.get(link)),
+        : clockMessageToWire(message, this.#versions.get(link)),
     )
     // Flush after the current read has been processed, so that all its answers share one frame.
     if (this.#unflushed.size === 0) process.nextTick(this.#flush)
@@ -81,7 +81,7 @@ export class AskerLinks {
   }
 
   closeAll(): void {
-    for (const link of this.#askers.values()) link.close()
+    for (const link of this.#links.values()) link.close()
   }
 
   #received(asker: AskerId, link: Link, raw: unknown): boolean {
@@ -96,7 +96,7 @@ export class AskerLinks {
       if (speaksPackedClock(raw)) this.#packed.add(link)
       else {
         this.#packed.delete(link)
-        this.#spoken.set(link, clockVersionSpoken(raw))
+        this.#versions.set(link, clockVersionSpoken(raw))
       }
       this.#handle({ type: 'request', asker, request: message })
       return true
@@ -114,7 +114,7 @@ export class AskerLinks {
   }
 
   #gone(asker: AskerId): void {
-    this.#askers.delete(asker)
+    this.#links.delete(asker)
     this.#handle({ type: 'asker-gone', asker })
   }
 }

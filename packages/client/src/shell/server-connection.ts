@@ -1,7 +1,7 @@
 /** A connection to a server, as the driver of a client needs it: over TCP in Node, over WebSocket in a browser. */
 import type { Endpoint } from '@jwp/protocol'
 
-export interface ServerLine {
+export interface ServerConnection {
   /** Called for each line, with its parsed JSON value, its length and its original text. */
   onValue: ((value: unknown, bytes: number, line?: { toString(): string }) => void) | undefined
   /** Called for an unparseable line, with its last characters. `end` is undefined if the stream cannot continue. */
@@ -19,7 +19,7 @@ export interface ServerLine {
 
 /** The callbacks of a dial. Exactly one is called, asynchronously. */
 export interface DialOutcome {
-  onOpen(line: ServerLine): void
+  onOpen(line: ServerConnection): void
   onFailure(info: string): void
 }
 
