@@ -10,7 +10,7 @@ import {
   welcomeLine,
 } from './support/core-bench.js'
 
-test('what is published before the first login is sent after it, in order', (t) => {
+test('messages published before the first login are sent after it, in order', (t) => {
   const bench = new CoreBench()
   const first = bench.publish({ text: 'one' })
   bench.publish({ text: 'two' })

@@ -169,7 +169,7 @@ test('through restarts, jumps of the wall clock and slow disks every timestamp i
           onDisk = ceiling
           execute(core.handle({ type: 'ceiling-persisted', ceiling }, nowMs))
         } else {
-          // What was being written may have reached the disk or not; the old number is the harder case.
+          // A write in progress may or may not survive the crash. Losing it is the harder case.
           writing = []
           core = new ClockCore({ ...defaultClockCoreOptions, ceilingStepMs: 500, ceiling: onDisk })
         }

@@ -29,7 +29,7 @@ export class TurnShare {
   readonly #readerPieces: number
   /** Readers with pending input, longest-waiting first. */
   readonly #behind = new Set<TurnReader>()
-  /** What was used of this turn, in milliseconds. */
+  /** The time used in this turn. */
   #usedMs = 0
   /** Readers that have used up a slice in this turn, so that a further chunk does not give them a new one. */
   readonly #served = new Set<TurnReader>()

@@ -26,7 +26,7 @@ export class DeadlineAlarm {
   readonly #next: () => number | undefined
   readonly #due: () => void
   #cancel: (() => void) | undefined
-  /** What the alarm was set for. */
+  /** The time at which the current timer fires. */
   #setForMs = Infinity
   /** When the current timer was set. */
   #setAtMs = 0

@@ -139,7 +139,7 @@ class NameWriter {
     return index
   }
 
-  /** For a name that seldom repeats, since writing it again costs less than a lookup. */
+  /** Appends a name without deduplicating it. For a name that seldom repeats, that is cheaper than a look-up. */
   add(name: string): number {
     this.end = writeName(this.end, name)
     return this.count++

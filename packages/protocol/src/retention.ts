@@ -38,7 +38,7 @@ export interface PurgeBody {
   readonly filter: string
   /** Matching messages with a timestamp up to and including this one are deleted. */
   readonly before: Timestamp
-  /** As in `PolicyBody`. */
+  /** The operator; absent if a server republished the purge after a merge. */
   readonly by?: string | undefined
 }
 

@@ -106,7 +106,7 @@ export type ServerMessage =
       readonly levels?: TreeLevels | undefined
       /** The origin of the sender's log; absent if the log is empty. */
       readonly origin?: Origin | undefined
-      /** Absent when `dry`. */
+      /** The sender's values of the options that must match on all servers. Absent in a dry run. */
       readonly settings?: readonly SharedSetting[] | undefined
       /** In all messages, `strict` is absent if the sender is not in strict mode. */
       readonly strict?: StrictJoin | undefined
@@ -467,7 +467,7 @@ export interface ServerStatus {
   /** Messages kept beyond the log. `toCopy`: the share of a running copy that is left. `missing`: ranges that no server has. */
   readonly history?:
     | (Readonly<Record<'bytes' | 'messages' | 'capacity' | 'toCopy' | 'missing', number>> & {
-        /** In bytes. With less free than `floor`, history stops growing; with less than `reserve`, pending work too. */
+        /** Disk space in bytes. Below `floor` free, history stops growing; below `reserve`, pending work does too. */
         readonly disk?: Readonly<Record<'free' | 'floor' | 'reserve', number>> | undefined
       })
     | undefined

@@ -198,7 +198,7 @@ test('without turns, the alarm is updated after each input', (t) => {
   t.deepEqual(clock.pending, [])
 })
 
-test('a turn calls begins first, ends once after all pending inputs, and only then sets the alarm', (t) => {
+test('a turn starts with its begins hook, ends once after all pending inputs, and only then sets the alarm', (t) => {
   const soon: (() => void)[] = []
   const log: string[] = []
   const { clock, driver, heard } = drivenBy((self) => ({

@@ -52,7 +52,10 @@ export class HeldSession {
     this.#saveSoon()
   }
 
-  /** Without a state, another node has the session now. */
+  /**
+   * Gives up the session and saves it in `state`. Without a state, nothing is saved, because another node has taken
+   * over.
+   */
   release(state?: 'disconnected' | 'ended'): void {
     this.#isReleased = true
     clearTimeout(this.timer)

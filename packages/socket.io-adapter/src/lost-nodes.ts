@@ -8,7 +8,7 @@ const maxEnded = 1_000
 
 export class LostNodes {
   readonly #lost = new Map<string, { readonly member: string; readonly timer: NodeJS.Timeout }>()
-  /** By member: the JWP server that has published it. */
+  /** The JWP server that published each room member. */
   readonly #servers = new Map<string, string>()
   /** The ids of members and nodes that have ended. Presence and the subscription report a leave in either order. */
   readonly #ended = new Set<string>()

@@ -6,7 +6,7 @@ import type { Command, Message } from './messages.js'
 
 /** Sizes are in characters, and each message counts `overhead` extra. */
 const overhead = 500
-/** Handed to the connection at a time: well below the limits of its queue. */
+/** The most data passed to the connection at a time, well below the limits of its send queue. */
 const windowSize = 8 * 2 ** 20
 const maxSize = 256 * 2 ** 20
 

@@ -65,7 +65,7 @@ export class Recovery {
     this.#held.get(sid)?.change('leave', room, this.link.now)
   }
 
-  /** By default the session ends, unless its client was lost in the middle of a recovery. */
+  /** Stops holding a session. By default it ends, unless its client was lost in the middle of a recovery. */
   release(sid: string, state?: 'disconnected'): void {
     const held = this.#held.get(sid)
     if (held !== undefined)

@@ -23,7 +23,10 @@ export class SessionReader {
     this.#after = Math.max(0, sinceMs)
   }
 
-  /** Of the newest generation, the last save or else the first claim. Undefined if that cannot be known. */
+  /**
+   * Reads the session's newest generation: its last save, or else its first claim. Undefined if that cannot be
+   * determined.
+   */
   async read(): Promise<Found | undefined> {
     const { connection, settings } = this.link
     const topic = topicOfSession(this.link, this.key)

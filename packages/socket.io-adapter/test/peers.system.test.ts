@@ -39,7 +39,7 @@ const librariesOf = (version: Version, adapter = './adapter.cjs'): Libraries => 
   createAdapter: load<Libraries>(version, adapter).createAdapter,
 })
 
-/** In the folder of a version, the adapter extends that version's base class. */
+/** The adapter is bundled into each Socket.IO version's folder, so that it extends that version's base class. */
 const bundle = (checkout: string, outfile: string) =>
   build({
     entryPoints: [join(checkout, source, 'index.ts')],

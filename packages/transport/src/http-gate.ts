@@ -203,7 +203,7 @@ export class HttpGate extends Duplex implements TurnReader {
   }
 }
 
-/** For a response that is streamed: nginx and compressing proxies would hold it back. */
+/** Headers that stop nginx and compressing proxies from buffering a streamed response. */
 export const liveStreamHeaders = {
   'cache-control': 'no-store, no-transform',
   'x-accel-buffering': 'no',

@@ -11,7 +11,7 @@ export interface PortAdmissionNeeds {
   readonly hasTls: boolean
   readonly onAdmitted: (socket: Socket) => void
   readonly awaitDialect: (socket: Socket, onKnown: (dialect: Dialect) => void) => void
-  /** For the log, at most once a minute for each limit. */
+  /** Called with a log message when a limit is reached, at most once a minute per limit. */
   readonly onFull: (info: string) => void
   readonly refuse: typeof refuseSocket
 }

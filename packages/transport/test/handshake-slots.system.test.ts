@@ -63,7 +63,7 @@ function stall(t: ExecutionContext, port: number, localAddress: string, hello: B
 test('unknown peers that fill all unreserved handshake slots cannot lock out a known server', async (t) => {
   const onLink = (link: Link): void => {
     link.onMessages = () => {
-      // As a server does when the secret was right.
+      // Trust the link, as a server does after a correct secret.
       link.trust()
       link.send('welcome')
       link.flush()

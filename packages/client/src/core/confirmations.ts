@@ -11,7 +11,7 @@ export class Confirmations {
   readonly #isNamed: boolean
   #confirmed: LogIndex = 0
   #dueMs: number | undefined
-  /** By how many log entries single subscriptions have advanced since the last confirmation. */
+  /** The number of log entries by which individual subscriptions have advanced since the last confirmation. */
   #advance = 0
 
   constructor(limits: ClientLimits, isNamed: boolean) {

@@ -127,7 +127,7 @@ export class LogProgress {
     this.confirmIfDue()
   }
 
-  /** True the first time that this message of this publisher comes. */
+  /** Records a message for deduplication. Returns false for a duplicate. */
   isNew(message: Pick<Broadcast, 'publisher' | 'n'>): boolean {
     return this.#numbers.isNew(message)
   }

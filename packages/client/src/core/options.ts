@@ -55,7 +55,9 @@ export interface ClientLimits {
   readonly maxWaitingBytes: number
   /** Sent messages kept after they are logged, in case a lagging server requests them again. */
   readonly keptAfterLogged: number
-  /** The same limit in bytes. A lower value saves memory, but forces a new session sooner. */
+  /**
+   * The size limit for logged messages kept for resending. A lower value saves memory, but forces a new session sooner.
+   */
   readonly keptBytesAfterLogged: number
   /** Publishers whose last sequence number is kept for deduplication. */
   readonly maxPublishers: number

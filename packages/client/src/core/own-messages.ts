@@ -61,7 +61,7 @@ export interface Settlement {
 
 /** The messages that were unsettled when the session was abandoned, in publish order. */
 export interface Abandoned {
-  /** These may have been published. */
+  /** Messages that were sent, and so may have been published. */
   readonly sent: readonly OwnMessage[]
   readonly unsent: readonly OwnMessage[]
 }

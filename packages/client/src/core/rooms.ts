@@ -35,7 +35,10 @@ export class Rooms {
   readonly #byTopic = new Map<string, Membership>()
   readonly #byId = new Map<number, Membership>()
   readonly #unsent = new Set<Membership>()
-  /** By room: confirmed calls that wait for its members, so that the program finds itself among them. */
+  /**
+   * Confirmed calls, by room, that resolve only once the member list has arrived, so that the program finds itself in
+   * it.
+   */
   readonly #confirmed = new Map<string, readonly number[]>()
   #server: 'none' | 'without-rooms' | 'with-rooms' = 'none'
   #lastId = 0

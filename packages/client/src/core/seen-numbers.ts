@@ -19,7 +19,7 @@ export class SeenNumbers {
     this.#generationSize = Math.max(1, Math.ceil(maxPublishers / 2))
   }
 
-  /** True the first time that this message comes. */
+  /** Records a message. Returns false for a duplicate. */
   isNew({ publisher, n }: { readonly publisher: PublisherId; readonly n: number }): boolean {
     const highest = this.#young.get(publisher) ?? this.#old?.get(publisher) ?? 0
     if (this.#young.size >= this.#generationSize && !this.#young.has(publisher)) {

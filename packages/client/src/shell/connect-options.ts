@@ -37,7 +37,7 @@ export interface ConnectOptions {
   readonly signal?: AbortSignal | undefined
   /** How many unread broadcasts are buffered before the socket is paused. */
   readonly maxBuffered?: number | undefined
-  /** The same limit in bytes, as received on the wire. */
+  /** How many bytes of unread broadcasts, as received on the wire, are buffered before the socket is paused. */
   readonly maxBufferedBytes?: number | undefined
   /**
    * Enables TLS (default: off). A server's certificate must name its host and be signed by `ca` (PEM), or with `{}` by

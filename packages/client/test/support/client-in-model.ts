@@ -7,7 +7,7 @@ import { ModelCluster } from './model-cluster.js'
 export class ClientInModel {
   readonly bench: CoreBench
   readonly network: ModelCluster
-  /** What was handed to the user, in order. */
+  /** The messages delivered to the program, in order. */
   readonly delivered: {
     readonly publisher: string
     readonly n: number

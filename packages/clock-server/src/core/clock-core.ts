@@ -73,7 +73,7 @@ export class ClockCore implements Machine<ClockInput, ClockEffect> {
     this.#last = options.ceiling
   }
 
-  /** For `/status`. */
+  /** The clock's counters and bounds, for `/status`. */
   get state(): { last: Timestamp; ceiling: Timestamp; served: number; refused: number; waiting: number } {
     return {
       last: this.#last,

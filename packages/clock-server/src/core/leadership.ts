@@ -120,7 +120,7 @@ export class Leadership {
     return this.#ending === 'no' && isBefore(now, this.#term?.namedUntil)
   }
 
-  /** It is certain at this moment that no other clock serves. */
+  /** Whether this clock holds a valid lease, so that no other clock can be serving. */
   mayServe(now: Moment): boolean {
     return this.#ending === 'no' && isBefore(now, this.#term?.until)
   }

@@ -66,7 +66,7 @@ export class SharedClock {
     return this.leadership.nextDeadlineMs()
   }
 
-  /** For `/status`. */
+  /** The clock's counters and bounds, for `/status`. */
   get state(): SharedClockState {
     const { last, ceiling, served, refused, waiting } = this.#clock?.state ?? {
       last: 0,

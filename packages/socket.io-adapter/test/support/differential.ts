@@ -143,7 +143,7 @@ class Run {
       )
     }
     const socket = this.#sockets.get(k)!
-    // In memory, a replay selects by the last rooms, which is right only from the last event on.
+    // The in-memory adapter replays by the socket's final rooms, which is correct only from its last event on.
     socket.emit('say', { offset: true })
     await this.#settle()
     if (on === 'drop') client.io.engine.close()
