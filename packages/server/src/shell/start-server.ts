@@ -372,7 +372,7 @@ class ServerShell implements RunningServer {
         },
       })
     } catch (error) {
-      throw this.#disk?.log.cannotGoOn(error) ?? error
+      throw this.#disk?.log.invalidStateError(error) ?? error
     }
   }
 

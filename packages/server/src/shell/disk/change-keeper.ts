@@ -46,7 +46,7 @@ export class ChangeKeeper {
     if (this.journal.isFull || this.#count >= maxChanges) {
       // The other journal file is free only after its checkpoint. Until then publishers wait, as for any slow disk.
       if (this.#writing !== undefined) return this.#settle().then(() => this.keep(group))
-      this.#toTables()
+      this.#startCheckpoint()
     }
     const written = this.journal.write(group)
     if (written !== undefined) return written.then(() => this.#add(group))
@@ -58,7 +58,7 @@ export class ChangeKeeper {
     await this.#settle()
     this.#add(group)
     this.journal.skip()
-    this.#toTables()
+    this.#startCheckpoint()
     await this.#settle()
     this.journal.seal()
   }
@@ -70,13 +70,13 @@ export class ChangeKeeper {
   erase(): void {
     if (!this.eraser.isDue || this.#writing !== undefined) return
     if (this.#failure !== undefined) throw this.#failure
-    this.#toTables()
+    this.#startCheckpoint()
   }
 
   /** Checkpoints all changes, so that the next start need not replay the journal. */
   async finish(): Promise<void> {
     await this.#settle()
-    if (this.#gathered.length > 0) this.#toTables()
+    if (this.#gathered.length > 0) this.#startCheckpoint()
     await this.#settle()
   }
 
@@ -91,11 +91,11 @@ export class ChangeKeeper {
     if (group.changes.some(({ drop, restart }) => (drop ?? restart) !== undefined)) this.eraser.schedule()
   }
 
-  #toTables(): void {
+  #startCheckpoint(): void {
     const groups = this.#gathered
     this.#gathered = []
     this.#count = 0
-    this.journal.turn()
+    this.journal.switchFile()
     this.#writing = this.#checkpoint(groups)
       .catch((error: unknown) => {
         this.#failure = error as Error

@@ -58,7 +58,7 @@ export class ChangeWriter {
     // work runs, and is rolled back if it fails midway.
     try {
       await this.tables.root.childTransaction(async () => {
-        for (const _ of this.#stretches(groups, number)) await setImmediate()
+        for (const _ of this.#writeInSteps(groups, number)) await setImmediate()
       })
     } catch (error) {
       throw await reasonOf(error)
@@ -67,7 +67,7 @@ export class ChangeWriter {
   }
 
   /** Writes the changes as it is iterated, and yields after every `changesAtOnce` changes or `rowsAtOnce` rows. */
-  *#stretches(groups: readonly ChangeGroup[], number: number): Generator<void> {
+  *#writeInSteps(groups: readonly ChangeGroup[], number: number): Generator<void> {
     const { log, queue } = this.shape
     const before = log.end
     let written = 0
@@ -129,12 +129,12 @@ export class ChangeWriter {
     this.#facts.set('base', { index, lineage, lastTimestamp })
     if (level !== undefined) this.#facts.set('level', level)
     this.shape.others.append(index, others)
-    yield* inStretches(marks, ([publisher, n]) => {
+    yield* inSteps(marks, ([publisher, n]) => {
       if (n === 0) this.tables.digests.remove(this.tables.marks, publisher)
       else this.tables.digests.put(this.tables.marks, publisher, n)
     })
     for (const store of this.shape.projections)
-      yield* inStretches(writesTo(store.table), ([key, value]) => store.write(key, value))
+      yield* inSteps(writesTo(store.table), ([key, value]) => store.write(key, value))
   }
 }
 
@@ -147,7 +147,7 @@ function formatOf({ restart, append, queued, strict }: StoreChange): number {
   return formatAt(Math.max(restart?.level ?? 1, inEntries))
 }
 
-function* inStretches<Row>(rows: Iterable<Row>, write: (row: Row) => void): Generator<void> {
+function* inSteps<Row>(rows: Iterable<Row>, write: (row: Row) => void): Generator<void> {
   let written = 0
   for (const row of rows) {
     write(row)

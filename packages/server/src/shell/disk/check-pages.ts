@@ -11,7 +11,7 @@ export function checkPages(file: LmdbPages): void {
     for (const { number, txnId, rows } of file.pagesOf(tree, ({ message }) => corrupt(message))) {
       // LMDB mistakes a page with a future transaction id for its own writable copy, and crashes when it writes there.
       const isSound = (row: PageRow): boolean =>
-        (!('first' in row.place) || file.txnIdOf(row.place.first) <= meta.txnId) &&
+        (!('first' in row.storage) || file.txnIdOf(row.storage.first) <= meta.txnId) &&
         (tree !== meta.free || listsFreePages(row.key, file.valueOf(row), meta))
       if (txnId > meta.txnId || !rows.every(isSound)) corrupt(`page ${number} is corrupt`)
     }

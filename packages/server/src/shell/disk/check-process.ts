@@ -15,7 +15,7 @@ export interface Verdict {
 }
 
 /** The time limit is far more than slow disks need. */
-const leastLimitMs = 120_000
+const minLimitMs = 120_000
 const limitMsPerMebibyte = 1_000
 
 const releaseLine = 'release'
@@ -53,16 +53,16 @@ export function startCheck(
   })
   const kill = (): void => void child.kill('SIGKILL')
   process.once('exit', kill)
-  let said: Verdict | undefined
+  let reported: Verdict | undefined
   const limit = setTimeout(
     () => {
-      said ??= { flaw: 'reading it timed out' }
+      reported ??= { flaw: 'reading it timed out' }
       kill()
     },
-    leastLimitMs + (bytes / 1_048_576) * limitMsPerMebibyte,
+    minLimitMs + (bytes / 1_048_576) * limitMsPerMebibyte,
   )
   createInterface(child.stdout).on('line', (line) => {
-    if (line.startsWith('{')) said = JSON.parse(line) as Verdict
+    if (line.startsWith('{')) reported = JSON.parse(line) as Verdict
     if (line !== releaseLine) return
     clearTimeout(limit)
     onRelease?.()
@@ -70,7 +70,7 @@ export function startCheck(
   const verdict = new Promise<Verdict>((resolve) => {
     child.once('error', ({ message }) => resolve({ failure: `could not start: ${message}` }))
     child.once('close', (code, signal) => {
-      if (said !== undefined) resolve(said)
+      if (reported !== undefined) resolve(reported)
       else if (crashes.has(signal)) resolve({ flaw: `reading it crashes with ${signal}` })
       else if (windowsCrashes.has(code)) resolve({ flaw: `reading it crashes with 0x${code!.toString(16)}` })
       else resolve({ failure: `exited with ${signal ?? code}` })

@@ -22,7 +22,7 @@ import { beginFolder, stageFile, stageOf, writeStage } from './folder-stage.js'
 import { historyFolder } from './set-aside.js'
 
 /** The free space needed at start-up, in bytes, for the files that LMDB maps and a first transaction. */
-const leastRoomBytes = 262_144
+const minFreeBytes = 262_144
 
 /** Names allowed besides the database: a clock's files, the operating system's, and the server's auxiliary files. */
 const harmless =
@@ -129,7 +129,7 @@ export function whyNoGrowth(folder: string): unknown {
 
 /** Writes in a loop, because a write that fills the disk is only short, and it is the next one that fails. */
 function writeTrial(file: number, position: number): void {
-  const trial = Buffer.alloc(leastRoomBytes)
+  const trial = Buffer.alloc(minFreeBytes)
   for (let at = 0; at < trial.length;) at += writeSync(file, trial, at, trial.length - at, position + at)
   fsyncSync(file)
 }

@@ -104,7 +104,7 @@ export class DiskStore {
       tables.digests.verify()
       let contents = readContents(tables)
       contents.log.verify()
-      if (version !== undefined && (await bringIntoTables(folder, tables, contents)))
+      if (version !== undefined && (await replayJournal(folder, tables, contents)))
         contents = readContents(tables)
       return new DiskStore(folder, tables, contents, sync)
     } catch (error) {
@@ -216,7 +216,7 @@ export class DiskStore {
   }
 
   /** The start-up error for stored state that the core has rejected as invalid. */
-  cannotGoOn(error: unknown): CannotStart {
+  invalidStateError(error: unknown): CannotStart {
     return cannotUse(this.folder.path, new DamagedData((error as Error).message))
   }
 
@@ -315,7 +315,7 @@ function refuseOtherOwner(path: string, owner: string | undefined, name: string)
 }
 
 /** Replays the journal. @returns whether it had changes that the tables lacked */
-async function bringIntoTables(
+async function replayJournal(
   folder: DataFolder,
   tables: Tables,
   { shape }: FolderContents,

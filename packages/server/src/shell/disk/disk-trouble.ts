@@ -14,7 +14,7 @@ const byCode: Readonly<Record<string, string>> = {
 }
 
 /** LMDB's errors have the system's message text, but not its error code. */
-const byWords: readonly (readonly [RegExp, string])[] = [
+const byMessage: readonly (readonly [RegExp, string])[] = [
   [/no space left/i, 'ENOSPC'],
   [/quota/i, 'EDQUOT'],
   [/read-only/i, 'EROFS'],
@@ -25,6 +25,6 @@ const byWords: readonly (readonly [RegExp, string])[] = [
 
 export function describeTrouble(error: unknown): string {
   const { code, message } = error as NodeJS.ErrnoException
-  const known = byCode[code ?? ''] ?? byCode[byWords.find(([words]) => words.test(message))?.[1] ?? '']
+  const known = byCode[code ?? ''] ?? byCode[byMessage.find(([pattern]) => pattern.test(message))?.[1] ?? '']
   return known === undefined ? message : known
 }

@@ -43,7 +43,7 @@ const fileBytes = 8_388_608
 const fullAtBytes = 4_194_304
 
 /** The size of the reused buffer in which frames are assembled. A larger frame gets its own. */
-const keptBytes = 1_048_576
+const scratchBytes = 1_048_576
 
 /** Only on Linux is an `O_DSYNC` write durable. Elsewhere it may stay in the disk's cache. */
 const flushesWithWrite = process.platform === 'linux'
@@ -64,7 +64,7 @@ interface JournalFile {
 export class Journal {
   readonly #files: readonly JournalFile[]
   readonly #sync: boolean
-  readonly #memory = Buffer.allocUnsafeSlow(keptBytes)
+  readonly #memory = Buffer.allocUnsafeSlow(scratchBytes)
   #current = 0
   #position = framesFrom
   #number: number
@@ -96,7 +96,7 @@ export class Journal {
   }
 
   /** Switches to the other file, and overwrites it from the start. */
-  turn(): void {
+  switchFile(): void {
     this.#current = 1 - this.#current
     this.#position = framesFrom
   }
@@ -128,7 +128,7 @@ export class Journal {
     const frame = this.#frameOf(partsOf(group))
     const { handle, seed } = this.#files[this.#current]!
     sealFrame(frame, this.#number + 1, seed)
-    if (this.#sync) return this.#writeApart(handle, frame)
+    if (this.#sync) return this.#writeAndFlush(handle, frame)
     // Without fsync the kernel only copies the bytes. The thread pool would cost more, and add a turn.
     for (let at = 0; at < frame.length;)
       at += writeSync(handle, frame, at, frame.length - at, this.#position + at)
@@ -137,7 +137,7 @@ export class Journal {
   }
 
   /** Writes on the thread pool, so that the event loop keeps running while the disk flushes. */
-  async #writeApart(handle: number, frame: Buffer): Promise<void> {
+  async #writeAndFlush(handle: number, frame: Buffer): Promise<void> {
     for (let at = 0; at < frame.length;) at += await writeSome(handle, frame, at, this.#position + at)
     if (!flushesWithWrite) await flush(handle)
     this.#written(frame)
@@ -156,7 +156,7 @@ export class Journal {
   #frameOf(parts: readonly Uint8Array[]): Buffer {
     let length = frameHeadBytes
     for (const part of parts) length += part.length
-    const frame = length <= keptBytes ? this.#memory.subarray(0, length) : Buffer.allocUnsafeSlow(length)
+    const frame = length <= scratchBytes ? this.#memory.subarray(0, length) : Buffer.allocUnsafeSlow(length)
     let at = frameHeadBytes
     for (const part of parts) {
       frame.set(part, at)

@@ -23,10 +23,10 @@ export async function checkFile(folder: string): Promise<void> {
   const path = join(folder, 'data.mdb')
   const bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0
   if (bytes === 0) return
-  const isCut = isShort(path)
+  const isTruncated = isShort(path)
   const { flaw, failure } = await startCheck('@jwp/server/read-apart', [folder], bytes).verdict
   if (flaw === undefined && failure === undefined) return
-  if (isCut) throw new DamagedData('the end of data.mdb is missing')
+  if (isTruncated) throw new DamagedData('the end of data.mdb is missing')
   throw flaw === undefined ? new Error(`the data check ${failure}`) : new DamagedData(flaw)
 }
 
@@ -36,10 +36,10 @@ export function isShort(path: string): boolean {
   const file = openSync(path, 'r')
   try {
     const { size } = fstatSync(file)
-    const first = factsAt(file, 0)
+    const first = metaPageAt(file, 0)
     if (first.readUInt32LE(magicAt) !== magic) throw new DamagedData('data.mdb is not an LMDB file')
     const pageSize = first.readUInt32LE(pageSizeAt)
-    const second = factsAt(file, pageSize)
+    const second = metaPageAt(file, pageSize)
     const pages = 1 + Math.max(lastPageOf(first), lastPageOf(second))
     return size < pages * pageSize
   } finally {
@@ -47,12 +47,12 @@ export function isShort(path: string): boolean {
   }
 }
 
-function lastPageOf(facts: Buffer): number {
-  return facts.readUInt32LE(magicAt) === magic ? Number(facts.readBigUInt64LE(lastPageAt)) : 0
+function lastPageOf(meta: Buffer): number {
+  return meta.readUInt32LE(magicAt) === magic ? Number(meta.readBigUInt64LE(lastPageAt)) : 0
 }
 
-function factsAt(file: number, position: number): Buffer {
-  const facts = Buffer.alloc(pageBytesRead)
-  readSync(file, facts, 0, pageBytesRead, position)
-  return facts
+function metaPageAt(file: number, position: number): Buffer {
+  const meta = Buffer.alloc(pageBytesRead)
+  readSync(file, meta, 0, pageBytesRead, position)
+  return meta
 }

@@ -36,7 +36,7 @@ export interface PageRow {
   readonly key: Buffer
   readonly length: number
   /** The value, or the pages that hold it. */
-  readonly place: Buffer | { readonly first: number; readonly pages: number }
+  readonly storage: Buffer | { readonly first: number; readonly pages: number }
 }
 
 export interface Page {
@@ -97,27 +97,27 @@ export class LmdbPages {
     const bytes = this.#read(number * this.pageBytes, this.pageBytes)
     for (let k = 0; bytes.readUInt16LE(pageHeadBytes + 2 * k) !== 0 && k < 64; k++) {
       const row = rowIn(bytes, k)
-      if (row?.place instanceof Buffer && row.length === treeAt.end)
-        tables.set(row.key.toString('latin1').replace(/\0$/, ''), treeIn(row.place))
+      if (row?.storage instanceof Buffer && row.length === treeAt.end)
+        tables.set(row.key.toString('latin1').replace(/\0$/, ''), treeIn(row.storage))
     }
     return tables
   }
 
   /** Yields a tree's pages, with the leaves in key order. A corrupt page or row is left out and reported. */
-  *pagesOf({ root, rows }: Tree, onFlaw: (error: DamagedData) => void): Generator<Page> {
+  *pagesOf({ root, rows }: Tree, onDamage: (error: DamagedData) => void): Generator<Page> {
     const seen = new Set<number>()
     let count = 0
-    for (const page of root === undefined ? [] : this.#below(root, 0, seen, onFlaw)) {
+    for (const page of root === undefined ? [] : this.#below(root, 0, seen, onDamage)) {
       count += page.rows.length
       yield page
     }
-    if (count !== rows) onFlaw(new DamagedData('a table has a wrong number of rows'))
+    if (count !== rows) onDamage(new DamagedData('a table has a wrong number of rows'))
   }
 
   /** The row's value, or undefined if it lies beyond the end of the file. */
-  valueOf({ place, length }: PageRow): Buffer | undefined {
-    if (!('first' in place)) return place
-    const at = place.first * this.pageBytes + pageHeadBytes
+  valueOf({ storage, length }: PageRow): Buffer | undefined {
+    if (!('first' in storage)) return storage
+    const at = storage.first * this.pageBytes + pageHeadBytes
     return at + length > this.pageCount * this.pageBytes ? undefined : this.#read(at, length)
   }
 
@@ -125,9 +125,9 @@ export class LmdbPages {
     number: number,
     depth: number,
     seen: Set<number>,
-    onFlaw: (error: DamagedData) => void,
+    onDamage: (error: DamagedData) => void,
   ): Generator<Page> {
-    const report = (): void => onFlaw(new DamagedData(`page ${number} is corrupt`))
+    const report = (): void => onDamage(new DamagedData(`page ${number} is corrupt`))
     if (number >= this.pageCount || depth > maxDepth || seen.has(number)) return report()
     seen.add(number)
     const bytes = this.#read(number * this.pageBytes, this.pageBytes)
@@ -148,7 +148,7 @@ export class LmdbPages {
     }
     const unused = { at: number * this.pageBytes + lower, bytes: bytes.subarray(lower, upper) }
     yield { number, txnId: numberAt(bytes, pageAt.txnId), rows, unused }
-    for (const child of children) yield* this.#below(child, depth + 1, seen, onFlaw)
+    for (const child of children) yield* this.#below(child, depth + 1, seen, onDamage)
   }
 
   #meta(number: number): Meta {
@@ -171,11 +171,11 @@ function rowIn(page: Buffer, k: number): PageRow | undefined {
   const at = nodeAt(page, k)
   if (at + nodeHeadBytes > page.length) return undefined
   const length = page.readUInt32LE(at)
-  const isApart = (page.readUInt16LE(at + 4) & overflowNodeFlag) !== 0
+  const isOverflow = (page.readUInt16LE(at + 4) & overflowNodeFlag) !== 0
   const valueAt = at + nodeHeadBytes + page.readUInt16LE(at + 6)
-  if (valueAt + (isApart ? overflowPointerBytes : length) > page.length) return undefined
-  const place = isApart
+  if (valueAt + (isOverflow ? overflowPointerBytes : length) > page.length) return undefined
+  const storage = isOverflow
     ? { first: numberAt(page, valueAt), pages: numberAt(page, valueAt + 16) }
     : page.subarray(valueAt, valueAt + length)
-  return { key: page.subarray(at + nodeHeadBytes, valueAt), length, place }
+  return { key: page.subarray(at + nodeHeadBytes, valueAt), length, storage }
 }

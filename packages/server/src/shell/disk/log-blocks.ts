@@ -148,8 +148,8 @@ export class LogBlocks {
   }
 
   /** The last valid index of the block in this slot of `#firsts`. */
-  #lastOf(place: number): LogIndex {
-    const next = this.#firsts[place + 1]
+  #lastOf(slot: number): LogIndex {
+    const next = this.#firsts[slot + 1]
     return next === undefined ? this.#end : next - 1
   }
 }

@@ -8,9 +8,9 @@ export function quietLmdb(): void {
   if (isQuiet) return
   isQuiet = true
   const print = console.error.bind(console)
-  console.error = (...words: unknown[]) => {
-    const [first] = words
+  console.error = (...args: unknown[]) => {
+    const [first] = args
     if (first instanceof Error && /[\\/]node_modules[\\/]lmdb[\\/]/.test(first.stack ?? '')) return
-    print(...words)
+    print(...args)
   }
 }

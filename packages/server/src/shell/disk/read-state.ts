@@ -60,7 +60,7 @@ export function readContents(tables: Tables): FolderContents {
     const projections = [...tables.projections].map(
       ([table, database]) => new ProjectionStore(table, database, tables.digests),
     )
-    const base = readBase(tables, others.places, projections)
+    const base = readBase(tables, others.indexes, projections)
     const end = fact(tables, 'end', count) ?? base.index
     if (end < base.index) throw new DamagedData(`the log ends at ${end}, before its base ${base.index}`)
     const blocks = new LogBlocks(tables, [...tables.log.getKeys({})], base.index, end)
@@ -125,16 +125,16 @@ export async function identify(
   }
 }
 
-function readOthers(tables: Tables): { places: LogIndex[]; blocks: OtherBlocks } {
-  const places: LogIndex[] = []
+function readOthers(tables: Tables): { indexes: LogIndex[]; blocks: OtherBlocks } {
+  const indexes: LogIndex[] = []
   const blocks: (readonly [LogIndex, number])[] = []
   for (const { key, value } of tables.others.getRange({})) {
     const what = `the block of other positions at ${key}`
     const block = list(count, Infinity)(decodeRecord(value, what), what)
-    for (const place of block) places.push(place)
+    for (const index of block) indexes.push(index)
     blocks.push([key, block.length])
   }
-  return { places: places.slice(-maxRememberedOthers), blocks: new OtherBlocks(tables, blocks) }
+  return { indexes: indexes.slice(-maxRememberedOthers), blocks: new OtherBlocks(tables, blocks) }
 }
 
 function readBase(tables: Tables, others: LogIndex[], projections: readonly ProjectionStore[]): StoredBase {

@@ -33,13 +33,13 @@ export async function unusedBytesOf(file: LmdbPages, cleanUpTo: number): Promise
       const isNew = page.txnId > cleanUpTo
       isUsed[number] = 1
       if (isNew && !isZero(unused.bytes)) slack.push([unused.at, unused.at + unused.bytes.length])
-      for (const { place, length } of rows) {
-        if (!('first' in place)) continue
-        const end = place.first + place.pages
-        const valueEnd = place.first * pageBytes + pageHeadBytes + length
-        if (valueEnd > end * pageBytes || isUsed.subarray(place.first, end).includes(1))
+      for (const { storage, length } of rows) {
+        if (!('first' in storage)) continue
+        const end = storage.first + storage.pages
+        const valueEnd = storage.first * pageBytes + pageHeadBytes + length
+        if (valueEnd > end * pageBytes || isUsed.subarray(storage.first, end).includes(1))
           fail(new DamagedData(`page ${number} is corrupt`))
-        isUsed.fill(1, place.first, end)
+        isUsed.fill(1, storage.first, end)
         if (isNew) slack.push([valueEnd, end * pageBytes])
       }
       if (++count % pagesAtOnce === 0) await setImmediate()

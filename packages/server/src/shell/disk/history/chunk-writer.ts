@@ -77,7 +77,7 @@ export class ChunkWriter {
     for (const segment of this.#held.keys()) {
       if (this.#holds > 0) return
       this.#held.delete(segment)
-      await this.#files.cut(segment, this.sizes.get(segment)?.length ?? 0)
+      await this.#files.truncate(segment, this.sizes.get(segment)?.length ?? 0)
     }
   }
 
@@ -105,7 +105,7 @@ export class ChunkWriter {
     try {
       await this.#index.commit(draft.rows)
     } catch (error) {
-      if (end !== undefined) await this.#files.cut(end.segment, end.offset)
+      if (end !== undefined) await this.#files.truncate(end.segment, end.offset)
       throw error
     }
     for (const stored of draft.removed) this.#dead.add(stored)
@@ -188,7 +188,7 @@ export class ChunkWriter {
         additions.map(([, content]) => content),
       )
     } catch (error) {
-      await this.#files.cut(end.segment, end.offset)
+      await this.#files.truncate(end.segment, end.offset)
       throw error
     }
   }

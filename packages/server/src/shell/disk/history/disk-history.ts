@@ -92,7 +92,7 @@ export class DiskHistory implements HistoryStore {
         const committed = sizes.get(segment)?.length ?? 0
         const length = await files.lengthOf(segment)
         if (length < committed) history.#suspects.push({ segment, offset: 0 })
-        else if (length > committed || committed === 0) await files.cut(segment, committed)
+        else if (length > committed || committed === 0) await files.truncate(segment, committed)
       }),
     )
     await history.#measure()
@@ -174,7 +174,7 @@ export class DiskHistory implements HistoryStore {
     if (this.#isClosed) throw new Error('the history is closed')
     const rows = topics.map(([topic, record]) => topicRow(topic, record))
     rows.push(factRow('state', state), factRow('written', currentMoment()))
-    await this.#inTurn(async () => {
+    await this.#enqueue(async () => {
       if (add.length > 0) await this.#reclaimFor(add.reduce((sum, [{ length }]) => sum + length, 0))
       await this.#writer.write(remove, add, rows)
       await this.#measure()
@@ -183,7 +183,7 @@ export class DiskHistory implements HistoryStore {
 
   /** Compacts segments if the disk is nearly full. */
   reclaim(): Promise<void> {
-    return this.#inTurn(() => this.#reclaimFor(0))
+    return this.#enqueue(() => this.#reclaimFor(0))
   }
 
   /** A point-in-time copy for a backup, or undefined if there are no chunks. */
@@ -197,7 +197,7 @@ export class DiskHistory implements HistoryStore {
         if (!this.#copies.delete(copy)) return
         tables.release()
         releaseFiles()
-        void this.#inTurn(() => this.#writer.freeHeld())
+        void this.#enqueue(() => this.#writer.freeHeld())
       },
     }
     this.#copies.add(copy)
@@ -216,7 +216,7 @@ export class DiskHistory implements HistoryStore {
     await this.#tables.root.close()
   }
 
-  #inTurn<Result>(task: () => Promise<Result>): Promise<Result> {
+  #enqueue<Result>(task: () => Promise<Result>): Promise<Result> {
     const result = this.#queue.then(task)
     this.#queue = result.catch(() => undefined)
     return result
@@ -227,7 +227,7 @@ export class DiskHistory implements HistoryStore {
     if (this.#isClosed || pauseMs === undefined) return
     const timer = setTimeout(() => {
       this.#timers.delete(timer)
-      void this.#inTurn(step)
+      void this.#enqueue(step)
         .catch((error: unknown) => {
           if (error instanceof DamagedData) this.#tables.onDamage(error)
           else

@@ -27,7 +27,7 @@ export class IndexCheck {
 
   constructor(folder: string, foregroundRows = defaultForegroundRows) {
     this.#folder = folder
-    let release: (flaw: undefined) => void
+    let release: (damage: undefined) => void
     const released = new Promise<undefined>((resolve) => (release = resolve))
     this.finished = this.#check(foregroundRows, () => {
       this.#mark(uncheckedFile, '')
@@ -37,8 +37,8 @@ export class IndexCheck {
   }
 
   /** Makes the next start repair the index. */
-  condemn(flaw: string): void {
-    this.#mark(damagedFile, flaw)
+  markDamaged(damage: string): void {
+    this.#mark(damagedFile, damage)
   }
 
   async stop(): Promise<void> {

@@ -38,16 +38,16 @@ export async function openHistory(
   options: OpenHistoryOptions,
   check = checkHistory(options.path),
 ): Promise<OpenHistory> {
-  let flaw = await check.beforeOpening
-  if (flaw === undefined)
+  let damage = await check.beforeOpening
+  if (damage === undefined)
     try {
       return await open(options, check)
     } catch (error) {
       await check.stop()
       if (!isDamage(error)) throw error
-      flaw = error.message
+      damage = error.message
     }
-  return replaceHistory(options, flaw)
+  return replaceHistory(options, damage)
 }
 
 /**
@@ -71,14 +71,14 @@ export async function reclaimHistory(options: OpenHistoryOptions): Promise<void>
 }
 
 /** Repairs the closed history, or else sets it aside and opens an empty one. */
-export async function replaceHistory(options: OpenHistoryOptions, flaw: string): Promise<OpenHistory> {
+export async function replaceHistory(options: OpenHistoryOptions, damage: string): Promise<OpenHistory> {
   const { path } = options
   const folder = join(path, historyFolder)
   if (await repairIndex(folder))
     try {
       return {
         ...(await open(options, await finished(checkHistory(path)))),
-        warning: `the history index in ${folder} was corrupt (${flaw}) and has been repaired: check the disk`,
+        warning: `the history index in ${folder} was corrupt (${damage}) and has been repaired: check the disk`,
       }
     } catch (error) {
       if (!isDamage(error)) throw error
@@ -86,14 +86,14 @@ export async function replaceHistory(options: OpenHistoryOptions, flaw: string):
   const aside = moveAside(path, [historyFolder], Date.now())
   return {
     ...(await open(options, checkHistory(path))),
-    warning: `the history index in ${folder} is unusable (${flaw}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
+    warning: `the history index in ${folder} is unusable (${damage}): moved the history to ${aside}, which you may delete; starting with an empty history, to be copied from other servers`,
   }
 }
 
 /** Waits for the whole check, so that an unsuccessful repair is not repeated for ever. @throws DamagedData */
 async function finished(check: IndexCheck): Promise<IndexCheck> {
-  const flaw = await check.finished
-  if (flaw !== undefined) throw new DamagedData(flaw)
+  const damage = await check.finished
+  if (damage !== undefined) throw new DamagedData(damage)
   return check
 }
 
@@ -106,10 +106,10 @@ async function open(options: OpenHistoryOptions, check: IndexCheck): Promise<Ope
     await tables.updateSpare()
     const store = await DiskHistory.recover(tables, { ...options, folder })
     const failed = new Promise<string>((resolve) => {
-      const fail = (flaw: string | undefined): void => {
-        if (flaw === undefined) return
-        check.condemn(flaw)
-        resolve(flaw)
+      const fail = (damage: string | undefined): void => {
+        if (damage === undefined) return
+        check.markDamaged(damage)
+        resolve(damage)
       }
       tables.onDamage = (error) => {
         if (isDamage(error)) fail(error.message)

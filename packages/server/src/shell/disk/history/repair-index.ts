@@ -9,7 +9,14 @@ import { emptySegment, isFullExtent } from './chunk-writer.js'
 import { markerFiles } from './index-check.js'
 import { newestDirectory } from './index-directory.js'
 import { IndexTables, type RowChange } from './index-tables.js'
-import { chunkRowBytes, idKey, placeIn, topicInEpochKey, topicInTopicKey, type StoredChunk } from './rows.js'
+import {
+  chunkRowBytes,
+  idKey,
+  locationIn,
+  topicInEpochKey,
+  topicInTopicKey,
+  type StoredChunk,
+} from './rows.js'
 import { Salvage } from './salvage.js'
 import { SegmentFiles } from './segment-files.js'
 
@@ -61,7 +68,7 @@ async function rebuild(salvage: Salvage, folder: string, draft: string): Promise
       for await (const rows of salvage.rowsOf(table))
         await tables.commit(
           rows.map(([key, row]) => {
-            const { segment, offset } = placeIn(row)
+            const { segment, offset } = locationIn(row)
             const topic = table === 'by-topic' ? topicInTopicKey(key) : topicInEpochKey(key)
             return ['extents', idKey(segment, offset), Buffer.concat([row, Buffer.from(topic)])]
           }),

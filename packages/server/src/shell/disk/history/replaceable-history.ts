@@ -19,7 +19,7 @@ export class ReplaceableHistory implements HistoryStore {
   #open: OpenHistory
   #owner: HistoryOwner | undefined
   /** Set from the discovery of damage until the core has the new store. */
-  #flaw: string | undefined
+  #damage: string | undefined
   #replacing: Promise<void> | undefined
   /** No write has succeeded since the last replacement, so replacing the store again would not help. */
   #isUnproven = false
@@ -36,18 +36,18 @@ export class ReplaceableHistory implements HistoryStore {
     this.#owner = owner
     const open = this.#open
     if (open.warning !== undefined) owner.warn(open.warning)
-    if (this.#flaw !== undefined) return this.#lose(this.#flaw)
+    if (this.#damage !== undefined) return this.#lose(this.#damage)
     open.store.start({
       warn: owner.warn,
       onDamaged: (chunks) => this.#owner?.handle({ type: 'history-damaged', chunks }),
     })
-    void open.failed.then((flaw) => {
-      if (open === this.#open) this.#lose(flaw)
+    void open.failed.then((damage) => {
+      if (open === this.#open) this.#lose(damage)
     })
   }
 
   get isLost(): boolean {
-    return this.#flaw !== undefined
+    return this.#damage !== undefined
   }
 
   get spareBytes(): number {
@@ -133,20 +133,20 @@ export class ReplaceableHistory implements HistoryStore {
       yield step.value
   }
 
-  #lose(flaw: string): void {
-    this.#flaw ??= flaw
-    if (this.#owner !== undefined) this.#replacing ??= this.#replace(this.#flaw)
+  #lose(damage: string): void {
+    this.#damage ??= damage
+    if (this.#owner !== undefined) this.#replacing ??= this.#replace(this.#damage)
   }
 
-  async #replace(flaw: string): Promise<void> {
+  async #replace(damage: string): Promise<void> {
     try {
       await this.#close()
-      this.#open = await replaceHistory(this.#options, flaw)
+      this.#open = await replaceHistory(this.#options, damage)
     } catch (error) {
       return this.#fail('replace the corrupt index of', error)
     }
     this.#isUnproven = true
-    this.#flaw = this.#replacing = this.#closing = undefined
+    this.#damage = this.#replacing = this.#closing = undefined
     const owner = this.#owner
     if (owner === undefined) return
     this.start(owner)

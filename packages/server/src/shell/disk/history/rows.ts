@@ -46,7 +46,7 @@ export const epochKeyOf = (key: Buffer, row: Buffer): Buffer =>
 export const topicKeyOf = (key: Buffer, row: Buffer): Buffer =>
   topicKey(topicInEpochKey(key), row.readDoubleLE(56), row.readUInt32LE(64))
 
-export const placeIn = (row: Buffer): Location => ({
+export const locationIn = (row: Buffer): Location => ({
   segment: row.readUInt32LE(76),
   offset: row.readUInt32LE(80),
 })

@@ -75,18 +75,18 @@ export class Salvage {
   }
 
   /** Yields the table's rows that match their checksums, a few pages at a time. */
-  async *rowsOf(table: TableName, onFlaw: () => void = () => undefined): AsyncGenerator<Row[]> {
+  async *rowsOf(table: TableName, onDamage: () => void = () => undefined): AsyncGenerator<Row[]> {
     const tree = this.#trees.get(table)
-    if (tree === undefined) return onFlaw()
+    if (tree === undefined) return onDamage()
     let rows: Row[] = []
     let pages = 0
-    for (const page of this.#file.pagesOf(tree, onFlaw)) {
+    for (const page of this.#file.pagesOf(tree, onDamage)) {
       for (const row of page.rows)
         try {
           rows.push([row.key, unseal(row.key, this.#file.valueOf(row) ?? Buffer.alloc(0))])
         } catch (error) {
           if (!(error instanceof DamagedData)) throw error
-          onFlaw()
+          onDamage()
         }
       if (++pages % pagesAtOnce !== 0) continue
       yield rows

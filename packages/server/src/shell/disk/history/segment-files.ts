@@ -126,7 +126,7 @@ export class SegmentFiles {
    * Truncates the file, or deletes it if `length` is 0. A failure only wastes space until the next start, which tries
    * again.
    */
-  async cut(segment: number, length: number): Promise<void> {
+  async truncate(segment: number, length: number): Promise<void> {
     const path = this.pathOf(segment)
     if (length === 0) this.#close(segment)
     await (length === 0 ? rm(path, { force: true }) : truncate(path, length)).catch(() => undefined)
