@@ -34,7 +34,7 @@ const pathFilter = (pattern) => new RegExp(pattern.replaceAll('/', '[/\\\\]'))
 
 /** Processes of a simulation that the playground never starts, and code that only they would reach. */
 const leftOut = pathFilter(
-  `(?:record-codec|monitoring/trace|persistent/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
+  `(?:record-codec|monitoring/trace|mqtt-sessions/rows|groups/rows|group-shapes|outdated-retained|socket-buffers)\\.js$|simulator/dist/world/(${[
     'faults/strike-fault',
     'processes/mqtt/(greedy-client|mqtt-client|wire)',
     'processes/(groups/worker|token-issuer)',
@@ -66,8 +66,8 @@ const idle = {
   'server/dist/core/broker/groups/group-reports': 'GroupReports',
   'server/dist/core/broker/placement/provisioning': 'Provisioning',
   'server/dist/core/broker/delivery/pages': 'Pages',
-  'server/dist/core/broker/persistent/session-deadlines': 'SessionDeadlines',
-  'server/dist/core/broker/persistent/persistent-sessions': 'PersistentSessions',
+  'server/dist/core/broker/mqtt-sessions/session-deadlines': 'SessionDeadlines',
+  'server/dist/core/broker/mqtt-sessions/persistent-sessions': 'PersistentSessions',
   'server/dist/core/broker/retention/retention-changes': 'RetentionChanges',
   'server/dist/core/broker/retention/conditions': 'Conditions',
   'server/dist/core/broker/retention/retained-expiry': 'RetainedExpiry',
@@ -84,8 +84,8 @@ const idle = {
   'simulator/dist/world/checks/mqtt-delivery': 'MqttDelivery',
   'simulator/dist/world/checks/mqtt-wills': 'MqttWills',
   'simulator/dist/world/checks/mqtt-merges': 'MqttMerges',
-  'server/dist/core/broker/history/dropped-backlogs': 'DroppedBacklogs',
-  'server/dist/core/broker/persistent/isolation': 'Isolation',
+  'server/dist/core/broker/history/loss/dropped-backlogs': 'DroppedBacklogs',
+  'server/dist/core/broker/mqtt-sessions/isolation': 'Isolation',
 }
 const usageFile = '../server/dist/core/broker/quotas/usage.js'
 const idleMembers = `count = 0; judged = {}; sessions = new Map(); voids = new Set()

@@ -6,7 +6,7 @@ const core = 'packages/server/src/core/'
 /** Lowest first. The files beside these folders stack them, and so stand above them. */
 const layers = ['flags', 'base', 'replication', 'broker', 'protocols']
 const brokerFolders = [
-  ...['common', 'quotas', 'sessions', 'accounts', 'acl', 'retention', 'durable', 'presence', 'persistent'],
+  ...['common', 'quotas', 'sessions', 'accounts', 'acl', 'retention', 'durable', 'presence', 'mqtt-sessions'],
   ...[
     'history',
     'delivery',

@@ -7,7 +7,7 @@ import {
   type GoneBody,
   type Timestamp,
 } from '@jwp/protocol'
-import { AbsentDevices } from '#dist/core/broker/presence/absent-devices.js'
+import { AbsentDevices } from '#dist/core/broker/durable/absent-devices.js'
 import { HistoryCore } from './support/history-core.js'
 import { Ground, platform } from './support/pieces.js'
 import { partial } from './support/partial.js'

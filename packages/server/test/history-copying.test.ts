@@ -2,11 +2,11 @@
 import { asEpoch, asLinkId, asPublisherId, fromWire, LogRun, toWire, type ServerMessage } from '@jwp/protocol'
 import { defaultLimits, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
-import { chunkOf, inChunks } from '#dist/core/broker/history/chunks.js'
+import { chunkOf, inChunks } from '#dist/core/broker/history/storage/chunks.js'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
 import { createHistory } from '#dist/core/broker/history/create-history.js'
-import { MemoryHistoryStore } from '#dist/core/broker/history/memory-store.js'
-import type { Range } from '#dist/core/broker/history/ranges.js'
+import { MemoryHistoryStore } from '#dist/core/broker/history/storage/memory-store.js'
+import type { Range } from '#dist/core/broker/history/storage/ranges.js'
 
 const [ours, theirs] = [asEpoch('1.a'), asEpoch('2.b')]
 const base = 100

@@ -1,6 +1,6 @@
 /** What a policy, a purge or an age excludes is gone for readers and from the store, and is no gap. */
 import test from 'ava'
-import { LostTopics } from '#dist/core/broker/history/lost-topics.js'
+import { LostTopics } from '#dist/core/broker/history/loss/lost-topics.js'
 import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
 
 for (const retentionBytes of [1_000_000, 20_000])

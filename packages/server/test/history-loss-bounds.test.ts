@@ -1,8 +1,8 @@
 /** A loss is a gap only where the lost messages were. */
 import test from 'ava'
 import fc from 'fast-check'
-import { coarsened, type Interval } from '#dist/core/broker/history/intervals.js'
-import { TopicRows } from '#dist/core/broker/history/topic-rows.js'
+import { coarsened, type Interval } from '#dist/core/broker/history/storage/intervals.js'
+import { TopicRows } from '#dist/core/broker/history/storage/topic-rows.js'
 import { HistoryCore, numbersOf } from './support/history-core.js'
 
 const login = { subscribe: ['chat/#'] }

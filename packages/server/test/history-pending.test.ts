@@ -1,6 +1,6 @@
 /** What the history keeps for a subscriber costs only that subscriber, and what it has finished costs nothing. */
 import test from 'ava'
-import { PendingFilters, type Subscriber } from '#dist/core/broker/history/pending-filters.js'
+import { PendingFilters, type Subscriber } from '#dist/core/broker/history/eviction/pending-filters.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
 
 function workerOf(s: HistoryCore, options: object) {

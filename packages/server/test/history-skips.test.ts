@@ -1,8 +1,8 @@
 /** Which archived messages of the sides that rejoined belong to the history. */
 import { asEpoch, asPublisherId, LogRun, type Epoch } from '@jwp/protocol'
 import test from 'ava'
-import { rangesOf } from '#dist/core/broker/history/ranges.js'
-import { Skips, type Skip } from '#dist/core/broker/history/skips.js'
+import { rangesOf } from '#dist/core/broker/history/storage/ranges.js'
+import { Skips, type Skip } from '#dist/core/broker/history/loss/skips.js'
 
 const [a, b, c] = [asEpoch('1.a'), asEpoch('2.b'), asEpoch('2.c')]
 const p = asPublisherId('p')

@@ -2,7 +2,7 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches } from '@jwp/protocol'
-import { LevelSketch, sketchKeysOf } from '#dist/core/broker/history/level-sketch.js'
+import { LevelSketch, sketchKeysOf } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
 
 const sketchOf = (topics: readonly string[]): LevelSketch =>
   new LevelSketch(

@@ -1,7 +1,7 @@
 /** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
-import { PendingUsers } from '#dist/core/broker/history/pending-users.js'
+import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
 import { Retention } from '#dist/core/replication/log/retention.js'
 import { ann, CoreAtHand } from './support/core-at-hand.js'
 import { Ground } from './support/pieces.js'

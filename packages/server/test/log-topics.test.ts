@@ -2,8 +2,8 @@
 import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { sketchKeysOf, type LevelSketch } from '#dist/core/broker/history/level-sketch.js'
-import { LogTopics } from '#dist/core/broker/history/log-topics.js'
+import { sketchKeysOf, type LevelSketch } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
+import { LogTopics } from '#dist/core/broker/history/storage/log-topics.js'
 import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 import { partial } from './support/partial.js'
 

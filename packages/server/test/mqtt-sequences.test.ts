@@ -1,8 +1,8 @@
 /** Short packet sequences in which subscriptions, limits and connections change while messages are under way. */
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
-import { OperationBatcher } from '#dist/core/broker/persistent/operation-batcher.js'
-import { operationsShape, type Operation } from '#dist/core/broker/persistent/rows.js'
+import { OperationBatcher } from '#dist/core/broker/mqtt-sessions/operation-batcher.js'
+import { operationsShape, type Operation } from '#dist/core/broker/mqtt-sessions/rows.js'
 import { connectPacket, HistoryCore, range } from './support/history-core.js'
 import { platform } from './support/make-core.js'
 import {

@@ -1,9 +1,9 @@
 /** The archiver's list of waiting MQTT sessions is kept up to date by changes alone. */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
-import { PendingFilters } from '#dist/core/broker/history/pending-filters.js'
-import { PendingSessions } from '#dist/core/broker/history/pending-sessions.js'
-import { PersistentSessions } from '#dist/core/broker/persistent/persistent-sessions.js'
+import { PendingFilters } from '#dist/core/broker/history/eviction/pending-filters.js'
+import { PendingSessions } from '#dist/core/broker/history/eviction/pending-sessions.js'
+import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
 

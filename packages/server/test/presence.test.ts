@@ -15,7 +15,7 @@ import {
 import type { Restart } from '#dist/core/replication/log/log-projection.js'
 import { backlogStart } from '#dist/core/broker/durable/backlog.js'
 import { durableStart, heldStart } from '#dist/core/broker/durable/rows.js'
-import { PendingUsers } from '#dist/core/broker/history/pending-users.js'
+import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
 import { Presence } from '#dist/core/broker/presence/presence.js'
 import { offlinePolicies } from '#dist/core/flags/policies.js'
 import { platform } from './support/pieces.js'

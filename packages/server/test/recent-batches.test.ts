@@ -2,10 +2,10 @@
 import { asEpoch, asPublisherId, LogRun } from '@jwp/protocol'
 import { MemoryHistoryStore } from '@jwp/server/core'
 import test from 'ava'
-import { scanEpoch } from '#dist/core/broker/history/archive-scan.js'
-import { Archive } from '#dist/core/broker/history/archive.js'
-import { chunkOf, inChunks } from '#dist/core/broker/history/chunks.js'
-import { Selection, unbounded } from '#dist/core/broker/history/scan.js'
+import { scanEpoch } from '#dist/core/broker/history/reading/archive-scan.js'
+import { Archive } from '#dist/core/broker/history/storage/archive.js'
+import { chunkOf, inChunks } from '#dist/core/broker/history/storage/chunks.js'
+import { Selection, unbounded } from '#dist/core/broker/history/reading/scan.js'
 
 const epoch = asEpoch('1.r')
 const numbers = (from: number, count: number): number[] => Array.from({ length: count }, (_, k) => from + k)

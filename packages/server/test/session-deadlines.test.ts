@@ -1,8 +1,8 @@
 /** When the root gives up the MQTT connections of a server that has left the tree. */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
-import { PersistentSessions } from '#dist/core/broker/persistent/persistent-sessions.js'
-import { SessionDeadlines } from '#dist/core/broker/persistent/session-deadlines.js'
+import { PersistentSessions } from '#dist/core/broker/mqtt-sessions/persistent-sessions.js'
+import { SessionDeadlines } from '#dist/core/broker/mqtt-sessions/session-deadlines.js'
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
 

@@ -47,7 +47,7 @@ export type { BusyTopic, BusyTopics } from './broker/monitoring/busy-topics.js'
 export type { LoadReport } from './broker/monitoring/load-report.js'
 export type { Passage, TraceWish, TraceWord } from './broker/monitoring/passage.js'
 export type { SlowReader } from './broker/monitoring/load-report.js'
-export { MemoryHistoryStore } from './broker/history/memory-store.js'
+export { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
 export type {
   Batch,
   Chunk,
@@ -55,7 +55,7 @@ export type {
   HistoryStore,
   HistoryWrite,
   TopicRecord,
-} from './broker/history/store.js'
+} from './broker/history/storage/store.js'
 export { expirySecondsOf, storedMessagesOf } from './protocols/mqtt/messages.js'
 export * as mqtt from './protocols/mqtt/packets.js'
 export type { MessageBatch } from './broker/common/stream-event.js'

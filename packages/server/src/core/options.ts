@@ -1,7 +1,7 @@
 /** The startup options of a server's core. */
 import { maxBatchEntries, maxSnapshotRows } from '@jwp/protocol'
 import { coreSection } from '@jwp/protocol/options'
-import type { HistoryStore } from './broker/history/store.js'
+import type { HistoryStore } from './broker/history/storage/store.js'
 import type { LogCacheLimits, LogStore } from './replication/storage/log-store.js'
 import type { StoredState } from './replication/storage/store-change.js'
 import { serverOptions } from './flags/server-options.js'

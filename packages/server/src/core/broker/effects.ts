@@ -1,6 +1,6 @@
 /** What the broker asks of the shell. */
 import type { ClientEffect } from './common/client-outbox.js'
-import type { HistoryEffect } from './history/store.js'
+import type { HistoryEffect } from './history/storage/store.js'
 import type { JobEffect } from './logins/jobs.js'
 import type { TraceEffect } from './monitoring/passage.js'
 import type { GrowthEffect } from './placement/provisioning.js'

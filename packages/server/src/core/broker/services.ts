@@ -2,9 +2,9 @@
 import type { Broker } from './create-broker.js'
 
 export { Membership } from './groups/membership.js'
-export type { Slice } from './history/chunks.js'
+export type { Slice } from './history/storage/chunks.js'
 export type { Holder } from './logins/session-admission.js'
-export { noWait, type PendingEntry } from './persistent/operation-batcher.js'
+export { noWait, type PendingEntry } from './mqtt-sessions/operation-batcher.js'
 export {
   deliveredTest,
   isSameRow,
@@ -12,8 +12,8 @@ export {
   type Assignment,
   type Operation,
   type ProgressRow,
-} from './persistent/rows.js'
-export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './persistent/rows.js'
+} from './mqtt-sessions/rows.js'
+export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './mqtt-sessions/rows.js'
 export { heapCosts, textBytes } from './quotas/heap-costs.js'
 export { fairRoom } from './quotas/quota.js'
 export { Usage } from './quotas/usage.js'
@@ -72,4 +72,4 @@ export interface GroupServices {
   readonly groups: Only<'groups', 'all' | 'idOf'>
   readonly groupReports: Only<'groupReports', 'hasMissedFor'>
 }
-export { sessionKeyOf } from './persistent/session-owners.js'
+export { sessionKeyOf } from './mqtt-sessions/session-owners.js'

@@ -6,10 +6,10 @@ import { auditTable } from './accounts/audit-trail.js'
 import { usersTable } from './accounts/directory.js'
 import { accessTable } from './acl/permissions.js'
 import { groupsTable } from './groups/group-rows.js'
-import { sessionsTable } from './persistent/session-rows.js'
+import { sessionsTable } from './mqtt-sessions/session-rows.js'
 import type { OldestBacklog } from './durable/backlog.js'
-import { logHold, type LogHoldNeeds } from './history/log-hold.js'
-import { forgottenDevicesTable } from './presence/forgotten-devices.js'
+import { logHold, type LogHoldNeeds } from './history/eviction/log-hold.js'
+import { forgottenDevicesTable } from './durable/forgotten-devices.js'
 import { presenceTable } from './presence/presence.js'
 import {
   joinParts,

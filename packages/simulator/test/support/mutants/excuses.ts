@@ -12,7 +12,7 @@ const everyHeirTakesOver = {
 } as const
 
 const smallShare = {
-  file: 'server/dist/core/broker/history/rules.js',
+  file: 'server/dist/core/broker/history/eviction/rules.js',
   from: 'const defaultShare = 1 / 16;',
   to: 'const defaultShare = 1 / 64;',
   breaks: 'who was connected gets it',
@@ -82,7 +82,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'a backlog expires at half the backlog age',
-    file: 'server/dist/core/broker/history/rules.js',
+    file: 'server/dist/core/broker/history/eviction/rules.js',
     from: 'this.expiredUpTo(Math.max(retentionMs, backlogMs))',
     to: 'this.expiredUpTo(backlogMs / 2)',
     breaks: 'a device gets what it has subscribed to for good',
@@ -101,21 +101,21 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'a durable subscription keeps a quarter of its quota',
-    file: 'server/dist/core/broker/history/rules.js',
+    file: 'server/dist/core/broker/history/eviction/rules.js',
     from: 'this.backlogBytes = quotas.backlogBytes;',
     to: 'this.backlogBytes = quotas.backlogBytes / 4;',
     breaks: 'a device gets what it has subscribed to for good',
   },
   {
     title: 'the history evicts pending messages before it is full',
-    file: 'server/dist/core/broker/history/eviction.js',
+    file: 'server/dist/core/broker/history/eviction/eviction.js',
     from: 'options.limits.historyBytes ?? byDefault',
     to: 'options.limits.historyBytes / 8',
     breaks: 'a device gets what it has subscribed to for good',
   },
   {
     title: 'a device is forgotten at three quarters of the backlog age',
-    file: 'server/dist/core/broker/presence/absent-devices.js',
+    file: 'server/dist/core/broker/durable/absent-devices.js',
     from: 'const limitMs = Math.max',
     to: 'const limitMs = 0.75 * Math.max',
     breaks: 'a device keeps its subscriptions',
@@ -150,14 +150,14 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
   },
   {
     title: 'a replay omits messages at half the retention age',
-    file: 'server/dist/core/broker/history/history.js',
+    file: 'server/dist/core/broker/history/reading/history.js',
     from: 'expired = archive.ages.olderThan(options.limits.retentionMs',
     to: 'expired = archive.ages.olderThan(options.limits.retentionMs / 2',
     breaks: 'late subscribers get all requested history, in order',
   },
   {
     title: 'an MQTT session overflows within its quota beside a busy topic',
-    file: 'server/dist/core/broker/history/expiry.js',
+    file: 'server/dist/core/broker/history/eviction/expiry.js',
     from: '< rules.backlogBytes',
     to: '< rules.backlogBytes / 8',
     breaks: 'an MQTT session is resumed',

@@ -4,7 +4,7 @@ import type { Mutant } from './mutant.js'
 export const groupsMutants: readonly Mutant[] = [
   {
     title: 'jobs that this server has evicted are not read from the others',
-    file: 'server/dist/core/broker/history/reader.js',
+    file: 'server/dist/core/broker/history/reading/reader.js',
     from: "!remoteReads.isPossible(asks === 'known')",
     to: 'true',
     in: 'groups',

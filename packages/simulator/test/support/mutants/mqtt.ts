@@ -3,7 +3,7 @@ import type { Mutant } from './mutant.js'
 
 const receiving = 'server/dist/core/protocols/mqtt/receiving.js'
 const sending = 'server/dist/core/protocols/mqtt/sending.js'
-const sessions = 'server/dist/core/broker/persistent/persistent-sessions.js'
+const sessions = 'server/dist/core/broker/mqtt-sessions/persistent-sessions.js'
 
 export const mqttMutants: readonly Mutant[] = [
   {

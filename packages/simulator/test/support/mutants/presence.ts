@@ -32,7 +32,7 @@ export const presenceMutants: readonly Mutant[] = [
   },
   {
     title: 'the time in which a user was connected does not end when the user has gone',
-    file: 'server/dist/core/broker/presence/consumer-offsets.js',
+    file: 'server/dist/core/broker/durable/consumer-offsets.js',
     from: 'upTo === openEnd ? index : upTo',
     to: 'upTo',
     in: 'people',

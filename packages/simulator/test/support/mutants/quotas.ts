@@ -20,7 +20,7 @@ export const quotaMutants: readonly Mutant[] = [
   },
   {
     title: 'quotas: a deleted subscription stays counted',
-    file: 'server/dist/core/broker/persistent/session-rows.js',
+    file: 'server/dist/core/broker/mqtt-sessions/session-rows.js',
     from: '(after[quota] ?? 0) - (before[quota] ?? 0)',
     to: "(after[quota] ?? 0) - (name[0] === 's' ? 0 : before[quota] ?? 0)",
     in: 'quotas',

@@ -1,7 +1,7 @@
 /** The part of a subscriber's backlog that has left the log. */
 import type { ClientId, DurableFilter, LogIndex } from '@jwp/protocol'
 import type { HistoryParts } from '../history/parts.js'
-import { stepBytes, type Reader, type ReadRequest } from '../history/reader.js'
+import { stepBytes, type Reader, type ReadRequest } from '../history/reading/reader.js'
 import { countBacklog, type Backlog, type DeliveryStart } from '../durable/backlog.js'
 import type { ClientState } from '../common/client-state.js'
 import type { LoginRequest } from '../common/login-request.js'

@@ -5,7 +5,7 @@ import { onlineList } from '../presence/online-list.js'
 import type { EventBuffer } from './event-buffer.js'
 import type { Stream } from './stream.js'
 import type { StreamWriter } from './stream-writer.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface ControlEventsNeeds extends Pick<TableParts, 'log' | 'outbox' | 'presence' | 'time'> {
   readonly writer: Pick<StreamWriter, 'writeNotice'>

@@ -8,7 +8,7 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { parseCursor } from '@jwp/protocol/internal'
-import type { ReadRequest } from '../history/reader.js'
+import type { ReadRequest } from '../history/reading/reader.js'
 import type { ReplayRequest } from './replay.js'
 import type { HistoryParts } from '../history/parts.js'
 

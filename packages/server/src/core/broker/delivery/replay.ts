@@ -4,8 +4,8 @@
  */
 import { LogRun, type ClientId, type LogIndex, type PastMark, type RetainedRow } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
-import { isPastExpiry } from '../history/message-expiry.js'
-import { lookBytes, type Budget, type Reader, type ReadRequest } from '../history/reader.js'
+import { isPastExpiry } from '../history/reading/message-expiry.js'
+import { lookBytes, type Budget, type Reader, type ReadRequest } from '../history/reading/reader.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { RetainedReader } from './retained-reader.js'
 import type { MessageBatch, StreamFormat } from '../common/stream-event.js'

@@ -4,7 +4,7 @@
  */
 import { maxFilters, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { earliest } from '../../base/earliest.js'
-import type { Budget } from '../history/reader.js'
+import type { Budget } from '../history/reading/reader.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import type { ClientState } from '../common/client-state.js'
 import { InvalidCommand } from '../common/invalid-command.js'

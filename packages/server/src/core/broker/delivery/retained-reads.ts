@@ -5,7 +5,7 @@
 import { LogRun, refusal, type Refusal, type Timestamp } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { CommandOf } from '../common/commands.js'
-import { stepBytes, type Budget } from '../history/reader.js'
+import { stepBytes, type Budget } from '../history/reading/reader.js'
 import type { DeliveryParts } from './parts.js'
 
 export interface RetainedRead {

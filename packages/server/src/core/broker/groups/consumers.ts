@@ -2,7 +2,7 @@
 import type { ClientId, Refusal } from '@jwp/protocol'
 import { type CommandOf, outcomes } from '../common/commands.js'
 import { InvalidCommand } from '../common/invalid-command.js'
-import type { PendingEntry } from '../persistent/operation-batcher.js'
+import type { PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
 import type { Members } from './members.js'

@@ -1,5 +1,5 @@
 /** Builds what works on the projection of consumer groups. */
-import { OperationBatcher } from '../persistent/operation-batcher.js'
+import { OperationBatcher } from '../mqtt-sessions/operation-batcher.js'
 import { Consumers } from './consumers.js'
 import { Dispatcher } from './dispatcher.js'
 import { GroupChanges } from './group-changes.js'

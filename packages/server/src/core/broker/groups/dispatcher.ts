@@ -1,7 +1,7 @@
 /** The root gives jobs to members with free capacity, retries them, and publishes dead letters. */
 import { deadLetterTopicOf, isDeadLetterTopic, ticksPerMs, type Timestamp } from '@jwp/protocol'
 import type { AccessRules } from '../acl/access-rules.js'
-import { noWait } from '../persistent/operation-batcher.js'
+import { noWait } from '../mqtt-sessions/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { LogDeadlines } from '../common/log-deadlines.js'
 import { Credit, Shares, type Job } from './credit.js'

@@ -3,7 +3,7 @@ import type { GroupReport } from '@jwp/protocol'
 import type { Group } from './group-rows.js'
 import { deadLettersOf, lossesAhead, openJobs } from './jobs-reader.js'
 import type { GroupParts } from './parts.js'
-import { isShared } from '../persistent/rows.js'
+import { isShared } from '../mqtt-sessions/rows.js'
 
 export class GroupReports {
   constructor(private readonly needs: GroupParts) {}

@@ -33,8 +33,8 @@ import {
   type OperationOf,
   type Share,
 } from './rows.js'
-import type { PendingFilter } from '../persistent/rows.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { PendingFilter } from '../mqtt-sessions/rows.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface GroupsNeeds extends Pick<TableParts, 'log' | 'persistent' | 'platform'> {
   /** A member at this server was logged. */

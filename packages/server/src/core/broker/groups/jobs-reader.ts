@@ -9,8 +9,8 @@ import {
   type LogIndex,
 } from '@jwp/protocol'
 import { onlyReliable } from '../delivery/archived-backlog.js'
-import { isPastExpiry } from '../history/message-expiry.js'
-import type { Picked, Reader, ReadRequest } from '../history/reader.js'
+import { isPastExpiry } from '../history/reading/message-expiry.js'
+import type { Picked, Reader, ReadRequest } from '../history/reading/reader.js'
 import { deadFilterOf, type GroupRow, type LeaseRow } from './rows.js'
 import type { HistoryParts } from '../history/parts.js'
 import { levelFive } from '../common/level-five.js'

@@ -4,7 +4,7 @@
  * dead letters whose topic was too long to name the original's.
  */
 import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
-import type { Slice } from '../history/chunks.js'
+import type { Slice } from '../history/storage/chunks.js'
 import type { GroupParts } from './parts.js'
 import { deadFilterOf } from './rows.js'
 

@@ -9,7 +9,7 @@ import {
   type Refusal,
 } from '@jwp/protocol'
 import { expandedRules, type AccessRules } from '../acl/access-rules.js'
-import type { PendingEntry } from '../persistent/operation-batcher.js'
+import type { PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { fairRoom, takeAll } from '../quotas/quota.js'
 import type { ClientState, Member } from '../common/client-state.js'

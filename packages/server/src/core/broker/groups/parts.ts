@@ -1,6 +1,6 @@
 /** What the components of consumer groups share. */
 import type { DeliveryParts } from '../delivery/parts.js'
-import type { OperationBatcher } from '../persistent/operation-batcher.js'
+import type { OperationBatcher } from '../mqtt-sessions/operation-batcher.js'
 import type { Groups } from './groups.js'
 import type { Operation } from './rows.js'
 

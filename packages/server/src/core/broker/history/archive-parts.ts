@@ -1,10 +1,10 @@
 /** What the components of the history share. */
 import type { Effects } from '../../base/outbox.js'
 import type { CommonParts } from '../common/parts.js'
-import type { Archive } from './archive.js'
-import type { LogTopics } from './log-topics.js'
-import type { RulesNeeds } from './rules.js'
-import type { HistoryEffect } from './store.js'
+import type { Archive } from './storage/archive.js'
+import type { LogTopics } from './storage/log-topics.js'
+import type { RulesNeeds } from './eviction/rules.js'
+import type { HistoryEffect } from './storage/store.js'
 
 export interface ArchiveParts extends CommonParts, RulesNeeds {
   readonly outbox: CommonParts['outbox'] & Effects<HistoryEffect>

@@ -1,15 +1,15 @@
 /** Builds the history: the archive, what fills and empties it, and what reads it. */
-import { Archive } from './archive.js'
+import { Archive } from './storage/archive.js'
 import { Archiver } from './archiver.js'
 import { AbsentServers } from './copying/absent-servers.js'
 import { RemoteReads } from './copying/remote-reads.js'
 import { Sources } from './copying/sources.js'
 import { Copier } from './copying/copier.js'
-import { History } from './history.js'
-import { LogTopics } from './log-topics.js'
-import { Losses } from './losses.js'
-import { MemoryHistoryStore } from './memory-store.js'
-import type { HistoryStore } from './store.js'
+import { History } from './reading/history.js'
+import { LogTopics } from './storage/log-topics.js'
+import { Losses } from './loss/losses.js'
+import { MemoryHistoryStore } from './storage/memory-store.js'
+import type { HistoryStore } from './storage/store.js'
 import type { ArchiveParts } from './archive-parts.js'
 
 type Needs = Omit<ArchiveParts, 'archive' | 'logTopics'> & {

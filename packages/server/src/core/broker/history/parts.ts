@@ -1,10 +1,10 @@
 /** What the folders above `history/` build on. */
-import type { Archive } from './archive.js'
+import type { Archive } from './storage/archive.js'
 import type { RemoteReads } from './copying/remote-reads.js'
-import type { History } from './history.js'
-import type { LogTopics } from './log-topics.js'
-import type { Reader, ReadRequest } from './reader.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { History } from './reading/history.js'
+import type { LogTopics } from './storage/log-topics.js'
+import type { Reader, ReadRequest } from './reading/reader.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface HistoryParts extends TableParts {
   readonly archive: Archive

@@ -18,7 +18,7 @@ import {
 import type { ClientState, Member } from '../common/client-state.js'
 import { bodyOf } from '../common/keyed-table.js'
 import type { LogProjection } from '../../replication/services.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** In the body of a barrier: the server that has this connection ends it. Older servers ignore it. */
 export interface KickBody {

@@ -14,7 +14,7 @@ import {
   type ServerMessageOf,
 } from '@jwp/protocol'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** Open lookups per server, about 500 bytes each. Further ones are denied as busy. */
 const maxOpen = 1_024

@@ -6,7 +6,7 @@
  * lock out the current one. Client ids play no part, since a guesser can choose them.
  */
 import type { ClientState } from '../common/client-state.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /**
  * The failure limit of an address, as a multiple of that of a name. Beyond it, only names without failures are checked.

@@ -2,7 +2,7 @@
 import { recipientOf, refusal, unavailable, type Refusal } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { heapCosts } from '../quotas/heap-costs.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** Why this device cannot be added; undefined: it can, or it exists. */
 export function whyNoRoomForDevice(

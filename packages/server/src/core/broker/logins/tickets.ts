@@ -9,7 +9,7 @@ import type { LogEntry, LogIndex } from '@jwp/protocol'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { Member, TicketRow } from '../common/client-state.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** A user with more connections costs a server at most one password hash, after which it knows the password. */
 export const maxTicketsPerUser = 16

@@ -3,7 +3,7 @@ import { anonymous } from '@jwp/protocol'
 import type { OperatorAction } from '../common/entry-summary.js'
 import { RefusedMessage } from '../common/invalid-command.js'
 import type { KickBody } from '../logins/dismissals.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 import type { Publishing } from '../publishing/publishing.js'
 
 export type ClientAction = { readonly by: string } & (

@@ -14,9 +14,9 @@ import {
 import { bodyOf, defined } from '../common/keyed-table.js'
 import { groupsTable, type GroupRows } from '../groups/group-rows.js'
 import * as groupRows from '../groups/rows.js'
-import type { TableParts } from '../persistent/parts.js'
-import * as sessionRows from '../persistent/rows.js'
-import { sessionsTable } from '../persistent/session-rows.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
+import * as sessionRows from '../mqtt-sessions/rows.js'
+import { sessionsTable } from '../mqtt-sessions/session-rows.js'
 import type { Purges } from '../retention/purges.js'
 
 export interface OperationRedactionNeeds extends Pick<

@@ -4,10 +4,10 @@ import { isMemberTopic } from '@jwp/protocol/internal'
 import type { OperatorAction } from '../common/entry-summary.js'
 import type { Groups } from '../groups/groups.js'
 import type { Operation as GroupOperation } from '../groups/rows.js'
-import type { Operation } from '../persistent/rows.js'
-import { sessionsMatching, type SessionSelection } from '../persistent/session-reports.js'
+import type { Operation } from '../mqtt-sessions/rows.js'
+import { sessionsMatching, type SessionSelection } from '../mqtt-sessions/session-reports.js'
 import { encodeClearOf } from '../retention/retained-merge.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
 export type StoredKind = (typeof storedKinds)[number]

@@ -3,7 +3,7 @@ import type { Address } from '@jwp/protocol'
 import type { Capacity } from './capacity.js'
 import { redirect } from './redirecting.js'
 import type { DrainTargets } from './drain-targets.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface ShutdownNeeds extends TableParts {
   readonly capacity: Pick<Capacity, 'close'>

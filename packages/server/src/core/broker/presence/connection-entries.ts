@@ -14,7 +14,14 @@ import {
 } from '@jwp/protocol'
 import type { Directory } from '../accounts/directory.js'
 import { durableOf } from '../durable/rows.js'
-import { advanceCursor, closed, cursorOf, offsetOf, opened, windowsAfter } from './consumer-offsets.js'
+import {
+  advanceCursor,
+  closed,
+  cursorOf,
+  offsetOf,
+  opened,
+  windowsAfter,
+} from '../durable/consumer-offsets.js'
 import type { PresenceEdit } from './presence-state.js'
 
 export function applyLogin(

@@ -1,5 +1,5 @@
 /** Stops reading from publishers while replication or storage is slower than they are. */
-import type { HistoryStore } from '../history/store.js'
+import type { HistoryStore } from '../history/storage/store.js'
 import type { LogMemory } from '../quotas/log-memory.js'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionParts } from '../sessions/parts.js'

@@ -19,7 +19,7 @@ import {
 import { clientsTopic, topicAt, uniformEnd } from '@jwp/protocol/internal'
 import type { LogProjection } from '../../replication/services.js'
 import type { ConnectionChange } from '../common/connection-change.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** The payload of a message. */
 interface ClientEvent {

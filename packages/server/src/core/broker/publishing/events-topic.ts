@@ -5,7 +5,7 @@
 import { anonymous, eventsTopic, jsonForOneLine } from '@jwp/protocol'
 import type { ServerEvent } from '../../base/events.js'
 import { besideOwnFields } from '../../base/event-fields.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** Only rare topology events. Logins are reported as presence. */
 const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([

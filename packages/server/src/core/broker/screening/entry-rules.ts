@@ -28,9 +28,9 @@ import type { Groups } from '../groups/groups.js'
 import { bodyOf } from '../common/keyed-table.js'
 import { decodeChange } from '../retention/retained-merge.js'
 import type { RetainedChange } from '../common/retained-change.js'
-import type { TableParts } from '../persistent/parts.js'
+import type { TableParts } from '../mqtt-sessions/parts.js'
 import * as groupRows from '../groups/rows.js'
-import * as sessionRows from '../persistent/rows.js'
+import * as sessionRows from '../mqtt-sessions/rows.js'
 
 export interface EntryRulesNeeds extends TableParts {
   readonly groups: Pick<Groups, 'all' | 'whyNotJoin'>

@@ -1,8 +1,8 @@
 /** Removes forbidden messages from the history of an unrelated log, before other servers copy it. */
-import { DamagedChunk } from '../history/archive.js'
+import { DamagedChunk } from '../history/storage/archive.js'
 import type { Archiver } from '../history/archiver.js'
-import { chunkOf, cut, type Slice } from '../history/chunks.js'
-import type { Chunk } from '../history/store.js'
+import { chunkOf, cut, type Slice } from '../history/storage/chunks.js'
+import type { Chunk } from '../history/storage/store.js'
 import type { HistoryParts } from '../history/parts.js'
 
 export interface ScreenHistoryNeeds extends HistoryParts {

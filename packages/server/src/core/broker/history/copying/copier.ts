@@ -2,16 +2,16 @@
 import { lineageEnd, type LinkId, type LogIndex, type ServerMessage, type ServerStatus } from '@jwp/protocol'
 import type { ChildJoined, ParentFound, TreeListener } from '../../../replication/services.js'
 import type { Archiver } from '../archiver.js'
-import type { LooseChunk } from '../chunks.js'
+import type { LooseChunk } from '../storage/chunks.js'
 import type { AbsentServers } from './absent-servers.js'
 import type { RemoteReads } from './remote-reads.js'
-import type { Losses } from '../losses.js'
-import { rangesOf, union, within, without, type Range } from '../ranges.js'
+import type { Losses } from '../loss/losses.js'
+import { rangesOf, union, within, without, type Range } from '../storage/ranges.js'
 import { chunksIn, importPart, type Part } from './parts.js'
 import { noOffer, type Sources } from './sources.js'
 import type { ArchiveParts } from '../archive-parts.js'
-import type { History } from '../history.js'
-import type { AgeMark } from '../message-ages.js'
+import type { History } from '../reading/history.js'
+import type { AgeMark } from '../storage/message-ages.js'
 
 export interface CopierNeeds extends ArchiveParts {
   readonly archiver: Pick<Archiver, 'capacity' | 'disk' | 'isBusy' | 'write'>

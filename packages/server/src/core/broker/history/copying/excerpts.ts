@@ -1,11 +1,11 @@
 /** What one server, or several together, have of a reader's messages: the start of a range, and the losses in all of it. */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import type { ArchiveParts } from '../archive-parts.js'
-import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../chunks.js'
-import type { History } from '../history.js'
-import type { Losses, Lost } from '../losses.js'
-import { unbounded } from '../scan.js'
-import type { Interval } from '../intervals.js'
+import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../storage/chunks.js'
+import type { History } from '../reading/history.js'
+import type { Losses, Lost } from '../loss/losses.js'
+import { unbounded } from '../reading/scan.js'
+import type { Interval } from '../storage/intervals.js'
 
 export type ExcerptRequest = Omit<ServerMessageOf<'HISTORY_READ'>, 'nonce' | 'type'>
 type EncodedExcerpt = Omit<ServerMessageOf<'HISTORY_EXCERPT'>, 'nonce' | 'type'>

@@ -1,14 +1,22 @@
 /** Exports a bounded part of an archived range, and imports it elsewhere. */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
-import { batchesOf } from '../archive-scan.js'
-import { DamagedChunk, type Archive } from '../archive.js'
-import { chunkOf, cut, decodeSlices, lastOf, slicesAfter, type LooseChunk, type Slice } from '../chunks.js'
-import { later, origin } from '../forgotten.js'
-import { within, type Range } from '../ranges.js'
-import type { Skip, SkipOrigin } from '../skips.js'
-import type { Chunk } from '../store.js'
+import { batchesOf } from '../reading/archive-scan.js'
+import { DamagedChunk, type Archive } from '../storage/archive.js'
+import {
+  chunkOf,
+  cut,
+  decodeSlices,
+  lastOf,
+  slicesAfter,
+  type LooseChunk,
+  type Slice,
+} from '../storage/chunks.js'
+import { later, origin } from '../loss/expiry-marks.js'
+import { within, type Range } from '../storage/ranges.js'
+import type { Skip, SkipOrigin } from '../loss/skips.js'
+import type { Chunk } from '../storage/store.js'
 import type { ArchiveParts } from '../archive-parts.js'
-import type { Loss } from '../lost-topics.js'
+import type { Loss } from '../loss/lost-topics.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 

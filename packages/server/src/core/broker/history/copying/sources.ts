@@ -1,7 +1,7 @@
 /** Finds ranges of history in the tree and fetches them, for this server and on behalf of its neighbours. */
 import type { LinkId, ServerMessage, ServerMessageOf } from '@jwp/protocol'
-import type { Archive } from '../archive.js'
-import { union, type Range } from '../ranges.js'
+import type { Archive } from '../storage/archive.js'
+import { union, type Range } from '../storage/ranges.js'
 import { exportPart, type Part } from './parts.js'
 import type { CommonParts } from '../../common/parts.js'
 

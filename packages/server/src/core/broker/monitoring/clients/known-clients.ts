@@ -19,8 +19,8 @@ import type { ClientState } from '../../common/client-state.js'
 import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../common/client-view.js'
 import { backlogAfter } from '../../durable/backlog.js'
 import { deviceNameOf, deviceRowOf, durableCursors } from '../../durable/rows.js'
-import type { Interval } from '../../history/intervals.js'
-import { isShared, singledOut, type SessionRow } from '../../persistent/rows.js'
+import type { Interval } from '../../history/storage/intervals.js'
+import { isShared, singledOut, type SessionRow } from '../../mqtt-sessions/rows.js'
 import type { QueryParts } from '../parts.js'
 
 export interface KnownClient {

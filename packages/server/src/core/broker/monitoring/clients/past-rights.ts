@@ -3,7 +3,7 @@ import type { LogIndex } from '@jwp/protocol'
 import type { AccessRules } from '../../acl/access-rules.js'
 import type { Permissions } from '../../acl/permissions.js'
 import type { Subject } from '../../acl/rule.js'
-import { between, type Interval } from '../../history/intervals.js'
+import { between, type Interval } from '../../history/storage/intervals.js'
 
 /** Each earlier set of rules takes as long to build as there are rules. */
 const maxChanges = 8

@@ -2,7 +2,7 @@
 import { broadcastFilter, userOfRecipient, type ClientId } from '@jwp/protocol'
 import { TopicTree } from '../../common/topic-tree.js'
 import { deviceNameOf } from '../../durable/rows.js'
-import { isShared } from '../../persistent/rows.js'
+import { isShared } from '../../mqtt-sessions/rows.js'
 import { offlineSubject } from '../clients/known-clients.js'
 import { forEach, type Job } from '../job.js'
 import type { QueryParts } from '../parts.js'

@@ -8,8 +8,8 @@ import {
   type Timestamp,
 } from '@jwp/protocol'
 import { isMemberTopic, type TopicNode, type TopicReport, type TopicSort } from '@jwp/protocol/internal'
-import type { LoggedTopic, RunVisitor } from '../../history/log-topics.js'
-import { eachUnexpired } from '../../history/message-expiry.js'
+import type { LoggedTopic, RunVisitor } from '../../history/storage/log-topics.js'
+import { eachUnexpired } from '../../history/reading/message-expiry.js'
 import type { RetentionPolicy } from '../../retention/policies.js'
 import { forEach, maxReads, type Job } from '../job.js'
 import { PageCollector, type Page, type PageRequest } from '../paging.js'

@@ -1,0 +1,93 @@
+/**
+ * Expires offline devices, since each costs a row on every server and holds back log retention. The root logs those
+ * that have been offline longer than the retention, so all servers remove them at the same index.
+ */
+import { maxConnectionsPerEntry, unixMsOfTimestamp, type GoneBody, type Timestamp } from '@jwp/protocol'
+import type { BacklogEnds } from '../common/loss-ledger.js'
+import type { CommonParts } from '../common/parts.js'
+import { durableCursors, type DeviceRows } from './rows.js'
+import { levelFive } from '../common/level-five.js'
+
+export interface AbsentDevicesNeeds extends CommonParts {
+  readonly presence: DeviceRows
+  readonly droppedBacklogs: Pick<BacklogEnds, 'expire'>
+  readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
+}
+
+/** Per entry, since their waiting messages are counted. */
+const maxFilters = 64
+
+interface Absence {
+  /** In log time. */
+  readonly since: Timestamp
+  /** On the monotonic clock, so that a wall clock jump cannot expire all devices. */
+  readonly atMs: number
+  /** It began before this server's start, which is its `atMs`. */
+  readonly isRestored?: boolean
+}
+
+export class AbsentDevices {
+  /** Longest offline first. */
+  readonly #away = new Map<string, Absence>()
+  /** Timeout of the entry in flight. */
+  #busyUntilMs = 0
+
+  constructor(private readonly needs: AbsentDevicesNeeds) {}
+
+  /** The rows from the disk were loaded before the monotonic clock was known. */
+  start(): void {
+    const restored = [...this.#away].sort(([, a], [, b]) => a.since - b.since)
+    this.#away.clear()
+    for (const [device, { since }] of restored)
+      this.#away.set(device, { since, atMs: this.needs.time.nowMs, isRestored: true })
+  }
+
+  /** Call when a device's presence row changes. `since` is undefined if it is online or removed. */
+  now(device: string, since: Timestamp | undefined): void {
+    if (since !== undefined && this.#away.get(device)?.since === since) return
+    this.#away.delete(device)
+    if (since !== undefined) this.#away.set(device, { since, atMs: this.needs.time.nowMs })
+  }
+
+  /** Needs no deadline: log time advances only with new entries. */
+  tick(): void {
+    if (!this.needs.role.isRoot || this.needs.time.nowMs < this.#busyUntilMs) return
+    const devices = this.#awayForTooLong()
+    if (devices.length > 0) this.#forget(devices)
+  }
+
+  #awayForTooLong(): (readonly [string, Timestamp])[] {
+    const { archive, log, time, options, presence } = this.needs
+    const { backlogMs, retentionMs } = options.limits
+    // A device is kept at least as long as the general retention.
+    const limitMs = Math.max(backlogMs, retentionMs)
+    const loggedMs = unixMsOfTimestamp(log.lastTimestamp)
+    const devices: (readonly [string, Timestamp])[] = []
+    let filters = 0
+    for (const [device, { since, atMs, isRestored = false }] of this.#away) {
+      // The ages of messages survive a restart, so frequent restarts do not keep a device for ever.
+      const isOld = time.nowMs - atMs > limitMs || (isRestored && since <= archive.ages.olderThan(limitMs))
+      if (!isOld || devices.length === maxConnectionsPerEntry || filters >= maxFilters) break
+      if (loggedMs - unixMsOfTimestamp(since) <= limitMs) continue
+      devices.push([device, since])
+      filters += presence.row(device)?.durable?.length ?? 0
+    }
+    return devices
+  }
+
+  #forget(devices: NonNullable<GoneBody['devices']>): void {
+    const { self, time, options, ownEntries, presence, droppedBacklogs } = this.needs
+    for (const [device] of devices) {
+      const row = presence.row(device)
+      if (row?.durable === undefined) continue
+      droppedBacklogs.expire(durableCursors(row))
+      // For `ForgottenDevices`. If the level cannot rise, the device goes without a trace.
+      this.needs.levelGate.open(levelFive)
+    }
+    this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs
+    const body: GoneBody = { server: self.publisher, connections: [], devices }
+    ownEntries.publishJson('gone', body, () => {
+      this.#busyUntilMs = 0
+    })
+  }
+}

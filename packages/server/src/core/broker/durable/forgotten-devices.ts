@@ -1,0 +1,69 @@
+/**
+ * Projection of the devices that were forgotten with durable subscriptions, so that one that returns is told of its
+ * loss. Feature level 5.
+ */
+import {
+  count,
+  durableBodyShape,
+  goneBodyShape,
+  logoutBodyShape,
+  recipientOf,
+  userOfRecipient,
+  type LogEntry,
+  type LogIndex,
+} from '@jwp/protocol'
+import type { Directory } from '../accounts/directory.js'
+import { bodyOf, KeyedTable, keyedTable } from '../common/keyed-table.js'
+import type { CommonParts } from '../common/parts.js'
+import { durableStart, type DeviceRows } from './rows.js'
+import { levelFive } from '../common/level-five.js'
+
+export const forgottenDevicesTable = keyedTable<LogIndex>('forgotten-devices', count)
+
+export interface ForgottenDevicesNeeds extends Pick<CommonParts, 'log' | 'platform'> {
+  readonly clusterLevel: { readonly inLog: number }
+  readonly directory: Pick<Directory, 'freedAt'>
+  readonly presence: DeviceRows
+}
+
+/** Beyond this, those with the oldest cursors are dropped, in batches. */
+const keptDevices = 10_000
+
+/** By device: the lowest cursor of its subscriptions. It must be applied before the presence table. */
+export class ForgottenDevices extends KeyedTable<LogIndex> {
+  constructor(private readonly needs: ForgottenDevicesNeeds) {
+    super(forgottenDevicesTable)
+  }
+
+  /** An upper bound, since it counts the messages of all topics. */
+  missedBy(username: string, device: string | undefined, upTo: LogIndex): number {
+    const after = this.rows.get(recipientOf(username, device)) ?? upTo
+    return after < upTo ? this.needs.log.activitiesBetween(after, upTo) : 0
+  }
+
+  apply(entry: LogEntry, index: LogIndex): void {
+    const { platform, clusterLevel, directory } = this.needs
+    if (entry.kind === 'gone' && clusterLevel.inLog >= levelFive)
+      this.#forget(bodyOf(entry, goneBodyShape, platform)?.devices ?? [], index)
+    if (this.rows.size === 0) return
+    // Either follows a login, at which the device was told.
+    const told =
+      entry.kind === 'durable'
+        ? bodyOf(entry, durableBodyShape, platform)?.device
+        : entry.kind === 'logout'
+          ? bodyOf(entry, logoutBodyShape, platform)?.recipient
+          : undefined
+    if (told !== undefined && this.rows.has(told)) this.put(index, told, undefined)
+    const freed = directory.freedAt(index)
+    for (const device of freed === undefined ? [] : [...this.rows.keys()])
+      if (userOfRecipient(device) === freed) this.put(index, device, undefined)
+  }
+
+  #forget(devices: readonly (readonly [string, number])[], index: LogIndex): void {
+    for (const [device, since] of devices) {
+      const row = this.needs.presence.row(device)
+      if (row?.awaySince === since && row.durable !== undefined) this.put(index, device, durableStart(row))
+    }
+    this.keepNewest(index, keptDevices, (cursor) => cursor)
+  }
+}

@@ -1,0 +1,152 @@
+/** Takes the cutoffs of a retention change (`retention/cutoffs.ts`), and resolves them to a timestamp per topic. */
+import {
+  filterCovers,
+  filtersOverlap,
+  isDeadLetterTopic,
+  maxBatchBytes,
+  maxPositionTerms,
+  type LogIndex,
+  type Timestamp,
+} from '@jwp/protocol'
+import type { Cutoff, CutoffFields } from '../../retention/cutoffs.js'
+import type { RetentionPolicy } from '../../retention/policies.js'
+import type { ArchiveParts } from '../archive-parts.js'
+import { decodeSlices } from '../storage/chunks.js'
+import type { PolicyEnds } from './policy-ends.js'
+import type { Chunk } from '../storage/store.js'
+
+const maxCached = 16_384
+
+export class CutoffFloors {
+  /** The results of `#beyondCount`. Only a copy or another log can add messages before a cutoff. */
+  readonly #counted = new Map<string, Timestamp>()
+  #countedFor = ''
+
+  constructor(
+    private readonly needs: ArchiveParts,
+    private readonly policyEnds: Pick<PolicyEnds, 'of'>,
+  ) {}
+
+  /** What has expired at this applied index, and could return through a change or purge of this filter. */
+  take(filter: string, index: LogIndex, change: 'policy' | 'purge'): CutoffFields {
+    const { log, platform, policies } = this.needs
+    // A byte limit reaches further back once some of its topics no longer count.
+    const relieved = policies
+      .all()
+      .filter(
+        (other) =>
+          other.bytes < Infinity &&
+          filtersOverlap(filter, other.filter) &&
+          !filterCovers(filter, other.filter),
+      )
+    let bytes = 0
+    const cutoffs = [...(change === 'policy' ? [filter] : []), ...relieved.map((other) => other.filter)]
+      .map((scope) => this.#cutoffOf(scope, index))
+      .filter(
+        (cutoff) =>
+          cutoff.upTo > 0 || cutoff.policies.some(({ upTo, messages }) => upTo > 0 || messages !== undefined),
+      )
+      .filter((cutoff) => (bytes += platform.encodeUtf8(JSON.stringify(cutoff)).length) < maxBatchBytes)
+    return { at: log.lineageUpTo(index).slice(-maxPositionTerms), cutoffs }
+  }
+
+  /** The newest timestamp that an earlier policy had expired; 0: none. @param topic empty for broadcasts */
+  of(topic: string): Timestamp {
+    let floor = 0
+    for (const { upTo, messages, timestamp } of this.needs.policies.cutoffsOf(topic || undefined))
+      floor = Math.max(
+        floor,
+        upTo,
+        messages === undefined ? 0 : this.#beyondCount(topic, messages, timestamp),
+        messages === undefined ? 0 : this.#beforeLoss(topic, timestamp),
+      )
+    return floor
+  }
+
+  /**
+   * A server that was away cannot count the newer messages that the others have dropped for lack of a policy. Those
+   * before such a loss may have expired, and no policy promises them either.
+   * @returns the timestamp of the newest of them up to `upTo`; 0: there is none
+   */
+  #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
+    const { archive, policies } = this.needs
+    if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
+    const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
+    // The floor stays below the loss, so that readers are still told of it.
+    return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
+  }
+
+  #cutoffOf(scope: string, index: LogIndex): Cutoff {
+    const { archive, log, options, policies } = this.needs
+    const { retentionMs, backlogMs } = options.limits
+    // A snapshot may have covered the index.
+    const timestamp = log.at(index)?.timestamp ?? log.baseline().lastTimestamp
+    const expiredBy = (policy: RetentionPolicy): Cutoff['policies'][number] => {
+      const { filter, ageMs, messages } = policy
+      // A narrower policy keeps its topics, whatever happens to this one.
+      if (!filterCovers(filter, scope) && filterCovers(scope, filter)) return { filter, upTo: 0 }
+      const upTo = Math.max(archive.ages.olderThan(ageMs), this.policyEnds.of(policy))
+      return { filter, upTo: Math.min(upTo, timestamp), ...(messages < Infinity && { messages }) }
+    }
+    const byDefault = archive.ages.olderThan(Math.max(retentionMs, isDeadLetterTopic(scope) ? backlogMs : 0))
+    return {
+      scope,
+      index,
+      timestamp,
+      policies: policies
+        .all()
+        .filter(({ filter }) => filtersOverlap(scope, filter))
+        .map(expiredBy),
+      upTo: policies.covering(scope) === undefined ? Math.min(byDefault, timestamp) : 0,
+    }
+  }
+
+  /** The timestamp of the topic's message that has `kept` newer ones up to `upTo`; 0: there is none. */
+  #beyondCount(topic: string, kept: number, upTo: Timestamp): Timestamp {
+    const { archive, log, logTopics } = this.needs
+    if (logTopics.totalsOf(topic).count + (archive.topics.all.get(topic)?.count ?? 0) <= kept) return 0
+    const revision = `${archive.imports} ${log.lastEpoch}`
+    if (this.#countedFor !== revision || this.#counted.size >= maxCached) this.#counted.clear()
+    this.#countedFor = revision
+    const key = `${kept} ${upTo} ${topic}`
+    if (!this.#counted.has(key)) this.#counted.set(key, this.#countBack(topic, kept, upTo))
+    return this.#counted.get(key)!
+  }
+
+  #countBack(topic: string, kept: number, upTo: Timestamp): Timestamp {
+    const { archive, logTopics } = this.needs
+    let [left, end] = [kept, upTo]
+    // The end moves back with each run, so messages that are both in the log and in the archive count once.
+    const isAmong = (runs: Iterable<readonly [first: Timestamp, count: number]>): boolean => {
+      for (const [first, count] of runs) {
+        if (first > end) continue
+        end = Math.min(end, first + count - 1)
+        if (end - left >= first) return true
+        left -= end + 1 - first
+        end = first - 1
+      }
+      return false
+    }
+    if (isAmong(logTopics.runsOf(topic))) return end - left
+    // Chunks are keyed by their last message, so the next one may begin before the end.
+    const [next] = archive.store.ofTopic(topic, end + 1)
+    if (next !== undefined && next.firstTimestamp <= end && isAmong(this.#runsIn(next, end)))
+      return end - left
+    for (const chunk of archive.store.ofTopic(topic, end, true)) {
+      if (chunk.count <= left && chunk.lastTimestamp <= end)
+        [left, end] = [left - chunk.count, chunk.firstTimestamp - 1]
+      else if (isAmong(this.#runsIn(chunk, end))) return end - left
+    }
+    return 0
+  }
+
+  /** Newest first. Of an unreadable chunk, the messages that certainly precede `end` count as if at its start. */
+  #runsIn(chunk: Chunk, end: Timestamp): (readonly [first: Timestamp, count: number])[] {
+    const content = this.needs.archive.store.read(chunk)
+    if (typeof content === 'string')
+      return [[chunk.firstTimestamp, chunk.lastTimestamp > end ? 1 : chunk.count]]
+    return decodeSlices(content)
+      .map(({ run }) => [run.firstTimestamp, run.count] as const)
+      .reverse()
+  }
+}

@@ -1,0 +1,252 @@
+/** Decides what the archive takes, and evicts the heaviest topics' oldest messages when space runs out. */
+import type { LossCause } from '../../common/loss-ledger.js'
+import { heapCosts } from '../../quotas/heap-costs.js'
+import { heapFor } from '../../quotas/quotas.js'
+import { sizeOf } from '../storage/chunks.js'
+import { DiskFloor } from './disk-floor.js'
+import { bytesIn, overShare } from './fair-shares.js'
+import type { Removals } from './removals.js'
+import type { Rules } from './rules.js'
+import type { Chunk } from '../storage/store.js'
+import { branchOf, type TopicRow } from '../storage/topic-rows.js'
+import type { ArchiveParts } from '../archive-parts.js'
+
+/** Defaults of `--history-bytes`. */
+const memoryBytes = 67_108_864
+const diskBytes = 10_737_418_240
+/** Eviction goes this far below a limit, since choosing victims visits every topic. */
+const lowWater = 0.95
+const lowWaterOfManyTopics = 0.7
+/** What pending work leaves to other history, so that one greedy subscription cannot erase it. */
+const plainShare = 1 / 4
+/** A topic with more pending chunks counts as pending as a whole. */
+const maxWalked = 4_096
+/** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
+const topicBytes = 8_192
+const freeTopics = 1_024
+/** As with quotas, a filter's topics take at most this many times the heap that stays free. */
+const reserveRatio = 15
+
+/** The part of a topic that nothing waits for, or the rest. */
+interface Portion {
+  readonly row: TopicRow
+  readonly topic: string
+  readonly bytes: number
+  /** The size of the topic's pending messages, if this portion is the other part. */
+  readonly newer: number
+}
+
+/** What they count against the limit on their own. Many topics thus cost only those that have them. */
+const costOf = (portions: readonly Portion[]): number =>
+  bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
+
+export class Eviction {
+  readonly floor: DiskFloor
+  /** By filter: the heap that its topics and all topics took when they were counted. */
+  readonly #counted = new Map<string, { bytes: number; total: number }>()
+
+  constructor(
+    private readonly needs: ArchiveParts,
+    private readonly removals: Removals,
+  ) {
+    this.floor = new DiskFloor(needs)
+  }
+
+  /** The most that the archive may hold now, unless pending work needs more. */
+  get capacity(): number {
+    const { plain, all, floorBytes } = this.floor
+    const toFloor = this.#used + this.needs.archive.store.spareBytes - floorBytes
+    return Math.min(this.#limit, all.bytes, plain.bytes === Infinity ? Math.max(0, toFloor) : plain.bytes)
+  }
+
+  get isOverCapacity(): boolean {
+    return this.#used > Math.min(this.#limit, this.floor.all.bytes, this.floor.plain.bytes)
+  }
+
+  /** `--history-bytes` */
+  get #limit(): number {
+    const { options } = this.needs
+    const byDefault =
+      options.disk === undefined ? Math.min(memoryBytes, Math.floor(heapFor('history', options))) : diskBytes
+    return options.limits.historyBytes ?? byDefault
+  }
+
+  watchDisk(rules: () => Rules, incomingBytes = (): number => 0): void {
+    this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain), incomingBytes)
+  }
+
+  /** The heap of each filter is counted again. */
+  recount(): void {
+    this.#counted.clear()
+  }
+
+  /**
+   * Decides which topics of one batch the archive takes. A branch with so many topics that they would soon be evicted
+   * gets no further ones, unless a rule names them. Those that a rule names also have half of the heap for topics to
+   * themselves, of which the heaviest filter leaves a reserve.
+   * @returns for a topic, and whether a session would get its messages, the cause of a refusal
+   */
+  admission(rules: Rules): (topic: string, isReliable: boolean) => LossCause | undefined {
+    const { archive, options } = this.needs
+    const { topics } = archive
+    const heap = heapFor('history', options)
+    const fresh = new Set<string>()
+    let used = topics.heapBytes
+    const limit = this.#limit
+    return (topic, isReliable) => {
+      if (limit === 0) return 'history-full'
+      if (this.floor.all.bytes === 0) return 'disk-low'
+      if ((topics.all.get(topic)?.count ?? 0) > 0 || fresh.has(topic)) return undefined
+      const hasRoom = used < heap / 2 && topics.filledBeside(topic) < this.#maxBranch
+      const share = reserveRatio * (heap - used)
+      const isWithinShare = (filter: string): boolean =>
+        used < share || this.#heapOf(filter) + used - topics.heapBytes < share
+      if (!hasRoom && !(used < heap && rules.filtersFor(topic, isReliable).some(isWithinShare)))
+        return 'history-full'
+      fresh.add(topic)
+      used += heapCosts.historyTopic(topic)
+      return undefined
+    }
+  }
+
+  /** False for a new topic that `admission` refuses unless a rule names it. */
+  room(): (topic: string) => boolean {
+    const { archive, options } = this.needs
+    const { topics } = archive
+    const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
+    // A flood is mostly in one branch, which is then looked up once.
+    let [prefix, hasRoom] = ['#', false]
+    return (topic) => {
+      if (topic.startsWith(prefix)) return hasRoom
+      prefix = `${branchOf(topic)}/`
+      return (hasRoom = topics.filledBeside(topic) < most)
+    }
+  }
+
+  /** The topics of one branch that count for half of the limit. */
+  get #maxBranch(): number {
+    return freeTopics + this.#limit / 2 / topicBytes
+  }
+
+  /** An estimate of the heap that the filter's topics take. Counting visits them all, so it is done rarely. */
+  #heapOf(filter: string): number {
+    const { topics } = this.needs.archive
+    let counted = this.#counted.get(filter)
+    if (counted === undefined) {
+      counted = { bytes: 0, total: topics.heapBytes }
+      for (const { topic, count } of topics.matching({ filters: [filter], broadcasts: false }))
+        if (count > 0) counted.bytes += heapCosts.historyTopic(topic)
+      this.#counted.set(filter, counted)
+    }
+    return counted.bytes + Math.max(0, topics.heapBytes - counted.total)
+  }
+
+  get #used(): number {
+    const { bytes, filled } = this.needs.archive.topics
+    return bytes + topicBytes * Math.max(0, filled - freeTopics)
+  }
+
+  /** Plain history goes first, then large backlogs. Those that fit half of the room share at least that half. */
+  makeRoom(rules: Rules): void {
+    const { archive, options } = this.needs
+    const { floor, removals } = this
+    const { topics } = archive
+    const used = this.#used
+    const isFull = used > this.#limit
+    const sparesPending = !isFull && used <= floor.all.bytes
+    const ceiling = sparesPending ? floor.plain.bytes : floor.all.bytes
+    const target = isFull
+      ? this.#limit * (topics.filled > freeTopics ? lowWaterOfManyTopics : lowWater)
+      : Math.max(ceiling * lowWater, ceiling - floor.reserveBytes / 2)
+    const { plain, pending } = this.#portions(rules)
+    const pendingCost = costOf(pending)
+    const plainCost = used - pendingCost
+    const forPlain = Math.min(plainCost, Math.max(isFull ? target * plainShare : 0, target - pendingCost))
+    const cause = isFull ? 'history-full' : 'disk-low'
+    const shrink = (portions: readonly Portion[], cost: number, room: number): Set<TopicRow> =>
+      this.#shrink(portions, cost, room, rules, cause)
+    removals.beginStep()
+    const shrunk = shrink(plain, plainCost, forPlain)
+    if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
+    // A write evicts from each topic at most once.
+    if (sparesPending || pending.some(({ row }) => shrunk.has(row))) return
+    const rest = target - forPlain
+    const small = this.#smallBacklogs(pending, rules, Math.min(options.limits.backlogBytes, target / 2))
+    const smallCost = costOf([...small])
+    const forLarge = Math.min(pendingCost - smallCost, Math.max(rest / 2, rest - smallCost))
+    shrink(
+      pending.filter((portion) => !small.has(portion)),
+      pendingCost - smallCost,
+      forLarge,
+    )
+    shrink([...small], smallCost, rest - forLarge)
+  }
+
+  /** @returns the rows that it has evicted from */
+  #shrink(
+    portions: readonly Portion[],
+    cost: number,
+    room: number,
+    rules: Rules,
+    cause: LossCause,
+  ): Set<TopicRow> {
+    const { topics } = this.needs.archive
+    const budget = bytesIn(portions) * (room < cost ? room / cost : 1)
+    const [bytesGoal, usedGoal] = [topics.bytes - (bytesIn(portions) - budget), this.#used - (cost - room)]
+    const isDone = (): boolean => topics.bytes <= bytesGoal || this.#used <= usedGoal
+    const shrunk = new Set<TopicRow>()
+    for (const [{ row, bytes, newer }, share] of overShare(portions, budget).sort(
+      ([a], [b]) => a.row.oldestTimestamp - b.row.oldestTimestamp,
+    )) {
+      if (isDone() || this.removals.isSpent) break
+      const before = row.bytes
+      // A small topic costs most for its rows. Shortening each of them would free little, and give all readers a gap.
+      const goesWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
+      const goes = (chunk: Chunk): boolean | 'skip' => {
+        if (!goesWhole && (row.bytes - newer <= share || isDone())) return false
+        return newer > 0 && rules.leasedIn(row.topic, this.removals.spanOf(chunk)).length > 0 ? 'skip' : true
+      }
+      this.removals.evict(row, rules, goes, cause)
+      if (row.bytes < before) shrunk.add(row)
+    }
+    return shrunk
+  }
+
+  #portions(rules: Rules): { plain: Portion[]; pending: Portion[] } {
+    const [plain, pending]: [Portion[], Portion[]] = [[], []]
+    for (const row of this.needs.archive.topics.all.values()) {
+      const { topic } = row
+      const bytes = row.count === 0 ? 0 : this.#pendingBytes(row, rules)
+      if (bytes > 0) pending.push({ row, topic, bytes, newer: 0 })
+      if (row.bytes > bytes) plain.push({ row, topic, bytes: row.bytes - bytes, newer: bytes })
+    }
+    return { plain, pending }
+  }
+
+  #pendingBytes(row: TopicRow, rules: Rules): number {
+    if (row.topic === '') return rules.hasAbsentUsers ? Math.min(row.bytes, rules.shareBytes) : 0
+    const { all, reliable, leased } = rules.cursorsOf(row.topic)
+    const cursor = row.reliableUpTo < row.oldestTimestamp ? all : Math.min(all, reliable)
+    const oldest = Math.min(cursor, leased)
+    if (oldest === Infinity) return 0
+    if (cursor < row.oldestIndex) return row.bytes
+    let [bytes, walked] = [0, 0]
+    for (const chunk of this.needs.archive.store.ofTopic(row.topic, row.newestTimestamp, true)) {
+      const span = this.removals.spanOf(chunk)
+      const { index } = span
+      if (index > 0 && index <= oldest) break
+      if (++walked > maxWalked) return row.bytes
+      if (index === 0 || index > cursor || rules.leasedIn(row.topic, span).length > 0) bytes += sizeOf(chunk)
+    }
+    return Math.min(bytes, row.bytes)
+  }
+
+  /** The portions of the durable filters for which at most this much is pending. */
+  #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
+    const byFilter = new Map<string, Portion[]>()
+    for (const portion of pending)
+      for (const filter of rules.durable.matchedBy(portion.topic))
+        (byFilter.get(filter) ?? byFilter.set(filter, []).get(filter)!).push(portion)
+    return new Set([...byFilter.values()].filter((portions) => costOf(portions) <= maxBytes).flat())
+  }
+}

@@ -1,0 +1,61 @@
+/** Tells which MQTT sessions wait for archived messages. A step of the archiver visits only those that have changed. */
+import type { LogIndex } from '@jwp/protocol'
+import { DeadlineQueue } from '../../../base/deadline-queue.js'
+import type { PersistentSessions } from '../../mqtt-sessions/persistent-sessions.js'
+import type { PendingFilters } from './pending-filters.js'
+
+type Table = Pick<PersistentSessions, 'all' | 'get' | 'markOf' | 'onPending' | 'pendingOf' | 'sessions'>
+
+export class PendingSessions {
+  /** Undefined: any may have changed. */
+  #changed: Set<string> | undefined
+  readonly #listed = new Set<string>()
+  /** By their marks: the sessions that the archive has not reached, unless a watermark covers them. */
+  #ahead = new DeadlineQueue<string>()
+  /** The watermarks that the archive has passed. Their followers wait too. */
+  #passed = ''
+  #upTo: LogIndex = 0
+
+  constructor(
+    private readonly table: Table,
+    private readonly filters: Pick<PendingFilters, 'set'>,
+  ) {
+    table.onPending = (key) => {
+      // Without an archive nothing takes the changes.
+      if (this.#changed !== undefined && this.#changed.add(key).size > 2 * table.sessions.size + 1_024)
+        this.#changed = undefined
+    }
+  }
+
+  /** Lists the filters of the sessions that may wait for messages up to this index. */
+  update(upTo: LogIndex): void {
+    for (const key of this.#takeChanged(upTo)) this.#visit(key, upTo)
+    for (const key of this.#ahead.takeDue(upTo - 1)) this.#visit(key, upTo)
+  }
+
+  #takeChanged(upTo: LogIndex): Iterable<string> {
+    const passed = this.table
+      .all('', 'm')
+      .filter(([, watermark]) => watermark < upTo)
+      .join()
+    const changed = passed === this.#passed ? this.#changed : undefined
+    const hasReceded = upTo < this.#upTo
+    this.#changed = new Set()
+    this.#passed = passed
+    this.#upTo = upTo
+    if (changed !== undefined) return hasReceded ? new Set([...changed, ...this.#listed]) : changed
+    this.#ahead = new DeadlineQueue()
+    return new Set([...this.#listed, ...this.table.sessions.keys()])
+  }
+
+  #visit(key: string, upTo: LogIndex): void {
+    const { table } = this
+    const mark = table.markOf(key)
+    const waits = mark < upTo
+    const isCovered = table.get(key, 'p')?.follows === true && this.#passed === ''
+    this.#ahead.set(key, waits || isCovered ? Infinity : mark)
+    if (waits) this.#listed.add(key)
+    else if (!this.#listed.delete(key)) return
+    this.filters.set(`session ${key}`, waits ? table.pendingOf(key) : [])
+  }
+}

@@ -1,0 +1,74 @@
+/** Indexes users and devices by where their backlogs start, so that dropping old entries visits only those that wait. */
+import type { LogIndex, PresenceRow } from '@jwp/protocol'
+import { DeadlineQueue } from '../../../base/deadline-queue.js'
+import type { OfflinePolicy } from '../../../flags/policies.js'
+import { backlogStart, type OldestBacklog } from '../../durable/backlog.js'
+import { durableStart, heldStart } from '../../durable/rows.js'
+import type { Presence } from '../../presence/presence.js'
+
+type Table = Pick<Presence, 'deliveredTo' | 'onPending' | 'row' | 'rows'>
+
+/** A recipient's row as it is stored, and with the offset that its connections have reached. */
+export type PendingUser = readonly [recipient: string, stored: PresenceRow, current: PresenceRow]
+
+export class PendingUsers {
+  /** Any row may have changed. */
+  #isStale = true
+  /** Those that may have waited for the archive at the last step. */
+  readonly #listed = new Set<string>()
+  /** The others, by a lower bound for their start. */
+  readonly #ahead = new DeadlineQueue<string>()
+  /** By the start of what nobody is reading. */
+  readonly #unread = new DeadlineQueue<string>()
+
+  constructor(
+    private readonly table: Table,
+    private readonly policy: OfflinePolicy,
+  ) {
+    table.onPending = (recipient) => {
+      if (recipient === undefined) this.#isStale = true
+      else this.#index(recipient)
+    }
+  }
+
+  /** Of offline users, and of held subscriptions. */
+  get oldest(): OldestBacklog {
+    this.#refresh()
+    return { from: this.#unread.nextMs, recipient: this.#unread.next }
+  }
+
+  /** Those whose backlog or durable subscriptions start before this index. */
+  *before(upTo: LogIndex): Generator<PendingUser> {
+    this.#refresh()
+    for (const recipient of this.#ahead.takeDue(upTo - 1)) this.#listed.add(recipient)
+    for (const recipient of this.#listed) {
+      const stored = this.table.row(recipient)!
+      const isAbsent = stored.connections.length === 0
+      const row = isAbsent ? stored : { ...stored, cursor: this.table.deliveredTo(recipient) }
+      const start = this.#startOf(row)
+      if (start < upTo) yield [recipient, stored, row]
+      else {
+        this.#listed.delete(recipient)
+        this.#ahead.set(recipient, start)
+      }
+    }
+  }
+
+  #refresh(): void {
+    if (!this.#isStale) return
+    this.#isStale = false
+    for (const [recipient] of this.table.rows()) this.#index(recipient)
+  }
+
+  #index(recipient: string): void {
+    const row = this.table.row(recipient)
+    const start = row === undefined ? Infinity : this.#startOf(row)
+    this.#listed.delete(recipient)
+    this.#ahead.set(recipient, start)
+    this.#unread.set(recipient, row !== undefined && row.connections.length > 0 ? heldStart(row) : start)
+  }
+
+  #startOf(row: PresenceRow): LogIndex {
+    return Math.min(backlogStart(row, this.policy), durableStart(row))
+  }
+}

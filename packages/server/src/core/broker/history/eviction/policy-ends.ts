@@ -1,0 +1,129 @@
+/**
+ * Where a policy's byte limit ends: at the newest message that does not fit, in the log and the archive together. The
+ * archive keeps that message, hidden, so that the end can be found again after a restart and in a copy.
+ */
+import { broadcastFilter, type Timestamp } from '@jwp/protocol'
+import type { RetentionPolicy } from '../../retention/policies.js'
+import type { ArchiveParts } from '../archive-parts.js'
+import { sizeOf } from '../storage/chunks.js'
+import { bytesIn } from './fair-shares.js'
+import { maxExactBytes } from './rules.js'
+import { merge, Selection, unbounded, type Found, type Query } from '../reading/scan.js'
+import type { TopicRow } from '../storage/topic-rows.js'
+
+export interface PolicyEndsNeeds extends ArchiveParts {
+  readonly scan: (query: Query) => Iterable<Found>
+  /** What purges and the policy's other limits hide of a topic. */
+  readonly hiddenUpTo: (topic: string) => Timestamp
+}
+
+/** A search of more steps is reused for a while, so that searching takes a small share of the time. */
+const freeSteps = 2_000
+const stepsPerMs = 50
+const runsPerStep = 16
+
+interface End {
+  /** While it is the same, the end only moves forwards. */
+  readonly basis: string
+  readonly revision: string
+  readonly upTo: Timestamp
+  readonly untilMs: number
+}
+
+export class PolicyEnds {
+  /** By filter. */
+  readonly #ends = new Map<string, End>()
+  #version = 0
+  #limited = 0
+  #steps = 0
+
+  constructor(private readonly needs: PolicyEndsNeeds) {}
+
+  /** The result of the last search, which may lag behind. */
+  known(policy: RetentionPolicy): Timestamp {
+    return policy.bytes === Infinity ? 0 : (this.#last(policy)?.upTo ?? 0)
+  }
+
+  /** The policy excludes its messages up to this timestamp. No additions to the archive may be staged. */
+  of(policy: RetentionPolicy): Timestamp {
+    if (policy.bytes === Infinity) return 0
+    const { archive, commit, time } = this.needs
+    const last = this.#last(policy)
+    const revision = `${commit.applied} ${archive.revision}`
+    if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
+    this.#steps = 0
+    const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#byChunks(policy)
+    const upTo = Math.max(last?.upTo ?? 0, found)
+    const untilMs = time.nowMs + ((this.#steps - freeSteps) * this.#limited) / stepsPerMs
+    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, upTo, untilMs })
+    return upTo
+  }
+
+  #last(policy: RetentionPolicy): End | undefined {
+    const { policies } = this.needs
+    if (this.#version !== policies.version) {
+      this.#version = policies.version
+      this.#limited = policies.all().filter(({ bytes }) => bytes < Infinity).length
+      this.#ends.clear()
+    }
+    const end = this.#ends.get(policy.filter)
+    return end?.basis === this.#basisOf(policy) ? end : undefined
+  }
+
+  /** A merge gives messages new timestamps. */
+  #basisOf({ bytes }: RetentionPolicy): string {
+    return `${bytes} ${this.needs.log.lastEpoch}`
+  }
+
+  #topicsOf({ filter }: RetentionPolicy, hiddenUpTo: (topic: string) => Timestamp): Selection {
+    return new Selection([filter], filter === broadcastFilter, (topic) => {
+      this.#steps++
+      return this.needs.policies.of(topic || undefined)?.filter === filter ? hiddenUpTo(topic) : Infinity
+    })
+  }
+
+  #exactly(policy: RetentionPolicy): Timestamp {
+    const selection = this.#topicsOf(policy, this.needs.hiddenUpTo)
+    let left = policy.bytes
+    for (const { run } of this.needs.scan({ ...unbounded, selection, isBackward: true })) {
+      this.#steps++
+      if (run === undefined) continue
+      for (let k = run.count - 1; k >= 0; k--)
+        if ((left -= run.ends[k]! - run.bodyStart(k)) < 0) return run.firstTimestamp + k
+    }
+    return 0
+  }
+
+  #byChunks(policy: RetentionPolicy): Timestamp {
+    const { archive, log, logTopics, policies } = this.needs
+    if (archive.topics.bytes + log.bytes <= policy.bytes) return 0
+    const selection = this.#topicsOf(policy, (topic) => policies.purgedUpTo(topic || undefined))
+    const { upTo, left, runs } = logTopics.newestWithin(policy.bytes, selection, archive.endIn(log))
+    this.#steps += runs / runsPerStep
+    if (left < 0) return upTo
+    const rows = [...archive.topics.matching(selection)].filter(
+      ({ topic, count }) => count > 0 && selection.floorOf(topic) < Infinity,
+    )
+    const excess = { bytes: bytesIn(rows) - left }
+    if (excess.bytes <= 0) return 0
+    let end = 0
+    for (const found of merge(
+      rows.map((row) => this.#subtract(row, excess)),
+      false,
+    )) {
+      if (excess.bytes <= 0) break
+      if (found.run === undefined) end = found.timestamp
+    }
+    return end
+  }
+
+  /** Announces the end of each chunk, and subtracts its size once a merge has passed it. */
+  *#subtract({ topic, oldestTimestamp }: TopicRow, excess: { bytes: number }): Generator<Found> {
+    yield { index: 0, timestamp: oldestTimestamp }
+    for (const chunk of this.needs.archive.store.ofTopic(topic, oldestTimestamp)) {
+      this.#steps++
+      yield { index: 0, timestamp: chunk.lastTimestamp }
+      excess.bytes -= sizeOf(chunk)
+    }
+  }
+}

@@ -1,0 +1,294 @@
+/** Which messages are kept outside the log: the newest of each topic, as far as its policy or a backlog asks. */
+import { hasMeta, metaOf, type LogIndex, type LogRun, type Timestamp } from '@jwp/protocol'
+import { timestampAt } from '@jwp/protocol/internal'
+import type { OldEntries } from '../../../replication/host.js'
+import type { PendingFilter } from '../../mqtt-sessions/rows.js'
+import { backlogRanges } from '../../durable/backlog.js'
+import type { Policies, RetentionPolicy } from '../../retention/policies.js'
+import { durableCursors, durableStart } from '../../durable/rows.js'
+import { firstWhere } from '../../common/first-where.js'
+import { lifetimeMsOf } from '../../common/lifetime.js'
+import { partsOf, type Slice } from '../storage/chunks.js'
+import type { Position } from '../loss/expiry-marks.js'
+import type { MessageAges } from '../storage/message-ages.js'
+import type { PendingFilters, Subscriber } from './pending-filters.js'
+import type { PendingUsers } from './pending-users.js'
+import type { TableParts } from '../../mqtt-sessions/parts.js'
+import { united, type Interval } from '../storage/intervals.js'
+
+export type PolicyTable = Pick<Policies, 'all' | 'covering' | 'isSettled' | 'of' | 'purgedUpTo' | 'version'>
+
+export interface RulesNeeds extends Pick<
+  TableParts,
+  'log' | 'options' | 'persistent' | 'platform' | 'policies' | 'presence'
+> {
+  readonly groups: { pending(upTo: LogIndex): Iterable<PendingFilter> }
+}
+
+/** A topic without a policy keeps this share of `--retention-bytes`, whatever other topics publish. */
+const defaultShare = 1 / 16
+
+/** Per topic: for one without a policy and for users' backlogs, and for durable filters. */
+export function quotasOf(
+  limits: RulesNeeds['options']['limits'],
+): Record<'shareBytes' | 'backlogBytes', number> {
+  const shareBytes = limits.retentionBytes * defaultShare
+  return { shareBytes, backlogBytes: Math.max(shareBytes, limits.backlogBytes) }
+}
+
+/** Byte limits up to this size are exact, since their messages are read. Larger ones count whole chunks. */
+export const maxExactBytes = 2_097_152
+
+/** Some messages of one topic, from the index `first` up to this position. */
+export interface Span extends Position {
+  readonly first: LogIndex
+  /** Where in that range they are. Absent: anywhere. */
+  readonly parts?: readonly Interval[] | undefined
+}
+
+/** `some`: only MQTT sessions or leases wait for them, so only `wantedOf` are kept, and count for the quota. */
+export type Kept = 'all' | 'some' | 'none'
+
+/** The lowest cursors of those that wait for all messages, the reliable ones, and leased jobs. Infinity: there is none. */
+type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
+
+interface Waiting extends Cursors {
+  /** The leased jobs, ascending. */
+  readonly jobs: readonly LogIndex[]
+}
+
+/** Valid for one turn, until the next one is built. */
+export class Rules {
+  readonly shareBytes: number
+  readonly backlogBytes: number
+  /** The cursor of the oldest backlog; Infinity if there is none. */
+  readonly #oldestCursor: LogIndex
+  /** By durable filter. */
+  readonly #waiting = new Map<string, Waiting>()
+  /** What users' backlogs may ask for, whatever the topic: their filters are known only at login. */
+  readonly #owed: readonly Interval[]
+  readonly #owedToAbsent: readonly Interval[]
+  /** Each user's ranges, and on demand those of them that have ended and contain messages, in order. */
+  readonly #ranges: readonly Interval[]
+  #windows: readonly Interval[] | undefined
+  /** By age. */
+  readonly #expired = new Map<number, Timestamp>()
+
+  /**
+   * @param durable must list the MQTT sessions; groups and devices are brought up to date
+   * @param endOf of a policy's byte limit
+   * @param cutoffOf the newest timestamp of a topic that an earlier policy had expired
+   * @param upTo only messages up to this index are asked about
+   */
+  constructor(
+    private readonly needs: RulesNeeds,
+    private readonly ages: Pick<MessageAges, 'olderThan'>,
+    readonly durable: PendingFilters,
+    users: Pick<PendingUsers, 'before'>,
+    private readonly endOf: (policy: RetentionPolicy) => Timestamp,
+    readonly cutoffOf: (topic: string) => Timestamp,
+    private readonly upTo: LogIndex,
+    private readonly old: OldEntries = { oldUpTo: 0, oldInBacklogUpTo: 0 },
+  ) {
+    const { groups, options } = needs
+    const quotas = quotasOf(options.limits)
+    this.shareBytes = quotas.shareBytes
+    this.backlogBytes = quotas.backlogBytes
+    // There are few groups, and their leases change with every job.
+    const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
+    const [absent, present]: [Interval[], Interval[]] = [[], []]
+    for (const [recipient, stored, row] of users.before(upTo)) {
+      const isAbsent = stored.connections.length === 0
+      for (const range of backlogRanges(row, options.limits.offline))
+        if (range[0] < upTo) (isAbsent ? absent : present).push(range)
+      if (durableStart(row) >= upTo) continue
+      const filters = (): PendingFilter[] =>
+        durableCursors(row).map(([filter, after]) => [filter, after, 'all'])
+      subscribers.push({ id: `device ${recipient}`, version: [stored, row.cursor], filters })
+    }
+    this.#ranges = absent.concat(present)
+    this.#owedToAbsent = united(absent)
+    this.#owed = united([...this.#owedToAbsent, ...present])
+    durable.update(subscribers)
+    this.#oldestCursor = Math.min(this.#owed[0]?.[0] ?? Infinity, durable.oldestCursor)
+  }
+
+  /** The filters of the policy and of the durable subscriptions that ask for such a message. */
+  filtersFor(topic: string, isReliable: boolean): string[] {
+    const policy = this.needs.policies.of(topic)
+    const durable = this.durable.matchedBy(topic).filter((filter) => {
+      const { all, reliable, leased } = this.#waitingFor(filter)
+      return Math.min(all, leased, isReliable ? reliable : Infinity) < Infinity
+    })
+    return policy === undefined ? durable : [policy.filter, ...durable]
+  }
+
+  /** Whether a policy, a purge or a durable filter matches it. */
+  names(topic: string): boolean {
+    const { policies } = this.needs
+    return (
+      policies.of(topic) !== undefined ||
+      policies.purgedUpTo(topic) > 0 ||
+      this.durable.matchedBy(topic).length > 0
+    )
+  }
+
+  cursorsOf(topic: string): Cursors {
+    const lowest = { all: Infinity, reliable: Infinity, leased: Infinity }
+    for (const filter of this.durable.matchedBy(topic)) {
+      const { all, reliable, leased } = this.#waitingFor(filter)
+      lowest.all = Math.min(lowest.all, all)
+      lowest.reliable = Math.min(lowest.reliable, reliable)
+      lowest.leased = Math.min(lowest.leased, leased)
+    }
+    return lowest
+  }
+
+  /** The jobs in this span that are in flight or wait for a retry. It includes those of their groups' other topics. */
+  leasedIn(topic: string, { first, index }: Span): LogIndex[] {
+    return this.durable.matchedBy(topic).flatMap((filter) => {
+      const { jobs } = this.#waitingFor(filter)
+      return jobs.slice(
+        firstWhere(jobs, (job) => job >= first),
+        firstWhere(jobs, (job) => job > index),
+      )
+    })
+  }
+
+  /** Whether the backlog of an offline user has the first or the last of these messages. */
+  isOwedToAbsent({ first, index }: Span): boolean {
+    return overlaps(this.#owedToAbsent, first, first) || overlaps(this.#owedToAbsent, index, index)
+  }
+
+  /** Whether this interval contains a whole online period of some backlog, which losses around it must not cover. */
+  readonly containsWindow = ([after, upTo]: Interval): boolean => {
+    const windows = (this.#windows ??= this.#ranges
+      .filter(
+        ([from, to]) =>
+          to <= Math.min(this.upTo, this.needs.log.last) && this.needs.log.activitiesBetween(from, to) > 0,
+      )
+      .sort((a, b) => a[0] - b[0]))
+    for (let k = firstWhere(windows, ([from]) => from >= after); (windows[k]?.[0] ?? Infinity) < upTo; k++)
+      if (windows[k]![1] <= upTo) return true
+    return false
+  }
+
+  get hasAbsentUsers(): boolean {
+    return this.#owedToAbsent.length > 0
+  }
+
+  /** The messages that an offline MQTT session would get: those above QoS 0 that may wait, and have not expired. */
+  reliableOf(slices: readonly Slice[]): Slice[] {
+    return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
+  }
+
+  /** The index of the last such message; 0: none. */
+  lastReliableOf(slices: readonly Slice[]): LogIndex {
+    let index = 0
+    for (let at = slices.length - 1; at >= 0 && index === 0; at--) index = this.lastReliableIn(slices[at]!)
+    return index
+  }
+
+  /** The same from position `from` up to before `to`. */
+  lastReliableIn({ run, index }: Slice, from = 0, to = run.count): LogIndex {
+    for (let k = to - 1; k >= from; k--) if (this.#isReliable(run, k)) return index + k
+    return 0
+  }
+
+  /** What stays of a span of which `some` are kept. */
+  wantedOf(topic: string, span: Span, slices: readonly Slice[]): Slice[] {
+    const leased = new Set(this.leasedIn(topic, span))
+    const hasSession = this.cursorsOf(topic).reliable < span.index
+    return partsOf(
+      slices,
+      ({ run, index }, k) => leased.has(index + k) || (hasSession && this.#isReliable(run, k)),
+    )
+  }
+
+  isPurged(topic: string, { timestamp }: Position): boolean {
+    return timestamp <= this.needs.policies.purgedUpTo(topic || undefined)
+  }
+
+  /** @param newer the topic's messages after these */
+  keeps(topic: string, span: Span, newer: { readonly count: number; readonly bytes: number }): Kept {
+    if (this.isPurged(topic, span)) return 'none'
+    const policy = this.needs.policies.of(topic || undefined)
+    const isWithinShare = newer.bytes < this.shareBytes
+    const isWithinLimit = policy === undefined ? isWithinShare : newer.count < policy.messages
+    if (isWithinLimit && !this.isExpired(topic, span)) return 'all'
+    if (!this.#mayBePending(span)) return 'none'
+    if (isWithinShare && overlaps(this.#owed, span.first, span.index)) return 'all'
+    const { all, reliable, leased } = this.cursorsOf(topic)
+    if (all < span.index && newer.bytes < this.backlogBytes) return 'all'
+    const hasLease = leased < span.index && this.leasedIn(topic, span).length > 0
+    return reliable < span.index || hasLease ? 'some' : 'none'
+  }
+
+  /** Whether readers must be told exactly that this topic has lost this message. */
+  isMissed(topic: string, message: Position): boolean {
+    return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
+  }
+
+  /** The newest timestamp beyond the exact byte limit of the topic's policy; 0: none. */
+  beyondBytes(topic: string): Timestamp {
+    const policy = this.needs.policies.of(topic || undefined)
+    return policy !== undefined && policy.bytes <= maxExactBytes ? Math.max(0, this.endOf(policy) - 1) : 0
+  }
+
+  /** As far as its age and the byte limit tell. */
+  isWantedByPolicy(topic: string, message: Position): boolean {
+    return this.needs.policies.of(topic || undefined) !== undefined && !this.isExpired(topic, message)
+  }
+
+  /** It is beyond its policy's age or byte limit, or an earlier policy has expired it. */
+  isExpired(topic: string, { index, timestamp }: Position): boolean {
+    const policy = this.needs.policies.of(topic || undefined)
+    if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true
+    if (timestamp <= this.cutoffOf(topic)) return true
+    return (
+      timestamp <= this.expiredUpTo(policy?.ageMs) || (policy !== undefined && timestamp < this.endOf(policy))
+    )
+  }
+
+  isPastBacklogAge({ index, timestamp }: Position): boolean {
+    const { retentionMs, backlogMs } = this.needs.options.limits
+    return (
+      index <= this.old.oldInBacklogUpTo || timestamp <= this.expiredUpTo(Math.max(retentionMs, backlogMs))
+    )
+  }
+
+  expiredUpTo(ageMs = this.needs.options.limits.retentionMs): Timestamp {
+    let upTo = this.#expired.get(ageMs)
+    if (upTo === undefined) this.#expired.set(ageMs, (upTo = this.ages.olderThan(ageMs)))
+    return upTo
+  }
+
+  /** Some backlog has yet to pass it, whatever its topic. */
+  #mayBePending(message: Position): boolean {
+    return message.index > this.#oldestCursor && !this.isPastBacklogAge(message)
+  }
+
+  #waitingFor(filter: string): Waiting {
+    const known = this.#waiting.get(filter)
+    if (known !== undefined) return known
+    const waiting = { all: Infinity, reliable: Infinity, leased: Infinity, jobs: [] as LogIndex[] }
+    for (const [, cursor, wants] of this.durable.of(filter)) {
+      const kind = typeof wants === 'string' ? wants : 'leased'
+      if (cursor < this.upTo) waiting[kind] = Math.min(waiting[kind], cursor)
+      if (typeof wants !== 'string') for (const job of wants) waiting.jobs.push(job)
+    }
+    waiting.jobs.sort((a, b) => a - b)
+    this.#waiting.set(filter, waiting)
+    return waiting
+  }
+
+  #isReliable(run: LogRun, k: number): boolean {
+    if (!hasMeta(run.bytes, run.bodyStart(k))) return true
+    const { qos, ttl } = metaOf(run.bodyAt(k), this.needs.platform)
+    if (qos === 0 || ttl === 0) return false
+    return ttl === undefined || timestampAt(run, k) > this.expiredUpTo(lifetimeMsOf(ttl))
+  }
+}
+
+const overlaps = (intervals: readonly Interval[], first: LogIndex, last: LogIndex): boolean =>
+  (intervals[firstWhere(intervals, ([, to]) => to >= first)]?.[0] ?? Infinity) < last

@@ -1,0 +1,41 @@
+/** Tells the operator of waiting messages that go although the history has them: by a purge, or with their subscriber. */
+import { filterCovers, filtersOverlap, isDeadLetterTopic, type LogIndex } from '@jwp/protocol'
+import type { LossCause } from '../../common/loss-ledger.js'
+import { durableCursors } from '../../durable/rows.js'
+import type { HistoryParts } from '../parts.js'
+import type { RulesNeeds } from '../eviction/rules.js'
+
+type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
+
+/** More filters are counted as the purged one. */
+const maxCounted = 16
+
+export class DroppedBacklogs {
+  constructor(private readonly needs: HistoryParts & RulesNeeds) {}
+
+  /** These subscriptions end, since their subscriber has been away for `--backlog-age`. */
+  expire(cursors: Iterable<Cursor>): void {
+    for (const cursor of cursors) this.#record('backlog-age', [cursor])
+  }
+
+  /** Call before the purge is applied. The logged cursors of connected subscribers trail them, and do not count. */
+  purge(purged: string): void {
+    const { groups, persistent, presence } = this.needs
+    const cursors: Cursor[] = [...groups.pending(Infinity)].filter(([filter]) => !isDeadLetterTopic(filter))
+    for (const [key, { endedAt }] of persistent.sessions)
+      if (endedAt !== undefined) for (const cursor of persistent.pendingOf(key)) cursors.push(cursor)
+    for (const [, row] of presence.rows())
+      if (row.connections.length === 0) cursors.push(...durableCursors(row))
+    const hit = cursors.filter(([filter]) => filtersOverlap(filter, purged))
+    const isNarrower = hit.length <= maxCounted && hit.every(([filter]) => filterCovers(purged, filter))
+    this.#record('purge', isNarrower ? hit : hit.map(([, after]) => [purged, after]))
+  }
+
+  #record(cause: LossCause, cursors: readonly Cursor[]): void {
+    const filters = [...new Set(cursors.map(([filter]) => filter))]
+    if (filters.length === 0) return
+    const start = cursors.reduce((lowest, [, after]) => Math.min(lowest, after), Infinity)
+    const { count } = this.needs.openReader({ filters, broadcasts: false, start, end: Infinity }).count()
+    this.needs.lossLedger.record({ kind: 'pending', cause, count, name: filters[0] })
+  }
+}

@@ -1,0 +1,212 @@
+/**
+ * Up to where messages have expired without a trace in their topic's row, per retention policy. A reader from before
+ * that position may have missed something. While too many topics lose messages to mark each, the filters of backlogs
+ * have positions of their own, which only their topics advance. `LostTopics` narrows the answer for all other filters.
+ */
+import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { Policies } from '../../retention/policies.js'
+import { TopicTree } from '../../common/topic-tree.js'
+import { clipped, intervalsOf, LostTopics, type Loss, type LostRange, type TopicLoss } from './lost-topics.js'
+import type { PendingFilters } from '../eviction/pending-filters.js'
+import type { Selection } from '../reading/scan.js'
+import { between, type Interval } from '../storage/intervals.js'
+
+export interface Position {
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+}
+
+export const origin: Position = { index: 0, timestamp: 0 }
+
+export const later = (a: Position, b: Position): Position => ({
+  index: Math.max(a.index, b.index),
+  timestamp: Math.max(a.timestamp, b.timestamp),
+})
+
+/** By the filter of a policy or of a backlog. */
+export type ForgottenRows = readonly (readonly [filter: string, Position])[]
+
+/** The same losses by topic name. `unnamed` covers those whose topics are not known. */
+export interface NamedLosses {
+  readonly ranges: readonly LostRange[]
+  readonly unnamed: Position
+}
+
+const everything: Position = { index: Infinity, timestamp: Infinity }
+const byDefault = ''
+/** In place of a filter or topic. */
+const broadcasts = ''
+
+const earlier = (a: Position, b: Position): Position => ({
+  index: Math.min(a.index, b.index),
+  timestamp: Math.min(a.timestamp, b.timestamp),
+})
+
+export class Forgotten {
+  readonly #positions = new Map<string, Position>()
+  /** The policies' positions include these losses too, so a tracked filter can be dropped at any time. */
+  readonly #tracked = new Map<string, Position>()
+  /** Every write of the history asks for them. Undefined after a change. */
+  #trackedRows: ForgottenRows | undefined
+  readonly #trackedTree = new TopicTree<string>()
+  readonly #named = new LostTopics()
+  #unnamed = origin
+  /** The revision of the filters beyond which none is tracked. */
+  #prunedFor: number | undefined
+
+  constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
+
+  get rows(): ForgottenRows {
+    return [...this.#positions]
+  }
+
+  get tracked(): ForgottenRows {
+    return (this.#trackedRows ??= [...this.#tracked])
+  }
+
+  get byName(): NamedLosses {
+    return { ranges: this.#named.ranges, unnamed: this.#unnamed }
+  }
+
+  /**
+   * For the topics that match this filter; undefined: for broadcasts.
+   * @param reliableOnly the index is that of a message that an MQTT session would get
+   * @param reader leaves out the topics that it may not read
+   */
+  of(filter: string | undefined, reliableOnly = false, reader?: Pick<Selection, 'mayRead'>): Position {
+    let named = this.#unnamed
+    for (const range of this.#named.matching(filter ?? broadcasts)) {
+      if (reader?.mayRead(range) === false) continue
+      named = later(named, {
+        index: reliableOnly ? range.reliableIndex : range.index,
+        timestamp: range.timestamp,
+      })
+    }
+    return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
+  }
+
+  /** Where the messages up to `of` were, in no particular order. */
+  intervalsOf(filter: string | undefined, reader: Pick<Selection, 'mayRead' | 'reliableOnly'>): Interval[] {
+    const named = this.#named
+      .matching(filter ?? broadcasts)
+      .filter((range) => reader.mayRead(range))
+      .flatMap(intervalsOf)
+    return between(
+      [[0, this.#unnamed.index], ...named],
+      0,
+      this.of(filter, reader.reliableOnly, reader).index,
+    )
+  }
+
+  /** From here on, losses of other topics do not count for these filters, nor for broadcasts. */
+  track(filters: Iterable<string>): void {
+    for (const filter of [broadcasts, ...filters])
+      if (!this.#tracked.has(filter)) this.#setTracked(filter, this.of(filter || undefined))
+  }
+
+  trackOnly(filters: Pick<PendingFilters, 'has' | 'revision'>): void {
+    if (this.#prunedFor === filters.revision) return
+    this.#prunedFor = filters.revision
+    for (const filter of this.#tracked.keys()) {
+      if (filter === broadcasts || filters.has(filter)) continue
+      this.#tracked.delete(filter)
+      this.#trackedRows = undefined
+      this.#trackedTree.delete(filter)
+    }
+  }
+
+  /** The topic's messages up to this position are gone. */
+  add(topic: string, position: Loss, reliableIndex = position.index): void {
+    this.#named.add({
+      low: topic,
+      high: topic,
+      index: position.index,
+      timestamp: position.timestamp,
+      intervals: intervalsOf(position),
+      reliableIndex,
+    })
+    this.#advance(this.policies.of(topic || undefined)?.filter, position)
+    if (this.#tracked.size === 0) return
+    for (const filter of topic === broadcasts ? [broadcasts] : this.#trackedTree.matchedBy(topic)) {
+      const before = this.#tracked.get(filter)
+      if (before !== undefined) this.#setTracked(filter, later(before, position))
+    }
+  }
+
+  /** As `add`, for single topics in log order that no policy or tracked filter matches. */
+  addUnwanted(losses: readonly TopicLoss[]): void {
+    const { index, timestamp } = losses.at(-1)!
+    this.#named.addAll(losses)
+    this.#advance(undefined, { index, timestamp })
+  }
+
+  #setTracked(filter: string, position: Position): void {
+    if (filter !== broadcasts && !this.#tracked.has(filter)) this.#trackedTree.set(filter, filter)
+    this.#trackedRows = undefined
+    this.#tracked.set(filter, position)
+  }
+
+  #byPolicies(filter: string | undefined): Position {
+    const policy = filter === undefined ? this.policies.of(undefined) : this.policies.covering(filter)
+    let position = this.#get(policy?.filter ?? byDefault)
+    for (const [other, its] of this.#positions)
+      if (filter !== undefined && other !== byDefault && filtersOverlap(filter, other))
+        position = later(position, its)
+    return position
+  }
+
+  #advance(policy: string | undefined, position: Position): void {
+    this.#positions.set(policy ?? byDefault, later(this.#get(policy ?? byDefault), position))
+  }
+
+  /** Call before advancing: a new policy's topics start from the default policy's position. */
+  addPolicies(): void {
+    for (const { filter } of this.policies.all()) this.#advance(filter, origin)
+  }
+
+  /** @param upTo what these rows say of later positions is ignored */
+  merge(
+    rows: ForgottenRows,
+    tracked: ForgottenRows = [],
+    upTo = everything,
+    byName: NamedLosses = {
+      ranges: [],
+      unnamed: [...rows, ...tracked].map(([, at]) => at).reduce(later, origin),
+    },
+  ): void {
+    const other = new Forgotten(this.policies)
+    other.#unnamed = everything
+    this.#prunedFor = undefined
+    for (const [policy, position] of rows) other.#positions.set(policy, position)
+    for (const [filter, position] of tracked) other.#tracked.set(filter, position)
+    for (const key of new Set([...this.#tracked.keys(), ...other.#tracked.keys()])) {
+      const filter = key || undefined
+      this.#setTracked(key, later(this.of(filter), earlier(other.of(filter), upTo)))
+    }
+    const merged = [...new Set([...this.#positions.keys(), ...other.#positions.keys()])].map(
+      (policy) => [policy, later(this.#get(policy), earlier(other.#get(policy), upTo))] as const,
+    )
+    for (const [policy, position] of merged) this.#positions.set(policy, position)
+    this.#unnamed = later(this.#unnamed, earlier(byName.unnamed, upTo))
+    for (const range of byName.ranges) this.#named.add(clipped(range, upTo.index, upTo.timestamp))
+  }
+
+  copy(): Forgotten {
+    const copy = new Forgotten(this.policies)
+    copy.merge(this.rows, this.tracked, everything, this.byName)
+    return copy
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#named.truncateTo(end)
+    this.#trackedRows = undefined
+    this.#unnamed = earlier(this.#unnamed, { index: end, timestamp: Infinity })
+    for (const positions of [this.#positions, this.#tracked])
+      for (const [filter, { index, timestamp }] of positions)
+        positions.set(filter, { index: Math.min(index, end), timestamp })
+  }
+
+  #get(policy: string): Position {
+    return this.#positions.get(policy) ?? this.#positions.get(byDefault) ?? origin
+  }
+}

@@ -1,0 +1,199 @@
+/** What a reader of the history cannot get from this server, so that no result is silently short. */
+import {
+  broadcastFilter,
+  filtersOverlap,
+  isDeadLetterTopic,
+  isExactFilter,
+  type LogIndex,
+  type Timestamp,
+} from '@jwp/protocol'
+import type { Archive } from '../storage/archive.js'
+import { rangesOf, within, without, type Range } from '../storage/ranges.js'
+import type { PolicyTable, Rules } from '../eviction/rules.js'
+import type { Selection } from '../reading/scan.js'
+import type { CommonParts } from '../../common/parts.js'
+import { between, coarsened, type Interval } from '../storage/intervals.js'
+
+export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
+  readonly archive: Pick<
+    Archive,
+    'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
+  >
+  readonly policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>
+  /** Those of these missing ranges, and any others, that are expected from other servers. */
+  readonly expected: (holes: readonly Range[]) => readonly Range[]
+}
+
+/** Bounds a reader's work per message. */
+const maxIntervals = 256
+
+/** Where a reader's messages may be gone, and those of its durable filters. */
+export interface Lost {
+  readonly lost: readonly Interval[]
+  readonly lostDurable: readonly Interval[]
+}
+
+export class Losses {
+  constructor(private readonly needs: LossesNeeds) {}
+
+  /** The dropped ranges of this log that the archive does not cover, in order. */
+  get holes(): Range[] {
+    const { log, archive } = this.needs
+    const dropped = rangesOf(log.lineage, 0, log.base)
+    const holes = without(dropped, archive.coverage)
+    if (holes.length === 0) return holes
+    const covered = within(archive.coverage, dropped)
+    const end = log.at(log.base + 1)?.timestamp ?? log.lastTimestamp
+    return holes.map((hole) => ({
+      ...hole,
+      fromTimestamp: covered.findLast(({ to }) => to <= hole.from)?.toTimestamp ?? 0,
+      toTimestamp: covered.find(({ from }) => from >= hole.to)?.fromTimestamp ?? end,
+    }))
+  }
+
+  /** The holes that no copy will fill. */
+  get unfilled(): Range[] {
+    const { holes } = this
+    return holes.length === 0 ? holes : without(holes, this.needs.expected(holes))
+  }
+
+  /** Those that a policy would still keep. */
+  get missing(): Range[] {
+    return this.unfilled.filter((hole) => hole.toTimestamp > this.#oldestKept)
+  }
+
+  /** The largest part of (`from`, `to`] that can be read without waiting for a copy, from its start or its end. */
+  readable([from, to]: Interval, isBackward = false): Interval {
+    const { log, expected } = this.needs
+    if (from >= log.base) return [from, to]
+    const { holes } = this
+    const awaited = within(holes, expected(holes)).filter((hole) => hole.to > from && hole.from < to)
+    return isBackward
+      ? [Math.min(to, awaited.at(-1)?.to ?? from), to]
+      : [from, Math.max(from, awaited[0]?.from ?? to)]
+  }
+
+  /**
+   * The disjoint intervals after this index in which selected messages may be gone, in order.
+   * @param includesExpected also those that are being copied
+   */
+  after(index: LogIndex, selection: Selection, includesExpected = false): Interval[] {
+    const { log, archive, expected } = this.needs
+    if (index >= log.base) return []
+    const { reliableOnly } = selection
+    const lost = filtersOf(selection).flatMap((filter) => archive.forgotten.intervalsOf(filter, selection))
+    for (const row of archive.topics.withRemovals) {
+      const removed = reliableOnly ? row.removedReliableIndex : row.removedIndex
+      if (removed > index && row.removedTimestamp > selection.floorOf(row.topic))
+        lost.push(...between(row.removedIn, index, removed))
+    }
+    const { holes } = this
+    const open = without(holes, includesExpected ? [] : expected(holes))
+    for (const { from, to } of archive.damage.narrowed(open, selection)) lost.push([from, to])
+    return coarsened(between(lost, index, log.base), maxIntervals)
+  }
+
+  /** By topic or filter: the index of the newest message that is gone here, although a subscriber waits for it. */
+  ofPending(rules: Rules): Map<string, LogIndex> {
+    const { topics, forgotten } = this.needs.archive
+    const lacking = new Map<string, LogIndex>()
+    const add = (name: string, index: LogIndex, cursor: LogIndex): void => {
+      if (index > Math.max(cursor, lacking.get(name) ?? 0)) lacking.set(name, index)
+    }
+    for (const { topic, removedIndex: index, removedTimestamp: timestamp, ...row } of topics.withRemovals) {
+      if (rules.isPurged(topic, { index, timestamp })) continue
+      const { all, reliable, leased } = rules.cursorsOf(topic)
+      const isOwed = topic === '' && rules.isOwedToAbsent({ first: index, index, timestamp })
+      add(topic || broadcastFilter, index, isOwed ? 0 : Math.min(all, leased))
+      add(topic, row.removedReliableIndex, reliable)
+    }
+    for (const filter of rules.durable.keys())
+      for (const [, cursor, wants] of rules.durable.of(filter))
+        add(filter, forgotten.of(filter, wants === 'reliable').index, cursor)
+    add('#', this.unfilled.at(-1)?.to ?? 0, rules.durable.oldestCursor)
+    return lacking
+  }
+
+  /** The number of messages that `skip` entries in this interval stand for. */
+  skippedIn([after, upTo]: Interval): number {
+    const { archive, log } = this.needs
+    return archive.skips.rows
+      .filter(([epoch, index]) => index > after && index <= upTo && log.epochAt(index) === epoch)
+      .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
+  }
+
+  /** Whether a copy is expected of messages between these timestamps. */
+  isAwaited(after: Timestamp, before: Timestamp): boolean {
+    return this.needs.expected(this.holes).some((range) => overlaps(range, after, before))
+  }
+
+  /** Whether selected messages between these timestamps may be missing, although their policy's age allows them. */
+  isIncomplete(selection: Selection, after: Timestamp, before: Timestamp): boolean {
+    const { archive, policies, expected } = this.needs
+    for (const { topic, removedTimestamp } of archive.topics.withRemovals) {
+      if (removedTimestamp <= after || removedTimestamp <= selection.floorOf(topic)) continue
+      if (removedTimestamp > this.#expiredUpTo(policies.of(topic || undefined)?.ageMs, topic)) return true
+    }
+    const { holes } = this
+    const lacking = [...archive.damage.narrowed(holes, selection), ...expected(holes)]
+    if (lacking.length === 0 && archive.untracked <= after) return false
+    return filtersOf(selection).some((filter) => {
+      const from = Math.max(after, this.#oldestKeptOf(filter))
+      return (
+        Math.min(archive.untracked, archive.forgotten.of(filter, false, selection).timestamp) > from ||
+        lacking.some((range) => overlaps(range, from, before))
+      )
+    })
+  }
+
+  /** Whether policies cover all selected topics, and nothing is missing after this timestamp that they would keep. */
+  endsWithPolicies(selection: Selection, after: Timestamp): boolean {
+    const { policies } = this.needs
+    const isCovered = (filter: string | undefined): boolean =>
+      (filter === undefined ? policies.of(undefined) : policies.covering(filter)) !== undefined
+    return filtersOf(selection).every(isCovered) && !this.isIncomplete(selection, after, Infinity)
+  }
+
+  /** Selected messages up to this timestamp may be gone, for whatever reason. */
+  goneUpTo(selection: Selection): Timestamp {
+    const { archive } = this.needs
+    let gone = Math.max(0, ...archive.damage.narrowed(this.holes, selection).map((hole) => hole.toTimestamp))
+    for (const filter of filtersOf(selection))
+      gone = Math.max(gone, archive.forgotten.of(filter, false, selection).timestamp)
+    for (const { topic, removedTimestamp } of archive.topics.withRemovals)
+      if (removedTimestamp > gone && selection.floorOf(topic) < Infinity) gone = removedTimestamp
+    return gone
+  }
+
+  get #oldestKept(): Timestamp {
+    return Math.min(
+      this.#expiredUpTo(),
+      ...this.needs.policies.all().map(({ ageMs }) => this.#expiredUpTo(ageMs)),
+    )
+  }
+
+  /** The same among the policies of this filter's topics; undefined: of broadcasts. */
+  #oldestKeptOf(filter: string | undefined): Timestamp {
+    const { policies } = this.needs
+    if (filter === undefined || isExactFilter(filter))
+      return this.#expiredUpTo(policies.of(filter)?.ageMs, filter)
+    const others = policies.all().filter((policy) => filtersOverlap(filter, policy.filter))
+    return Math.min(
+      ...[policies.covering(filter), ...others].map((policy) => this.#expiredUpTo(policy?.ageMs, filter)),
+    )
+  }
+
+  /** @param name a topic or filter. Without a policy, dead letters are kept like a backlog. */
+  #expiredUpTo(ageMs?: number, name = ''): Timestamp {
+    const { retentionMs, backlogMs } = this.needs.options.limits
+    return this.needs.archive.ages.olderThan(
+      ageMs ?? Math.max(retentionMs, isDeadLetterTopic(name) ? backlogMs : 0),
+    )
+  }
+}
+
+const filtersOf = ({ filters, broadcasts }: Selection): readonly (string | undefined)[] =>
+  broadcasts ? [undefined, ...filters] : filters
+
+const overlaps = ({ fromTimestamp, toTimestamp }: Range, after: Timestamp, before: Timestamp): boolean =>
+  toTimestamp > after && fromTimestamp + 1 < before

@@ -1,0 +1,208 @@
+/**
+ * Which topics have lost messages, in bounded space: ranges of names, of which the most similar ones are merged. A flood
+ * of topics thus becomes a few ranges, and other readers are not told of its losses. Answers are upper bounds.
+ */
+import { filterCovers, isExactFilter, type LogIndex, type Timestamp } from '@jwp/protocol'
+import type { ReadBounds } from '../../acl/access-rules.js'
+import { firstWhere } from '../../common/first-where.js'
+import { between, coarsened, type Interval } from '../storage/intervals.js'
+
+export interface Loss {
+  /** Of the newest lost message. */
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  /** Where the lost messages were. Absent, as from older releases: anywhere up to `index`. */
+  readonly intervals?: readonly Interval[] | undefined
+}
+
+export const intervalsOf = ({ index, intervals = [[0, index]] }: Loss): Interval[] =>
+  between(intervals, 0, index)
+
+export interface LostRange extends Loss {
+  readonly low: string
+  readonly high: string
+  /** Of the newest that an MQTT session would get. */
+  readonly reliableIndex: LogIndex
+}
+
+/** One topic's messages between `after` and `index`. */
+export interface TopicLoss extends Pick<LostRange, 'index' | 'reliableIndex' | 'timestamp'> {
+  readonly topic: string
+  readonly after: LogIndex
+}
+
+type Names = Pick<LostRange, 'high' | 'low'>
+
+const maxRanges = 128
+const maxIntervals = 4
+const maxNameLength = 64
+
+export class LostTopics {
+  /** By their lowest name. They may overlap. */
+  readonly #ranges = new Map<string, LostRange>()
+
+  get ranges(): readonly LostRange[] {
+    return [...this.#ranges.values()]
+  }
+
+  add(whole: LostRange): void {
+    const range = { ...whole, low: shortened(whole.low), high: shortened(whole.high) }
+    const before = this.#ranges.get(range.low)
+    this.#ranges.set(range.low, before === undefined ? range : joined(before, range))
+    if (this.#ranges.size > maxRanges) this.#halve()
+  }
+
+  /** As `add` for each loss. Those within a range that is merged already only advance it. */
+  addAll(losses: readonly TopicLoss[]): void {
+    const merged = this.ranges
+      .filter(({ low, high }) => low < high)
+      .sort(byName)
+      .map(({ low, high }) => new Tally(low, high))
+    const others: Tally[] = []
+    let tally: Tally | undefined
+    for (const loss of losses) {
+      const name = shortened(loss.topic)
+      if (tally?.covers(name) !== true) tally = merged[firstWhere(merged, ({ low }) => low > name) - 1]
+      if (tally?.covers(name) !== true) others.push((tally = new Tally(name, name)))
+      tally.add(loss)
+    }
+    for (const each of [...(others.length > maxRanges ? fewer(others) : others), ...merged])
+      if (each.timestamp > 0) this.add(each.range)
+  }
+
+  /** The ranges in which this filter may match a topic. @param filter empty for broadcasts */
+  matching(filter: string): LostRange[] {
+    return this.ranges.filter(mayMatchIn(filter))
+  }
+
+  truncateTo(end: LogIndex): void {
+    for (const [low, range] of this.#ranges) this.#ranges.set(low, clipped(range, end, Infinity))
+  }
+
+  #halve(): void {
+    const sorted = this.ranges.toSorted(byName)
+    const isBoundary = boundariesIn(sorted)
+    this.#ranges.clear()
+    let current = sorted[0]!
+    for (const [k, range] of sorted.entries()) {
+      current = isBoundary[k]! ? range : joined(current, range)
+      this.#ranges.set(current.low, current)
+    }
+  }
+}
+
+/** The losses of one batch in a range of names. */
+class Tally {
+  after = Infinity
+  index = 0
+  timestamp = 0
+  reliableIndex = 0
+
+  constructor(
+    readonly low: string,
+    public high: string,
+  ) {}
+
+  get range(): LostRange {
+    const { low, high, after, index, timestamp, reliableIndex } = this
+    return { low, high, index, timestamp, reliableIndex, intervals: [[after, index]] }
+  }
+
+  covers(name: string): boolean {
+    return this.low <= name && name <= this.high
+  }
+
+  add({ after, index, timestamp, reliableIndex }: Omit<TopicLoss, 'topic'>): void {
+    this.after = Math.min(this.after, after)
+    this.index = Math.max(this.index, index)
+    this.timestamp = Math.max(this.timestamp, timestamp)
+    this.reliableIndex = Math.max(this.reliableIndex, reliableIndex)
+  }
+}
+
+/** @param singles of one name each; they are sorted and changed */
+function fewer(singles: Tally[]): Tally[] {
+  const isBoundary = boundariesIn(singles.sort(byName))
+  const tallies: Tally[] = []
+  singles.forEach((single, k) => {
+    if (isBoundary[k]!) return void tallies.push(single)
+    tallies.at(-1)!.high = single.high
+    tallies.at(-1)!.add(single)
+  })
+  return tallies
+}
+
+/**
+ * Which ranges stay apart from the previous one: at most `maxRanges / 2`, at which names differ soonest.
+ * @param sorted more than `maxRanges`
+ */
+function boundariesIn(sorted: readonly Names[]): boolean[] {
+  let reach = ''
+  const likeness = sorted.map(({ low, high }, k) => {
+    const common = k === 0 ? -1 : low <= reach ? Infinity : commonLength(reach, low)
+    if (high > reach) reach = high
+    return common
+  })
+  const limit = new Float64Array(likeness).sort()[maxRanges / 2]!
+  return likeness.map((common) => common < limit)
+}
+
+function mayMatchIn(filter: string): (range: LostRange) => boolean {
+  const isExact = filter === '' || isExactFilter(filter)
+  const literal = isExact ? filter : filter.replace(/[+#].*/s, '')
+  const prefix = shortened(literal)
+  // `a/#` matches `a` too.
+  const name = isExact ? prefix : shortened(literal.slice(0, -1))
+  return ({ low, high }) =>
+    ((isExact || name !== '') && low <= name && name <= high) ||
+    (!isExact && high !== '' && prefix <= high && (low <= prefix || low.startsWith(prefix)))
+}
+
+/** @returns a test that is false only if these rules deny every topic of a range. Broadcasts pass it. */
+export function mayReadIn({ allowed, denied }: ReadBounds): (range: LostRange) => boolean {
+  const tests = allowed?.map(mayMatchIn)
+  return (range) => {
+    if (range.low === '') return true
+    const cover = coverOf(range)
+    if (cover !== undefined && denied.some((filter) => filterCovers(filter, cover))) return false
+    return tests?.some((mayMatch) => mayMatch(range)) ?? true
+  }
+}
+
+/** A filter that matches all topics of the range; undefined if their first levels may differ. */
+function coverOf({ low, high }: LostRange): string | undefined {
+  if (low === high && low.length < maxNameLength) return low
+  const end = low.slice(0, commonLength(low, high)).lastIndexOf('/')
+  return end === -1 ? undefined : `${low.slice(0, end)}/+/#`
+}
+
+const byName = (a: Names, b: Names): number => (a.low < b.low ? -1 : 1)
+
+/** @param a does not begin after `b` */
+const joined = (a: LostRange, b: LostRange): LostRange => ({
+  low: a.low,
+  high: a.high > b.high ? a.high : b.high,
+  index: Math.max(a.index, b.index),
+  timestamp: Math.max(a.timestamp, b.timestamp),
+  reliableIndex: Math.max(a.reliableIndex, b.reliableIndex),
+  intervals: coarsened([...intervalsOf(a), ...intervalsOf(b)], maxIntervals),
+})
+
+export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp): LostRange => ({
+  ...range,
+  index: Math.min(range.index, index),
+  timestamp: Math.min(range.timestamp, timestamp),
+  reliableIndex: Math.min(range.reliableIndex, index),
+})
+
+/** It keeps the order of names, and splits no surrogate pair. */
+const shortened = (name: string): string =>
+  name.length <= maxNameLength
+    ? name
+    : name.slice(0, maxNameLength + Number(name.codePointAt(maxNameLength - 1)! > 0xffff))
+
+function commonLength(a: string, b: string): number {
+  let length = 0
+  while (length < a.length && a[length] === b[length]) length++
+  return length
+}

@@ -1,0 +1,93 @@
+/**
+ * The numbers that `skip` entries stand for. A merge appends the other side's messages to this log, or else logs a skip
+ * for them. So of that side's archive, the skipped numbers are the ones that this log lacks.
+ */
+import type { Epoch, LogIndex, PublisherId } from '@jwp/protocol'
+import { cut, type Slice } from '../storage/chunks.js'
+import { without, type Range } from '../storage/ranges.js'
+
+/** The entry at this position stands for these numbers, which only the other side of a partition had. */
+export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
+
+/** The ranges in which that side had them. A publisher that has changed sides may have them in a third log too. */
+export type SkipOrigin = readonly [epoch: Epoch, index: LogIndex, ranges: readonly Range[]]
+
+/** A publisher's numbers, inclusive. */
+type Numbers = readonly [from: number, to: number]
+
+const maxSkips = 10_000
+
+export class Skips {
+  #rows: readonly Skip[] = []
+  readonly #byPublisher = new Map<PublisherId, Skip[]>()
+  readonly #origins = new Map<string, SkipOrigin>()
+
+  get rows(): readonly Skip[] {
+    return this.#rows
+  }
+
+  get origins(): SkipOrigin[] {
+    return [...this.#origins.values()]
+  }
+
+  /** @param origins older releases record none */
+  add(skips: readonly Skip[], origins: readonly SkipOrigin[] = []): void {
+    if (skips.length === 0) return
+    const known = new Set(this.#rows.map(String))
+    this.#rows = [...this.#rows, ...skips.filter((skip) => !known.has(String(skip)))].slice(-maxSkips)
+    this.#byPublisher.clear()
+    for (const skip of this.#rows)
+      this.#byPublisher.set(skip[2], [...(this.#byPublisher.get(skip[2]) ?? []), skip])
+    for (const origin of origins) this.#origins.set(positionOf(origin), origin)
+    const kept = new Set(this.#rows.map(positionOf))
+    for (const position of this.#origins.keys()) if (!kept.has(position)) this.#origins.delete(position)
+  }
+
+  /**
+   * The parts of another side's slice that the history has nowhere else, in order. In doubt a message is repeated
+   * rather than left out.
+   * @param ours the ranges of this log
+   * @param readable the ranges in the log or the archive
+   */
+  uniqueIn(slice: Slice, ours: readonly Range[], readable: readonly Range[]): Slice[] {
+    const { run } = slice
+    // Its skip may have been evicted.
+    if (this.#rows.length === maxSkips) return [slice]
+    const found = [...this.#skippedIn(slice, [run.firstN, run.lastN], ours, readable)]
+    const parts: Slice[] = []
+    let end = 0
+    for (const [from, to] of found.sort(([a], [b]) => a - b)) {
+      const start = Math.max(end, run.countUpTo(from - 1))
+      end = Math.max(end, run.countUpTo(to))
+      if (start < end) parts.push(cut(slice, start, end))
+    }
+    return parts
+  }
+
+  /** Those of these numbers for which the skips in `log` refer to this slice, directly or through earlier merges. */
+  *#skippedIn(
+    slice: Slice,
+    [low, high]: Numbers,
+    log: readonly Range[],
+    readable: readonly Range[],
+  ): Generator<Numbers> {
+    const { run } = slice
+    for (const skip of this.#byPublisher.get(run.publisher) ?? []) {
+      const [epoch, index, , first, last] = skip
+      const [from, to] = [Math.max(low, first), Math.min(high, last)]
+      if (from > to || index > endOf(log, epoch)) continue
+      const origin = this.#origins.get(positionOf(skip))?.[2]
+      if (origin === undefined || without(origin, readable).length > 0) yield [from, to]
+      else {
+        const lastInOrigin = run.firstN + endOf(origin, run.epoch) - slice.index
+        if (from <= lastInOrigin) yield [from, Math.min(to, lastInOrigin)]
+        yield* this.#skippedIn(slice, [Math.max(from, lastInOrigin + 1), to], origin, readable)
+      }
+    }
+  }
+}
+
+const positionOf = ([epoch, index]: Skip | SkipOrigin): string => `${index} ${epoch}`
+
+const endOf = (log: readonly Range[], epoch: Epoch): LogIndex =>
+  log.find((range) => range.epoch === epoch)?.to ?? 0

@@ -1,0 +1,350 @@
+/** Scans the archive and the log as one sequence, for `Reader`. */
+import {
+  isDeadLetterTopic,
+  ticksPerMs,
+  type Epoch,
+  type LogIndex,
+  type LogRun,
+  type Timestamp,
+} from '@jwp/protocol'
+import type { ReadBounds } from '../../acl/access-rules.js'
+import { areMostOf, batchAt, fewTopicsOf, scanEpoch } from './archive-scan.js'
+import { DamagedChunk, type Archive } from '../storage/archive.js'
+import { decodeSlices, sizeOf } from '../storage/chunks.js'
+import type { Interval } from '../storage/intervals.js'
+import { PolicyEnds } from '../eviction/policy-ends.js'
+import { rangesOf, within, without, type Range } from '../storage/ranges.js'
+import { clip, merge, Selection, timestampOf, unbounded, type Found, type Query } from './scan.js'
+import type { Chunk } from '../storage/store.js'
+import type { TopicRow } from '../storage/topic-rows.js'
+import type { ArchiveParts } from '../archive-parts.js'
+import { CutoffFloors } from '../eviction/cutoff-floors.js'
+import type { AgeMark } from '../storage/message-ages.js'
+
+/** The newest timestamp that a topic's policy excludes, although the log or a backlog may still hold it. */
+export type PolicyFloors = (topic: string) => Timestamp
+
+export interface Wanted {
+  readonly filters: readonly string[]
+  readonly broadcasts: boolean
+  /** From `policyFloors`. Absent for a backlog, which outlasts its topics' policies. */
+  readonly floors?: PolicyFloors | undefined
+  /** Losses of QoS 0 messages do not count. */
+  readonly reliableOnly?: boolean
+}
+
+/** Bounds the cost of `hiddenUpTo`, per source of topics. */
+const maxVisited = 10_000
+const maxSelected = 1_024
+/** Bounds the cost of `newestExpired`. */
+const maxSearchSteps = 512
+
+type MayRead = (topic: string | undefined) => boolean
+
+export class History {
+  readonly policyEnds: PolicyEnds
+  readonly cutoffFloors: CutoffFloors
+
+  constructor(private readonly needs: ArchiveParts) {
+    this.policyEnds = new PolicyEnds({
+      ...needs,
+      scan: (query) => this.inTimeOrder(query),
+      hiddenUpTo: (topic) =>
+        Math.max(
+          needs.policies.purgedUpTo(topic || undefined),
+          this.beyondAgeOrCount(topic),
+          this.cutoffFloors.of(topic),
+        ),
+    })
+    this.cutoffFloors = new CutoffFloors(needs, this.policyEnds)
+  }
+
+  /** A forward scan that ends at this index stays valid as long as the result is unchanged. */
+  revisionUpTo(end: LogIndex): string {
+    const { archive, logTopics, policies, log } = this.needs
+    const ofArchive = `${archive.revision} ${policies.version}`
+    return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
+  }
+
+  /** The ages that a copy of the log needs in order to hide what has expired in it; undefined: it needs none. */
+  get agesForCopy(): AgeMark[] | undefined {
+    const { archive, log, options, policies } = this.needs
+    const hasExpired =
+      archive.ages.olderThan(options.limits.retentionMs) > (log.at(log.base + 1)?.timestamp ?? Infinity)
+    return hasExpired || policies.all().some(({ ageMs }) => ageMs < Infinity) ? archive.ages.marks : undefined
+  }
+
+  /** Floors that do not rise while a reader uses them, so that it gets each later message or reports it as missed. */
+  policyFloors(): PolicyFloors {
+    const { archive, options, policies } = this.needs
+    const expired = archive.ages.olderThan(options.limits.retentionMs)
+    const known = new Map<string, Timestamp>()
+    return (topic) => {
+      if (known.has(topic)) return known.get(topic)!
+      const policy = policies.of(topic || undefined)
+      const cutoff = this.cutoffFloors.of(topic)
+      if (policy === undefined && !isDeadLetterTopic(topic) && cutoff === 0) return expired
+      const floor = Math.max(
+        cutoff,
+        this.beyondAgeOrCount(topic),
+        policy === undefined ? 0 : this.policyEnds.of(policy),
+      )
+      known.set(topic, floor)
+      return floor
+    }
+  }
+
+  select(
+    { filters, broadcasts, floors, reliableOnly }: Wanted,
+    mayRead?: MayRead,
+    bounds?: () => ReadBounds,
+  ): Selection {
+    const hiddenUpTo = (topic: string): Timestamp => {
+      if (mayRead?.(topic || undefined) === false) return Infinity
+      const purged = this.needs.policies.purgedUpTo(topic || undefined)
+      return Math.max(purged, floors?.(topic) ?? 0)
+    }
+    return new Selection(filters, broadcasts, hiddenUpTo, reliableOnly, bounds)
+  }
+
+  /**
+   * How many of a run's first messages a stream must leave out, as a scan would.
+   * @param isBehind a stream that is up to date gets every message, even one whose purge is applied in the same turn
+   */
+  hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
+    const { policies, persistent } = this.needs
+    const purged = isBehind ? policies.purgedUpTo(run.topic) : 0
+    return Math.max(purged + 1 - run.firstTimestamp, persistent.voids.has(first) ? 1 : 0)
+  }
+
+  /** The highest floor of the selected topics, including those that a scan has not reached. A lower bound. */
+  hiddenUpTo(selection: Selection): Timestamp {
+    const { archive, logTopics } = this.needs
+    for (const topics of [logTopics.all, archive.topics.matching(selection)]) {
+      let [visited, selected] = [0, 0]
+      for (const { topic } of topics) {
+        if (selection.floorOf(topic) < Infinity) selected++
+        if (++visited === maxVisited || selected === maxSelected) break
+      }
+    }
+    return selection.highestFloor
+  }
+
+  /**
+   * The newest selected message from this timestamp on that is still stored, but hidden by the default age; 0: none.
+   * A long search ends with an upper bound.
+   */
+  newestExpired({ filters, broadcasts }: Selection, since: Timestamp, mayRead: MayRead): Timestamp {
+    const { archive, options, policies } = this.needs
+    const upTo = archive.ages.olderThan(options.limits.retentionMs)
+    if (upTo < since || upTo === 0) return 0
+    const selection = new Selection(filters, broadcasts, (name) => {
+      const topic = name || undefined
+      const hasDefaultAge = policies.of(topic) === undefined && this.beyondAgeOrCount(name) === upTo
+      return hasDefaultAge && mayRead(topic) ? policies.purgedUpTo(topic) : Infinity
+    })
+    const bounds = { afterTimestamp: Math.max(0, since - 1), beforeTimestamp: upTo + 1 }
+    let steps = 0
+    for (const { run } of this.inTimeOrder({ ...unbounded, ...bounds, selection, isBackward: true }))
+      if (run !== undefined || ++steps === maxSearchSteps) return run?.lastTimestamp ?? upTo
+    return 0
+  }
+
+  /** The messages of this log, by index. The last result is at the query's bound, unless damage ends the scan. */
+  *inLogOrder(query: Query): Generator<Found> {
+    const { log, archive, logTopics } = this.needs
+    const { isBackward, afterIndex, beforeIndex } = query
+    const ranges =
+      afterIndex >= log.base ? [] : rangesOf(log.lineageUpTo(log.base), afterIndex, beforeIndex - 1)
+    try {
+      if (isBackward) yield* logTopics.scan(query)
+      const few = ranges.length === 0 ? [] : fewTopicsOf(archive, query)
+      const topics = !isBackward && areMostOf(archive, few) ? undefined : few
+      if (topics?.length !== 0)
+        for (const range of isBackward ? ranges.reverse() : ranges)
+          yield* scanRange(archive, range, query, topics)
+      if (ranges.length > 0) archive.assertIntact()
+      if (!isBackward) yield* logTopics.scan(query)
+      yield isBackward ? { index: afterIndex, timestamp: 0 } : { index: beforeIndex, timestamp: Infinity }
+    } catch (error) {
+      if (!(error instanceof DamagedChunk)) throw error
+    }
+  }
+
+  /** The same by timestamp, with the messages that only the other side of a partition has ordered. */
+  *inTimeOrder(query: Query): Generator<Found> {
+    const { log, archive, logTopics } = this.needs
+    const { isBackward, afterTimestamp, beforeTimestamp } = query
+    const topics = fewTopicsOf(archive, query)
+    const scanOf = function* (range: Range): Generator<Found> {
+      yield { index: 0, timestamp: isBackward ? range.toTimestamp : range.fromTimestamp }
+      yield* scanRange(archive, range, query, topics)
+    }
+    const isInTime = (range: Range): boolean =>
+      topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
+    const dropped = rangesOf(log.lineage, 0, log.base)
+    // A damaged batch is not covered, but its other chunks are intact.
+    const ours = [...within(archive.coverage, dropped), ...without(dropped, archive.coverage)].filter(
+      isInTime,
+    )
+    const theirs = without(archive.coverage, rangesOf(log.lineage, 0, Infinity)).filter(isInTime)
+    const scans = [
+      logTopics.scan(query),
+      ...ours.map(scanOf),
+      ...theirs.map((range) => this.#unique(scanOf(range), range, isBackward)),
+    ]
+    try {
+      archive.assertIntact()
+      yield* merge(scans, isBackward)
+      yield { index: 0, timestamp: isBackward ? afterTimestamp : beforeTimestamp }
+    } catch (error) {
+      if (!(error instanceof DamagedChunk)) throw error
+    }
+  }
+
+  /** The number of selected messages after this index. It reads only the chunks that count in part. */
+  countAfter(afterIndex: LogIndex, selection: Selection): number {
+    const { archive, log, logTopics } = this.needs
+    let count = logTopics.countAfter(afterIndex, selection)
+    for (const row of afterIndex < log.base ? archive.topics.matching(selection) : [])
+      count += this.archivedTotals(row, [afterIndex, log.base], selection).count
+    return count
+  }
+
+  /** The selected messages of one topic that the archive has of this range of the log. */
+  archivedTotals(
+    { topic, newestTimestamp }: Pick<TopicRow, 'newestTimestamp' | 'topic'>,
+    [afterIndex, upTo]: Interval,
+    selection: Selection,
+  ): { count: number; bytes: number; chunks: number } {
+    const { store } = this.needs.archive
+    const query = { ...unbounded, selection, isBackward: false, afterIndex, beforeIndex: upTo + 1 }
+    const totals = { count: 0, bytes: 0, chunks: 0 }
+    for (const chunk of store.ofTopic(topic, newestTimestamp, true)) {
+      totals.chunks++
+      if (!this.#isOurs(chunk.batch.epoch, chunk.last) || chunk.first > upTo) continue
+      const floor = selection.floorOf(topic)
+      if (chunk.last <= afterIndex || chunk.lastTimestamp <= floor) break
+      const isWhole = chunk.first > afterIndex && chunk.last <= upTo && chunk.firstTimestamp > floor
+      const content = isWhole ? 'whole' : store.read(chunk)
+      const count =
+        typeof content === 'string'
+          ? chunk.count
+          : decodeSlices(content).reduce((sum, slice) => sum + (clip(slice, query)?.run.count ?? 0), 0)
+      totals.count += count
+      totals.bytes += (sizeOf(chunk) * count) / chunk.count
+    }
+    return totals
+  }
+
+  /** Whether the archive reaches this timestamp. That of a side whose clock was ahead reaches beyond this log. */
+  reaches(timestamp: Timestamp): boolean {
+    return this.needs.archive.coverage.some(({ toTimestamp }) => timestamp <= toTimestamp + 1)
+  }
+
+  /** An index that precedes all kept messages from this timestamp on: the last one, if it is still in the log. */
+  indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
+    const { log, archive } = this.needs
+    let [low, high] = [log.base, Math.max(log.base, end)]
+    // Timestamps rise along the log.
+    while (low < high) {
+      const middle = Math.ceil((low + high) / 2)
+      if (log.at(middle)!.timestamp < timestamp) low = middle
+      else high = middle - 1
+    }
+    if (low > log.base || log.base === 0) return low
+    const hole = holes.find(({ toTimestamp }) => toTimestamp >= timestamp)?.from ?? log.base
+    try {
+      for (const { epoch, to } of rangesOf(log.lineage, 0, log.base)) {
+        const batch = batchAt(archive.store, epoch, timestamp)
+        if (batch !== undefined && batch.from < to) return Math.min(hole, batch.from)
+      }
+    } catch (error) {
+      if (archive.store.isLost !== true) throw error
+    }
+    return archive.store.isLost === true ? 0 : hole
+  }
+
+  /** What only this range of another side has. Expired publishers have no skip. */
+  *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
+    const { archive, log, options } = this.needs
+    const ours = rangesOf(log.lineage, 0, Infinity)
+    const readable = [...archive.coverage, ...ours]
+    const expiredUpTo = toTimestamp - options.limits.sessionLifetimeMs * ticksPerMs
+    for (const item of scan) {
+      if (item.run === undefined || timestampOf(item) <= expiredUpTo) yield item
+      else {
+        const parts = archive.skips.uniqueIn(item, ours, readable)
+        yield* isBackward ? parts.reverse() : parts
+      }
+    }
+  }
+
+  #isOurs(epoch: Epoch, index: LogIndex): boolean {
+    return this.needs.log.epochAt(index) === epoch
+  }
+
+  /** The newest timestamp that the topic's age or count excludes. */
+  beyondAgeOrCount(topic: string): Timestamp {
+    const { archive, log, logTopics, options, policies } = this.needs
+    const policy = policies.of(topic || undefined)
+    const { retentionMs, backlogMs } = options.limits
+    // Dead letters are read from the history, and kept like a backlog.
+    if (policy === undefined)
+      return archive.ages.olderThan(isDeadLetterTopic(topic) ? Math.max(retentionMs, backlogMs) : retentionMs)
+    const expired = archive.ages.olderThan(policy.ageMs)
+    const inLog = logTopics.totalsOf(topic).count
+    if (inLog > policy.messages) return Math.max(expired, logTopics.timestampBehind(topic, policy.messages))
+    const row = archive.topics.all.get(topic)
+    let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
+    if (excess < 0) return expired
+    // The removals before a full count are no gap. But a copy's mark is an upper bound, and may follow kept messages.
+    const removedBefore = (first: Timestamp): Timestamp =>
+      Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
+    for (const chunk of archive.store.ofTopic(topic, 0)) {
+      if (!archive.topics.counts(chunk)) continue
+      if (excess === 0) return removedBefore(chunk.firstTimestamp)
+      if (excess === chunk.count) return Math.max(expired, chunk.lastTimestamp)
+      if (excess > chunk.count) excess -= chunk.count
+      else return Math.max(expired, this.#timestampIn(chunk, excess))
+    }
+    return removedBefore(inLog === 0 ? Infinity : logTopics.timestampBehind(topic, inLog - 1))
+  }
+
+  /** Of the chunk's message with this ordinal, from 1 on. */
+  #timestampIn(chunk: Chunk, ordinal: number): Timestamp {
+    const content = this.needs.archive.store.read(chunk)
+    let left = ordinal
+    for (const { run } of typeof content === 'string' ? [] : decodeSlices(content)) {
+      if (left <= run.count) return run.firstTimestamp + left - 1
+      left -= run.count
+    }
+    return chunk.firstTimestamp - 1
+  }
+}
+
+/** Ends as soon as the store is lost, since the next result might skip messages. */
+function* scanRange(
+  archive: Archive,
+  range: Range,
+  query: Query,
+  topics: ReturnType<typeof fewTopicsOf>,
+): Generator<Found> {
+  try {
+    for (const item of scanEpoch(archive, range.epoch, narrowed(query, range), topics)) {
+      archive.assertIntact()
+      yield item
+    }
+  } catch (error) {
+    // A scan relies on finding again what it has seen.
+    archive.assertIntact()
+    throw error
+  }
+  archive.assertIntact()
+}
+
+const narrowed = (query: Query, { from, to }: Range): Query => ({
+  ...query,
+  afterIndex: Math.max(query.afterIndex, from),
+  beforeIndex: Math.min(query.beforeIndex, to + 1),
+})

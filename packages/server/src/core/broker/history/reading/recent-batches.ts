@@ -1,0 +1,52 @@
+/**
+ * The batches that scans have visited last. A group reads a few jobs at a time, and would otherwise list and sort all
+ * chunks of a batch for each of them.
+ */
+import type { Slice } from '../storage/chunks.js'
+import type { Batch, Chunk } from '../storage/store.js'
+
+export interface ListedBatch {
+  readonly batch: Batch
+  /** Its chunks. Those of one lane are in log order and do not overlap, so only the lanes need merging. */
+  readonly lanes: readonly (readonly Chunk[])[]
+  /** What has been read of them. Undefined at the first visit, which for a replay is the only one. */
+  contents: Map<Chunk, readonly Slice[]> | undefined
+}
+
+/** Each takes up to 2 MB. */
+const maxBatches = 4
+
+export class RecentBatches {
+  /** Least recently used first. */
+  #listed: ListedBatch[] = []
+
+  /** @param list its chunks, in any order */
+  visit(batch: Batch, list: () => Chunk[]): ListedBatch {
+    const known = this.#listed.find((each) => each.batch.to === batch.to && each.batch.epoch === batch.epoch)
+    if (known !== undefined) known.contents ??= new Map()
+    const listed = known ?? { batch, lanes: inLanes(list()), contents: undefined }
+    this.#listed = [...this.#listed.filter((each) => each !== known), listed].slice(-maxBatches)
+    return listed
+  }
+
+  clear(): void {
+    this.#listed = []
+  }
+}
+
+function inLanes(chunks: Chunk[]): Chunk[][] {
+  const lanes: Chunk[][] = []
+  // Topics mostly take turns, so the lane that has waited longest is the one to try.
+  const turns: Chunk[][] = []
+  let next = 0
+  for (const chunk of chunks.sort((a, b) => a.first - b.first)) {
+    const fits = (lane: Chunk[] | undefined): boolean => lane !== undefined && lane.at(-1)!.last < chunk.first
+    if (fits(turns.at(-1))) turns.at(-1)!.push(chunk)
+    else {
+      const lane = fits(turns[next]) ? turns[next++]! : lanes[lanes.push([]) - 1]!
+      lane.push(chunk)
+      turns.push(lane)
+    }
+  }
+  return lanes
+}

@@ -1,0 +1,169 @@
+/** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
+import type { LogIndex, Timestamp } from '@jwp/protocol'
+import { cut, type Slice } from '../storage/chunks.js'
+import { sketchKeysOf, type LevelSketch } from '../storage/topic-bloom-filter.js'
+import { mayReadIn, type LostRange } from '../loss/lost-topics.js'
+import type { ReadBounds } from '../../acl/access-rules.js'
+import { TopicTree } from '../../common/topic-tree.js'
+
+/** The messages that a reader asks for. Answers are cached. */
+export class Selection {
+  readonly #tree = new TopicTree<true>()
+  /** Every matching topic begins with this, which rejects most others quickly. */
+  readonly #prefix: string
+  readonly #floors = new Map<string, Timestamp>()
+  #sketchKeys: readonly (readonly number[])[] | undefined
+  #mayReadIn: ((range: LostRange) => boolean) | undefined
+  readonly #readable = new Map<LostRange, boolean>()
+
+  /**
+   * @param hiddenUpTo of a matching topic (empty: broadcasts); Infinity hides all of it
+   * @param reliableOnly only the losses of messages that an MQTT session would get count
+   * @param bounds gives the reader's ACLs; default: none
+   */
+  constructor(
+    readonly filters: readonly string[],
+    readonly broadcasts: boolean,
+    private readonly hiddenUpTo: (topic: string) => Timestamp,
+    readonly reliableOnly = false,
+    private readonly bounds?: () => ReadBounds,
+  ) {
+    for (const filter of filters) this.#tree.set(filter, true)
+    this.#prefix = filters.length === 1 ? filters[0]!.replace(/\/?[+#].*/s, '') : ''
+  }
+
+  /** The topic's messages up to this timestamp are not selected. */
+  floorOf(topic: string): Timestamp {
+    if (topic === '' ? !this.broadcasts : !topic.startsWith(this.#prefix)) return Infinity
+    let floor = this.#floors.get(topic)
+    if (floor === undefined) {
+      const matches = topic === '' || this.#tree.matchedBy(topic).length > 0
+      this.#floors.set(topic, (floor = matches ? this.hiddenUpTo(topic) : Infinity))
+    }
+    return floor
+  }
+
+  /** False: it selects none of these topics. */
+  mayMatch(topics: LevelSketch): boolean {
+    this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(sketchKeysOf)
+    return this.#sketchKeys.some((keys) => topics.mayMatch(keys))
+  }
+
+  /** False: the reader may not read these topics, so that their losses are none of its own. */
+  mayRead(range: LostRange): boolean {
+    if (this.bounds === undefined) return true
+    let verdict = this.#readable.get(range)
+    if (verdict === undefined)
+      this.#readable.set(range, (verdict = (this.#mayReadIn ??= mayReadIn(this.bounds()))(range)))
+    return verdict
+  }
+
+  /** The highest floor of the selected topics that were looked at. */
+  get highestFloor(): Timestamp {
+    let highest = 0
+    for (const floor of this.#floors.values()) if (floor < Infinity) highest = Math.max(highest, floor)
+    return highest
+  }
+}
+
+/** All bounds are exclusive. */
+export interface Query {
+  readonly selection: Selection
+  readonly isBackward: boolean
+  readonly afterIndex: LogIndex
+  readonly beforeIndex: LogIndex
+  readonly afterTimestamp: Timestamp
+  readonly beforeTimestamp: Timestamp
+}
+
+export const unbounded = {
+  afterIndex: 0,
+  beforeIndex: Infinity,
+  afterTimestamp: 0,
+  beforeTimestamp: Infinity,
+}
+
+/** Nothing is left before this position, in scan order. */
+export interface Progress {
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  readonly run?: undefined
+}
+
+export type Found = Slice | Progress
+
+/** Where a result begins, in scan order. */
+export function timestampOf(found: Found, isBackward = false): Timestamp {
+  if (found.run === undefined) return found.timestamp
+  return isBackward ? found.run.lastTimestamp : found.run.firstTimestamp
+}
+
+/** The part of the slice that the query asks for. */
+export function clip(slice: Slice, query: Query): Slice | undefined {
+  const { run, index } = slice
+  const floor = Math.max(query.afterTimestamp, query.selection.floorOf(run.topic ?? ''))
+  const from = Math.max(0, query.afterIndex + 1 - index, floor + 1 - run.firstTimestamp)
+  const to = Math.min(run.count, query.beforeIndex - index, query.beforeTimestamp - run.firstTimestamp)
+  if (from >= to) return undefined
+  return to - from === run.count ? slice : cut(slice, from, to)
+}
+
+/** A scan with its next result. */
+class Head {
+  key = 0
+  item!: Found
+
+  constructor(
+    private readonly rest: Iterator<Found>,
+    private readonly isBackward: boolean,
+  ) {}
+
+  /** @returns false at the end of the scan */
+  moveTo(item = this.rest.next().value as Found | undefined): boolean {
+    if (item === undefined) return false
+    this.item = item
+    this.key = this.isBackward ? -timestampOf(item, true) : timestampOf(item)
+    return true
+  }
+}
+
+/** Merges ordered scans by timestamp. A scan is advanced only when it is first in line. */
+export function* merge(scans: Iterable<Iterator<Found>>, isBackward: boolean): Generator<Found> {
+  // A sorted array is a heap.
+  const heap = Array.from(scans, (scan) => new Head(scan, isBackward))
+    .filter((head) => head.moveTo())
+    .sort((a, b) => a.key - b.key)
+  for (; heap.length > 0; sink(heap)) {
+    const head = heap[0]!
+    const { run, index } = head.item
+    // Runs overlap in time only if they are from different sides of a partition.
+    const count = run === undefined || run.count === 1 ? 1 : Math.max(1, secondKey(heap) - head.key)
+    if (run === undefined || count >= run.count) {
+      yield head.item
+      if (head.moveTo()) continue
+      heap[0] = heap[heap.length - 1]!
+      heap.pop()
+    } else {
+      const split = isBackward ? run.count - count : count
+      const [early, late] = [cut({ run, index }, 0, split), cut({ run, index }, split)]
+      yield isBackward ? late : early
+      head.moveTo(isBackward ? early : late)
+    }
+  }
+}
+
+const secondKey = (heap: readonly Head[]): number =>
+  Math.min(heap[1]?.key ?? Infinity, heap[2]?.key ?? Infinity)
+
+/** Moves the first head to its place. */
+function sink(heap: Head[]): void {
+  const head = heap[0]
+  if (head === undefined) return
+  let at = 0
+  for (let child = 1; child < heap.length; at = child, child = 2 * at + 1) {
+    if (child + 1 < heap.length && heap[child + 1]!.key < heap[child]!.key) child++
+    if (heap[child]!.key >= head.key) break
+    heap[at] = heap[child]!
+  }
+  heap[at] = head
+}

@@ -1,0 +1,401 @@
+/** An index of the applied log by topic, so that a reader skips other topics without reading the log. */
+import type { EntryKind, LogEntry, LogIndex, LogRun, Timestamp } from '@jwp/protocol'
+import { timestampAt, topicAt, uniformEnd } from '@jwp/protocol/internal'
+import { type LogProjection, entryOverheadBytes, type LogView } from '../../../replication/services.js'
+import { heapCosts } from '../../quotas/heap-costs.js'
+import type { TopicMatch } from '../../sessions/topic-readers.js'
+import { cut, type Slice } from './chunks.js'
+import { firstWhere } from '../../common/first-where.js'
+import { LevelSketch } from './topic-bloom-filter.js'
+import { clip, type Found, type Query } from '../reading/scan.js'
+
+export interface TopicTotals {
+  readonly topic: string
+  count: number
+  /** As counted against `--retention-bytes`. */
+  bytes: number
+}
+
+/** One object per topic, for as long as the log has a message of it. */
+export type LoggedTopic = TopicTotals &
+  TopicMatch & {
+    /** The index of its newest message. After a truncation, an upper bound. */
+    last: LogIndex
+  }
+
+/** Consecutive messages of one topic. */
+export interface TopicRun {
+  readonly index: LogIndex
+  readonly timestamp: Timestamp
+  readonly count: number
+  readonly bytes: number
+}
+
+export type RunVisitor = (run: TopicRun) => void
+
+/** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
+class Page {
+  start = 0
+  readonly topics: LoggedTopic[] = []
+  readonly indexes = new Float64Array(pageRuns)
+  readonly timestamps = new Float64Array(pageRuns)
+  readonly counts = new Uint32Array(pageRuns)
+  readonly sizes = new Uint32Array(pageRuns)
+  /** Made on demand. */
+  distinct: readonly TopicTotals[] | undefined
+  sketch: LevelSketch | undefined
+
+  /** The index of its last message. */
+  get last(): LogIndex {
+    const k = this.topics.length - 1
+    return this.indexes[k]! + this.counts[k]! - 1
+  }
+
+  selectsAny(selection: Query['selection']): boolean {
+    return this.mayMatch(selection) && this.#distinct.some(({ topic }) => selection.floorOf(topic) < Infinity)
+  }
+
+  mayMatch(filters: Pick<Query['selection'], 'mayMatch'>): boolean {
+    // A page that still grows would need a new sketch for each scan.
+    if (this.topics.length < pageRuns || this.#distinct.length <= fewTopics) return true
+    return filters.mayMatch((this.sketch ??= new LevelSketch(this.#distinct, this.#distinct.length)))
+  }
+
+  /** The last run that begins at or before this index, or else the first. */
+  placeOf(index: LogIndex): number {
+    let [low, high] = [this.start, this.topics.length - 1]
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1
+      if (this.indexes[middle]! <= index) low = middle
+      else high = middle - 1
+    }
+    return low
+  }
+
+  get #distinct(): readonly TopicTotals[] {
+    return (this.distinct ??= [...new Set(this.topics)])
+  }
+}
+
+const pageRuns = 1_024
+const fewTopics = 16
+const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule', 'retained', 'purge']
+
+export class LogTopics implements LogProjection {
+  /** Changes when entries are removed, which invalidates scans. */
+  revision = 0
+  /** What its topics take. */
+  heapBytes = 0
+  #pages: Page[] = []
+  readonly #totals = new Map<string, LoggedTopic>()
+  /** The indexes of the entries of `stopKinds`. */
+  #stops: LogIndex[] = []
+  /** The run that `at` has found last. */
+  #nearPage = 0
+  #near = 0
+
+  constructor(
+    private readonly log: Pick<LogView, 'runFrom' | 'runUpTo'>,
+    private readonly voids: ReadonlySet<LogIndex> = new Set(),
+  ) {}
+
+  get all(): Iterable<LoggedTopic> {
+    return this.#totals.values()
+  }
+
+  named(topic: string): LoggedTopic | undefined {
+    return this.#totals.get(topic)
+  }
+
+  /** The topic of the last run that begins at or before this index. It is fastest for one run after the other. */
+  at(index: LogIndex): LoggedTopic | undefined {
+    let page = this.#pages[this.#nearPage]
+    let k = this.#near + 1
+    if (page === undefined || k < page.start || k >= page.topics.length || page.indexes[k] !== index) {
+      page = this.#pages[(this.#nearPage = this.#pageOf(index))]
+      if (page === undefined) return undefined
+      k = page.placeOf(index)
+    }
+    return page.topics[(this.#near = k)]
+  }
+
+  /**
+   * How far a stream can move from `after` without passing a message that it takes, or an entry that concerns all streams.
+   * @param filters must match every topic that it takes
+   */
+  lastUntaken(
+    [after, upTo]: readonly [LogIndex, LogIndex],
+    filters: Pick<Query['selection'], 'mayMatch'>,
+    takes: (topic: LoggedTopic) => boolean,
+  ): LogIndex {
+    const end = Math.min(upTo, (this.#stops[firstWhere(this.#stops, (stop) => stop > after)] ?? Infinity) - 1)
+    for (let p = Math.max(0, this.#pageOf(after + 1)); p < this.#pages.length; p++) {
+      const page = this.#pages[p]!
+      const { topics, indexes, counts, start } = page
+      if (indexes[start]! > end) break
+      if (!page.mayMatch(filters)) continue
+      for (let k = page.placeOf(after + 1); k < topics.length && indexes[k]! <= end; k++)
+        if (indexes[k]! + counts[k]! - 1 > after && takes(topics[k]!)) return Math.max(after, indexes[k]! - 1)
+    }
+    return end
+  }
+
+  /**
+   * Visits the runs of the wanted topics in (`after`, `upTo`], in log order, without reading the log. It yields after
+   * each page, and the log may change meanwhile.
+   * @param visitorOf undefined: the topic is not wanted
+   */
+  *walk(
+    [after, upTo]: readonly [LogIndex, LogIndex],
+    visitorOf: (topic: LoggedTopic) => RunVisitor | undefined,
+  ): Generator<void> {
+    for (let position = after; position < upTo; yield) {
+      const p = firstWhere(this.#pages, (page) => page.last > position)
+      const page = this.#pages[p]
+      if (page === undefined) return
+      const { topics, indexes, timestamps, counts, sizes } = page
+      for (let k = page.placeOf(position + 1); k < topics.length; k++) {
+        const visit = visitorOf(topics[k]!)
+        if (visit === undefined) continue
+        const skipped = Math.max(0, position + 1 - indexes[k]!)
+        const count = Math.min(counts[k]!, upTo + 1 - indexes[k]!) - skipped
+        const [index, timestamp] = [indexes[k]! + skipped, timestamps[k]! + skipped]
+        if (count > 0) visit({ index, timestamp, count, bytes: (sizes[k]! * count) / counts[k]! })
+      }
+      position = page.last
+    }
+  }
+
+  /** Of the topic's newest message. */
+  newestOf({ last }: LoggedTopic): Timestamp {
+    const page = this.#pages[this.#pageOf(last)]
+    if (page === undefined) return 0
+    const k = page.placeOf(last)
+    return page.timestamps[k]! + Math.min(page.counts[k]! - 1, last - page.indexes[k]!)
+  }
+
+  /** -1: all pages begin later. */
+  #pageOf(index: LogIndex): number {
+    return firstWhere(this.#pages, ({ indexes, start }) => indexes[start]! > index) - 1
+  }
+
+  /** @param topic empty for broadcasts */
+  totalsOf(topic: string): TopicTotals {
+    return this.named(topic) ?? { topic, count: 0, bytes: 0 }
+  }
+
+  /** The same after an index. It visits all runs up to there, so the index should be near the base. */
+  totalsAfter(topic: string, index: LogIndex): TopicTotals {
+    const all = this.totalsOf(topic)
+    const totals = { topic, count: all.count, bytes: all.bytes }
+    for (const { topics, start, indexes, counts, sizes } of this.#pages)
+      for (let k = start; k < topics.length; k++) {
+        if (indexes[k]! > index) return totals
+        if (topics[k] !== all) continue
+        const count = Math.min(counts[k]!, index + 1 - indexes[k]!)
+        totals.count -= count
+        totals.bytes -= Math.round((sizes[k]! * count) / counts[k]!)
+      }
+    return totals
+  }
+
+  applyActivities(run: LogRun, first: LogIndex): void {
+    for (let k = 0; k < run.count;) {
+      const end = uniformEnd(run, k)
+      if (this.voids.size > 0 && this.voids.has(first + k)) k++
+      if (k < end) this.#add(run, k, end, first + k)
+      k = end
+    }
+  }
+
+  apply({ kind }: LogEntry, index: LogIndex): void {
+    if (stopKinds.includes(kind)) this.#stops.push(index)
+  }
+
+  /** Adds the uniform part of the run from position `from`, which is at the index `first`, up to before `to`. */
+  #add(run: LogRun, from: number, to: number, first: LogIndex): void {
+    const { columns } = run
+    const topic = topicAt(run, from) ?? ''
+    const count = to - from
+    let totals = this.#totals.get(topic)
+    if (totals === undefined) {
+      this.#totals.set(
+        topic,
+        (totals = { topic, count: 0, bytes: 0, last: 0, readers: undefined, revision: 0 }),
+      )
+      this.heapBytes += heapCosts.loggedTopic(topic)
+    }
+    // An equal string, so that the log keeps one per topic instead of one per run.
+    else if (topic !== '' && columns === undefined) (run as { topic: string }).topic = totals.topic
+    else if (topic !== '') for (let k = from; k < to; k++) columns!.topics[columns!.from + k] = totals.topic
+    let page = this.#pages[this.#pages.length - 1]
+    if (page === undefined || page.topics.length === pageRuns) this.#pages.push((page = new Page()))
+    const size = run.ends[to - 1]! - run.bodyStart(from) + count * entryOverheadBytes
+    totals.count += count
+    totals.last = first + count - 1
+    totals.bytes += size
+    page.distinct = page.sketch = undefined
+    const k = page.topics.push(totals) - 1
+    page.indexes[k] = first
+    page.timestamps[k] = timestampAt(run, from)
+    page.counts[k] = count
+    page.sizes[k] = size
+  }
+
+  truncateTo(end: LogIndex): void {
+    this.#stops.length = firstWhere(this.#stops, (stop) => stop > end)
+    for (let page = this.#pages.at(-1); page !== undefined; page = this.#pages.at(-1)) {
+      const k = page.topics.length - 1
+      if (!this.#shorten(page, k, page.indexes[k]! + page.counts[k]! - 1 - end)) return
+      page.topics.pop()
+      if (k === page.start) this.#pages.pop()
+    }
+  }
+
+  settle(base: LogIndex): void {
+    this.#stops.splice(
+      0,
+      firstWhere(this.#stops, (stop) => stop > base),
+    )
+    for (let page = this.#pages[0]; page !== undefined; page = this.#pages[0]) {
+      const k = page.start
+      const dropped = Math.max(0, base + 1 - page.indexes[k]!)
+      if (!this.#shorten(page, k, dropped)) {
+        page.indexes[k]! += dropped
+        page.timestamps[k]! += dropped
+        return
+      }
+      if (++page.start === page.topics.length) this.#pages.shift()
+    }
+  }
+
+  restart(): void {
+    this.revision++
+    this.#pages = []
+    this.#stops = []
+    this.#totals.clear()
+    this.heapBytes = 0
+  }
+
+  /** The timestamp of the topic's message that has `newer` messages after it; 0 if the log does not have it. */
+  timestampBehind(topic: string, newer: number): Timestamp {
+    if (this.totalsOf(topic).count <= newer) return 0
+    let left = newer
+    for (const [first, count] of this.runsOf(topic)) {
+      if (count > left) return first + count - 1 - left
+      left -= count
+    }
+    return 0
+  }
+
+  /** The topic's runs, newest first. */
+  *runsOf(topic: string): Generator<readonly [first: Timestamp, count: number]> {
+    const totals = this.named(topic)
+    if (totals === undefined) return
+    for (let p = this.#pages.length - 1; p >= 0; p--) {
+      const { topics, start, counts, timestamps } = this.#pages[p]!
+      for (
+        let k = topics.lastIndexOf(totals);
+        k >= start;
+        k = k === 0 ? -1 : topics.lastIndexOf(totals, k - 1)
+      )
+        yield [timestamps[k]!, counts[k]!]
+    }
+  }
+
+  /**
+   * Goes back over the selected messages after an index, until they exceed these bytes.
+   * @returns the bytes left; if negative, also about the newest timestamp that does not fit; and the runs visited
+   */
+  newestWithin(
+    bytes: number,
+    selection: Query['selection'],
+    afterIndex: LogIndex,
+  ): { left: number; upTo: Timestamp; runs: number } {
+    let [left, runs] = [bytes, 0]
+    for (const { topics, start, indexes, timestamps, counts, sizes } of this.#pages.toReversed())
+      for (let k = topics.length - 1; k >= start; k--, runs++) {
+        const last = timestamps[k]! + counts[k]! - 1
+        if (last <= selection.floorOf(topics[k]!.topic)) continue
+        const count = Math.max(0, Math.min(counts[k]!, indexes[k]! + counts[k]! - 1 - afterIndex))
+        const each = sizes[k]! / counts[k]! - entryOverheadBytes
+        if (count * each > left) return { left: -1, upTo: last - Math.floor(left / each), runs }
+        left -= count * each
+      }
+    return { left, upTo: 0, runs }
+  }
+
+  /** The number of selected messages after this index. */
+  countAfter(index: LogIndex, selection: Query['selection']): number {
+    let sum = 0
+    const first = firstWhere(
+      this.#pages,
+      ({ indexes, counts, topics: { length } }) => indexes[length - 1]! + counts[length - 1]! - 1 > index,
+    )
+    for (const { topics, start, indexes, timestamps, counts } of this.#pages.slice(first))
+      for (let k = start; k < topics.length; k++) {
+        const hidden = selection.floorOf(topics[k]!.topic) + 1 - timestamps[k]!
+        sum += Math.max(0, counts[k]! - Math.max(0, hidden, index + 1 - indexes[k]!))
+      }
+    return sum
+  }
+
+  *scan(query: Query): Generator<Found> {
+    const { selection, isBackward, afterIndex, beforeIndex, afterTimestamp, beforeTimestamp } = query
+    const pages = this.#pages
+    const step = isBackward ? -1 : 1
+    const isLate = ({ indexes, timestamps }: Page, k: number): boolean =>
+      indexes[k]! >= beforeIndex || timestamps[k]! >= beforeTimestamp
+    const isEarly = ({ indexes, timestamps, counts }: Page, k: number): boolean =>
+      indexes[k]! + counts[k]! - 1 <= afterIndex || timestamps[k]! + counts[k]! - 1 <= afterTimestamp
+    const low = firstWhere(pages, (page) => !isEarly(page, page.topics.length - 1))
+    const high = firstWhere(pages, (page) => isLate(page, page.start)) - 1
+    for (let p = isBackward ? high : low; p >= low && p <= high; p += step) {
+      const page = pages[p]!
+      const { topics, start, indexes, timestamps, counts } = page
+      const last = topics.length - 1
+      const end = isBackward ? counts[last]! - 1 : 0
+      const edge = isBackward ? last : start
+      yield { index: indexes[edge]! + end, timestamp: timestamps[edge]! + end }
+      if (!page.selectsAny(selection)) continue
+      for (let k = edge; k >= start && k <= last; k += step) {
+        if (isEarly(page, k) || isLate(page, k)) continue
+        if (timestamps[k]! + counts[k]! - 1 <= selection.floorOf(topics[k]!.topic)) continue
+        // A run may span blocks of the log's store.
+        let from = Math.max(indexes[k]!, afterIndex + 1)
+        let to = Math.min(indexes[k]! + counts[k]!, beforeIndex) - 1
+        while (from <= to) {
+          const slice = this.#sliceOf(from, to, isBackward)
+          if (isBackward) to -= slice.run.count
+          else from += slice.run.count
+          const part = clip(slice, query)
+          if (part !== undefined) yield part
+        }
+      }
+    }
+  }
+
+  /** The first run of a range, or its last. */
+  #sliceOf(from: LogIndex, to: LogIndex, isLast: boolean): Slice {
+    if (!isLast) return { run: this.log.runFrom(from, to), index: from }
+    const run = this.log.runUpTo(to)
+    const index = to + 1 - run.count
+    return cut({ run, index }, Math.max(0, from - index))
+  }
+
+  /** Removes up to `count` messages from a run. @returns whether none are left */
+  #shorten({ topics, counts, sizes }: Page, k: number, count: number): boolean {
+    if (count <= 0) return false
+    this.revision++
+    const totals = topics[k]!
+    const removed = Math.min(count, counts[k]!)
+    const size = Math.round((sizes[k]! * removed) / counts[k]!)
+    counts[k]! -= removed
+    sizes[k]! -= size
+    totals.count -= removed
+    totals.bytes -= size
+    if (totals.count === 0 && this.#totals.delete(totals.topic))
+      this.heapBytes -= heapCosts.loggedTopic(totals.topic)
+    return counts[k] === 0
+  }
+}

@@ -1,0 +1,248 @@
+/** What the history holds and has removed of each topic. The table is in memory; its changes go to the store. */
+import type { LogIndex, Timestamp } from '@jwp/protocol'
+import { heapCosts } from '../../quotas/heap-costs.js'
+import { TopicTree } from '../../common/topic-tree.js'
+import { sizeOf, type Reliability } from './chunks.js'
+import { between, coarsened, inPairs, type Interval } from './intervals.js'
+import { intervalsOf, type Loss } from '../loss/lost-topics.js'
+import { LevelSketch, sketchKeysOf } from './topic-bloom-filter.js'
+import type { Selection } from '../reading/scan.js'
+import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
+
+export interface TopicRow {
+  /** Empty for broadcasts. */
+  readonly topic: string
+  count: number
+  bytes: number
+  /** Lower bounds for the end of the oldest chunk, so that expiry need not read the store. */
+  oldestIndex: LogIndex
+  oldestTimestamp: Timestamp
+  newestTimestamp: Timestamp
+  /** The newest message that was removed although a reader may still ask for it; 0: none. */
+  removedIndex: LogIndex
+  removedTimestamp: Timestamp
+  /** The same among the messages that an MQTT session would get. */
+  removedReliableIndex: LogIndex
+  /** All removed messages up to `removedIndex` lie in these intervals. */
+  removedIn: readonly Interval[]
+  /** The ends of the newest chunks that may hold such messages, and others. */
+  reliableUpTo: Timestamp
+  unreliableUpTo: Timestamp
+  /** The oldest chunks, as far as they are known to hold no others. Not stored. */
+  readonly thinned: { upTo: Timestamp; count: number; bytes: number }
+  /** No chunk holds messages from both sides of this timestamp. Not stored. */
+  trimmedUpTo: Timestamp
+  /** When its policy may next cut a chunk. Not stored. */
+  nextCutMs: number
+}
+
+const maxRemovedIntervals = 16
+const nowhere: readonly Interval[] = []
+
+/** The layout of a `TopicRecord`. The number of `removedIn` intervals and their bounds follow. */
+const fields = [
+  ...(['count', 'bytes', 'oldestIndex', 'oldestTimestamp', 'newestTimestamp'] as const),
+  ...(['removedIndex', 'removedTimestamp'] as const),
+  ...(['removedReliableIndex', 'reliableUpTo', 'unreliableUpTo'] as const),
+]
+
+function recordOf(row: TopicRow): TopicRecord {
+  const record = fields.map((field) => row[field])
+  record.push(row.removedIn.length)
+  for (const [from, to] of row.removedIn) record.push(from, to)
+  return record
+}
+
+export function branchOf(topic: string): string {
+  const end = topic.indexOf('/')
+  return end === -1 ? topic : topic.slice(0, end)
+}
+
+export class TopicRows {
+  readonly all = new Map<string, TopicRow>()
+  readonly withRemovals = new Set<TopicRow>()
+  bytes = 0
+  count = 0
+  /** The number of topics that have messages. */
+  filled = 0
+  /** The same by first level. */
+  readonly #filledBranches = new Map<string, number>()
+  /** The heap that those topics take. */
+  heapBytes = 0
+  readonly #tree = new TopicTree<TopicRow>()
+  /** Made on demand. Removed topics stay in it until it is full. */
+  #sketch: LevelSketch | undefined
+  readonly #changed = new Set<TopicRow>()
+
+  constructor(records: Iterable<readonly [string, TopicRecord]>) {
+    this.load(records)
+  }
+
+  /** The table must be empty. */
+  load(records: Iterable<readonly [string, TopicRecord]>): void {
+    for (const [topic, record] of records) {
+      const row = this.#open(topic)
+      for (const [k, field] of fields.entries()) row[field] = record[k] ?? 0
+      if (record.length < fields.length) {
+        // Older releases did not tell messages apart.
+        row.removedReliableIndex = row.removedIndex
+        row.reliableUpTo = row.unreliableUpTo = row.newestTimestamp
+      }
+      // Older releases recorded no lower bound.
+      if (row.removedIndex > 0)
+        row.removedIn =
+          record.length > fields.length ? inPairs(record.slice(fields.length + 1)) : [[0, row.removedIndex]]
+      if (row.removedTimestamp > 0) this.withRemovals.add(row)
+      this.bytes += row.bytes
+      this.count += row.count
+      if (row.count > 0) this.#fill(row, 1)
+    }
+  }
+
+  get hasChanged(): boolean {
+    return this.#changed.size > 0
+  }
+
+  /** The number of topics with messages that have this topic's first level. */
+  filledBeside(topic: string): number {
+    return this.#filledBranches.get(branchOf(topic)) ?? 0
+  }
+
+  /** A row comes once per matching filter. */
+  *matching({ filters, broadcasts }: Pick<Selection, 'broadcasts' | 'filters'>): Generator<TopicRow> {
+    if (broadcasts && this.all.has('')) yield this.all.get('')!
+    for (const filter of filters) if (this.#mayMatch(filter)) yield* this.#tree.matching(filter)
+  }
+
+  /** The tree would visit every topic below a `+` to find that none has the levels after it. */
+  #mayMatch(filter: string): boolean {
+    if (!filter.includes('+')) return true
+    if ((this.#sketch?.room ?? -1) < 0) this.#sketch = new LevelSketch(this.all.values(), 2 * this.all.size)
+    return this.#sketch!.mayMatch(sketchKeysOf(filter))
+  }
+
+  /** False for an evicted chunk, which a disk still has until its next write ends. */
+  counts({ topic, lastTimestamp }: Chunk): boolean {
+    const row = this.all.get(topic)
+    return row !== undefined && row.count > 0 && lastTimestamp >= row.oldestTimestamp
+  }
+
+  added(chunk: Chunk): void {
+    const row = this.#edit(chunk.topic)
+    const isFirst = row.count === 0
+    row.oldestIndex = Math.min(chunk.last, isFirst ? Infinity : row.oldestIndex)
+    row.oldestTimestamp = Math.min(chunk.lastTimestamp, isFirst ? Infinity : row.oldestTimestamp)
+    row.newestTimestamp = Math.max(row.newestTimestamp, chunk.lastTimestamp)
+    this.#count(row, chunk, 1)
+  }
+
+  /** Call after `added`, unless the chunk replaces another. */
+  classify({ topic, firstTimestamp, lastTimestamp }: Chunk, reliability: Reliability): void {
+    const row = this.#edit(topic)
+    if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, lastTimestamp)
+    if (reliability !== 'reliable') row.unreliableUpTo = Math.max(row.unreliableUpTo, lastTimestamp)
+    if (firstTimestamp <= row.trimmedUpTo) row.trimmedUpTo = 0
+    if (firstTimestamp <= row.thinned.upTo) Object.assign(row.thinned, { upTo: 0, count: 0, bytes: 0 })
+  }
+
+  deleted(chunk: Chunk): void {
+    this.#count(this.#edit(chunk.topic), chunk, -1)
+  }
+
+  /** @param matters as for `coarsened` */
+  markRemoved(
+    topic: string,
+    loss: Loss,
+    reliableIndex = loss.index,
+    matters?: (gap: Interval) => boolean,
+  ): void {
+    const { index, timestamp } = loss
+    const row = this.#edit(topic)
+    row.removedIn = coarsened([...row.removedIn, ...intervalsOf(loss)], maxRemovedIntervals, matters)
+    row.removedReliableIndex = Math.max(row.removedReliableIndex, reliableIndex)
+    row.removedIndex = Math.max(row.removedIndex, index)
+    row.removedTimestamp = Math.max(row.removedTimestamp, timestamp)
+    this.withRemovals.add(row)
+  }
+
+  clearRemoved(row: TopicRow): void {
+    this.#changed.add(row)
+    row.removedIndex = row.removedTimestamp = row.removedReliableIndex = 0
+    row.removedIn = nowhere
+    this.withRemovals.delete(row)
+  }
+
+  /** For an empty store: nothing is left to write. */
+  clear(): void {
+    for (const topic of this.all.keys()) if (topic !== '') this.#tree.delete(topic)
+    for (const rows of [this.all, this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
+    this.bytes = this.count = this.filled = this.heapBytes = 0
+  }
+
+  /** Later indexes belong to another log. */
+  truncateTo(end: LogIndex): void {
+    for (const row of this.withRemovals) {
+      if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end
+      row.removedReliableIndex = Math.min(row.removedReliableIndex, end)
+      row.removedIn = between(row.removedIn, 0, end)
+    }
+  }
+
+  takeChanges(): HistoryWrite['topics'] {
+    const changes = [...this.#changed].map((row) => {
+      if (row.count > 0 || row.removedTimestamp > 0) return [row.topic, recordOf(row)] as const
+      this.all.delete(row.topic)
+      if (row.topic !== '') this.#tree.delete(row.topic)
+      return [row.topic, undefined] as const
+    })
+    this.#changed.clear()
+    return changes
+  }
+
+  #count(row: TopicRow, chunk: Chunk, sign: 1 | -1): void {
+    if (row.count === 0) this.#fill(row, 1)
+    for (const totals of chunk.lastTimestamp <= row.thinned.upTo ? [row, this, row.thinned] : [row, this]) {
+      totals.count += sign * chunk.count
+      totals.bytes += sign * sizeOf(chunk)
+    }
+    if (row.count === 0) this.#fill(row, -1)
+  }
+
+  #fill({ topic }: TopicRow, more: 1 | -1): void {
+    const count = this.filledBeside(topic) + more
+    this.filled += more
+    this.heapBytes += more * heapCosts.historyTopic(topic)
+    if (count === 0) this.#filledBranches.delete(branchOf(topic))
+    else this.#filledBranches.set(branchOf(topic), count)
+  }
+
+  #edit(topic: string): TopicRow {
+    const row = this.all.get(topic) ?? this.#open(topic)
+    this.#changed.add(row)
+    return row
+  }
+
+  #open(topic: string): TopicRow {
+    const row: TopicRow = {
+      topic,
+      count: 0,
+      bytes: 0,
+      oldestIndex: 0,
+      oldestTimestamp: 0,
+      newestTimestamp: 0,
+      removedIndex: 0,
+      removedTimestamp: 0,
+      removedReliableIndex: 0,
+      removedIn: nowhere,
+      reliableUpTo: 0,
+      unreliableUpTo: 0,
+      thinned: { upTo: 0, count: 0, bytes: 0 },
+      trimmedUpTo: 0,
+      nextCutMs: 0,
+    }
+    this.all.set(topic, row)
+    if (topic !== '') this.#tree.set(topic, row)
+    this.#sketch?.add(topic)
+    return row
+  }
+}
