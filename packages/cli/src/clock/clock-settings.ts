@@ -8,7 +8,7 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { clockCommandOptions } from '../options/clock-command-options.js'
 import { tlsOptions } from '../options/tls-options.js'
-import { isPipe, renewalOf, type FromFiles } from '../reload/renewals.js'
+import { isPipe, renewalOf, type Reloadable } from '../reload/renewals.js'
 import { givenSecret } from '../secrets/given-secret.js'
 import { readPem, tlsIdentityFrom } from '../secrets/tls-files.js'
 
@@ -26,7 +26,7 @@ export function clockSettingsOf(flags: FlagRecord): ClockProcessOptions {
 }
 
 /** The etcd client keeps the credentials that it started with, so SIGHUP can only report that their files have changed. */
-export function etcdCredentialsCheck(flags: FlagRecord, peers: ClockPeersOptions | undefined): FromFiles[] {
+export function etcdCredentialsCheck(flags: FlagRecord, peers: ClockPeersOptions | undefined): Reloadable[] {
   const files = ['etcd-password-file', 'etcd-ca', 'etcd-cert', 'etcd-key'].flatMap(
     (flag) => flags[flag] ?? [],
   )
