@@ -89,7 +89,7 @@ const cases: readonly [name: string, servers: readonly ServerStatus[], finding: 
   [
     'a high-latency link',
     [root, { ...child, parentLatencyMs: 400 }],
-    /^risk: b has a round-trip time of 400 ms to its parent/,
+    /^risk: b has a one-way latency of 400 ms to its parent/,
   ],
   ['a drained server', [root, { ...child, draining: true }], /^risk: b is drained/],
   ['a cluster of one server', [status('a', { role: 'root', clock: 'clock' })], /^risk: a is the only server/],

@@ -5,7 +5,7 @@ import { operatorOptions } from '../options/operator-options.js'
 export default operatorCommand({
   summary: 'Monitor message rates, slow subscribers and log retention.',
   description:
-    "Shows messages per second by server and for the busiest topics, slow subscribers, and why the oldest log entry is still\nretained. A star marks the root. LINK is the round-trip time to the parent, BEHIND counts entries not yet applied, and WAITING\ncounts entries without a log index.\n\nPress a column's first letter to sort by it (p for CPU), or q to quit. Servers are polled and keep no extra counters.\n\nOperator tokens of local servers are found automatically. For remote servers, pass their shared --operator-token and use TLS.\n\nExit codes: 0 done; 2 usage; 4 wrong token; 5 server unreachable.",
+    "Shows messages per second by server and for the busiest topics, slow subscribers, and why the oldest log entry is still\nretained. A star marks the root. LINK is the one-way latency to the parent, BEHIND counts entries not yet applied, and WAITING\ncounts entries without a log index.\n\nPress a column's first letter to sort by it (p for CPU), or q to quit. Servers are polled and keep no extra counters.\n\nOperator tokens of local servers are found automatically. For remote servers, pass their shared --operator-token and use TLS.\n\nExit codes: 0 done; 2 usage; 4 wrong token; 5 server unreachable.",
   usage: 'top [-rp <port>] [--every <time>] [--count <n>] [--json] [flags]',
   examples: {
     'Monitor the local cluster': 'jwp top',

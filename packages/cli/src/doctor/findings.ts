@@ -87,7 +87,7 @@ export function findingsIn({ servers, silent }: NetworkView): Finding[] {
     )
   for (const server of servers.filter(({ parentLatencyMs = 0 }) => parentLatencyMs > mostLatencyMs))
     risk(
-      `${server.name} has a round-trip time of ${Math.round(server.parentLatencyMs!)} ms to its parent and risks heartbeat timeouts`,
+      `${server.name} has a one-way latency of ${Math.round(server.parentLatencyMs!)} ms to its parent and risks heartbeat timeouts`,
       'raise --silence-limit on all servers',
     )
   if (root !== undefined && servers.length === 1)
