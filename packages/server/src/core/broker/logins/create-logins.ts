@@ -18,34 +18,35 @@ import { SessionAdmission } from './session-admission.js'
 import { Tickets } from './tickets.js'
 import { Welcome } from './welcome.js'
 
-export type Logins = ReturnType<typeof createLogins>
+/** The login components, together with everything that they depend on. */
+export type Logins = Parameters<typeof createLogins>[0] & ReturnType<typeof createLogins>
 
 export function createLogins(
-  below: NumberedSessionsNeeds & {
+  needs: NumberedSessionsNeeds & {
     readonly outbox: Effects<JobEffect>
     readonly presenceRights: PresenceRights
   },
 ) {
-  const base = {
-    ...below,
-    jobs: new Jobs(below.outbox),
-    loginFlood: new LoginFlood(below),
-    loginGuard: new LoginGuard(below),
-    tickets: new Tickets(below),
-    dismissals: new Dismissals(below),
-    catchingUp: new CatchingUp(below),
-    numbered: new NumberedSessions(below),
+  const components = {
+    jobs: new Jobs(needs.outbox),
+    loginFlood: new LoginFlood(needs),
+    loginGuard: new LoginGuard(needs),
+    tickets: new Tickets(needs),
+    dismissals: new Dismissals(needs),
+    catchingUp: new CatchingUp(needs),
+    numbered: new NumberedSessions(needs),
   }
-  const authentication = new Authentication({ ...base, barrier: new Barrier(base) })
-  const registration = new Registration(base)
-  const outsideAccounts = new ExternalAccounts({ ...base, registration })
-  const welcome = new Welcome(base)
+  const loginParts = { ...needs, ...components }
+  const authentication = new Authentication({ ...loginParts, barrier: new Barrier(loginParts) })
+  const registration = new Registration(loginParts)
+  const outsideAccounts = new ExternalAccounts({ ...loginParts, registration })
+  const welcome = new Welcome(loginParts)
   return {
-    ...base,
+    ...components,
     registration,
-    admission: new SessionAdmission(below),
-    login: new Login({ ...base, authentication, outsideAccounts, registration, welcome }),
-    loginRenewal: new LoginRenewal({ ...base, outsideAccounts }),
-    secretChange: new SecretChange(base),
+    admission: new SessionAdmission(needs),
+    login: new Login({ ...loginParts, authentication, outsideAccounts, registration, welcome }),
+    loginRenewal: new LoginRenewal({ ...loginParts, outsideAccounts }),
+    secretChange: new SecretChange(loginParts),
   }
 }

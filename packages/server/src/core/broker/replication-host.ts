@@ -1,0 +1,104 @@
+/** Connects replication to the broker: its publishers, tables, listeners and projections. */
+import type { ServerStatus } from '@jwp/protocol'
+import type { ReplicationHost } from '../replication/host.js'
+import { PeerMessages } from './peer-messages.js'
+import { Shutdown } from './placement/shutdown.js'
+import { Conditions } from './retention/conditions.js'
+import { RetainedMerge } from './retention/retained-merge.js'
+import { roomResets } from './rooms/room-resets.js'
+import { Screening } from './screening/screening.js'
+import { BrokerTables } from './tables.js'
+import type { BrokerComponents } from './create-services.js'
+
+export function replicationHostOf(broker: BrokerComponents, status: () => ServerStatus): ReplicationHost {
+  const { accessChanges, balance, capacity, copier, drainTargets, loads, roomMembers, sweep, takeovers } =
+    broker
+  const screening = new Screening(broker)
+  return {
+    publishers: localPublishersOf(broker),
+    tables: new BrokerTables({
+      ...broker,
+      ...screening.guard({ accessChanges, retainedMerge: new RetainedMerge(broker) }),
+    }),
+    logMemory: broker.logMemory,
+    conditions: broker.options.strict && new Conditions(broker),
+    publisherQuota: broker.publisherOwners.pressure,
+    expiredPublishers: broker.expiredPublishers,
+    screening,
+    archiver: broker.archiver,
+    cursors: broker.cursors,
+    stamps: takeovers,
+    messages: new PeerMessages({ ...broker, status }),
+    linkOwners: { offer: balance, 'capacity-request': capacity, refuge: drainTargets },
+    shutdown: new Shutdown(broker),
+    treeListeners: { first: takeovers, beforeLog: [sweep, roomMembers], afterLog: [loads, copier] },
+    logFollower: broker.tracing,
+    projections: projectionsOf(broker),
+  }
+}
+
+function localPublishersOf(broker: BrokerComponents): ReplicationHost['publishers'] {
+  const { acknowledgements, readFlow, sessions, tracing, tracker } = broker
+  return {
+    isLocal: (publisher) => sessions.isLocal(publisher),
+    all: () => sessions.publishers(),
+    backpressured: () => readFlow.countOf('too-fast'),
+    held: (range) => acknowledgements.held(range),
+    logged: (publisher, n, index) => acknowledgements.logged(publisher, n, index),
+    stable: (index) => acknowledgements.everywhere(index),
+    ownEntriesLost: () => tracker.wasForgotten(),
+    arrived: (run, from) => tracing.arrived(run, from),
+  }
+}
+
+/**
+ * The order matters. Clients learn of a truncation before the tables change. The presence tracker comes after
+ * `ownEntries`: when a snapshot has a login and its end, it must know that the login was logged before it repeats it.
+ */
+function projectionsOf(broker: BrokerComponents): ReplicationHost['projections'] {
+  const { outbox, sessionDeadlines } = broker
+  const [beforeRetained, afterRetained] = roomResets(broker)
+  return [
+    broker.streamTruncation,
+    broker.reader,
+    {
+      truncateTo: (end) => outbox.adapter?.truncateTo(end),
+      restart: ({ common }) => outbox.adapter?.truncateTo(common),
+    },
+    broker.expiredPublishers,
+    broker.sessions,
+    broker.publisherOwners,
+    broker.persistent,
+    broker.groups,
+    broker.amendments,
+    broker.directory,
+    broker.auditTrail,
+    broker.permissions,
+    broker.presenceRights,
+    broker.clusterLevel,
+    broker.policies,
+    broker.purges,
+    beforeRetained,
+    broker.retained,
+    afterRetained,
+    broker.clears,
+    broker.recentLeaves,
+    broker.logTopics,
+    broker.archiver,
+    broker.remoteReads,
+    broker.replays,
+    broker.registration,
+    broker.dismissals,
+    { apply: (entry, index) => sessionDeadlines.applied(entry, index) },
+    broker.forgottenDevices,
+    broker.presence,
+    broker.clientsTopic,
+    broker.acknowledgements,
+    broker.ownEntries,
+    broker.tracker,
+    broker.takeovers,
+    broker.roomMembers,
+    broker.tickets,
+    broker.logMemory,
+  ]
+}
