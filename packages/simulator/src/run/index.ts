@@ -11,6 +11,7 @@ export {
 } from './run-simulation.js'
 export type { FailedSeed, SimulationSummary } from './tally.js'
 
-// Released, and so kept, but meant for JWP's own packages. New names of this kind belong in `@jwp/simulator/internal`.
+// These exports are released, but meant for JWP's own packages. New ones of this kind belong in
+// `@jwp/simulator/internal`.
 export { nodePlatform } from './node-platform.js'
 export { replayCommand } from './simulation-lines.js'

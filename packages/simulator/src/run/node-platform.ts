@@ -1,4 +1,4 @@
-/** What the cores borrow of the platform, from Node. */
+/** Node's implementation of the platform functions that the cores need. */
 import { createHash } from 'node:crypto'
 import type { Platform } from '@jwp/protocol'
 
@@ -6,7 +6,7 @@ const decoder = new TextDecoder()
 
 export const nodePlatform: Platform = {
   encodeUtf8: (text) => {
-    // From Node's pool: a TextEncoder asks the system for memory each time.
+    // Buffer.from allocates from Node's pool, whereas a TextEncoder allocates on every call.
     const { buffer, byteOffset, length } = Buffer.from(text)
     return new Uint8Array(buffer, byteOffset, length)
   },

@@ -1,6 +1,6 @@
 /**
- * `jwp sim`: one world per seed, one after the other, and an account of them. A seed that breaks a promise is
- * printed with its schedule and with the line that replays it.
+ * `jwp sim`: runs one simulation per seed, in sequence, and summarises the results. A seed that violates a guarantee is
+ * printed with its fault schedule and the command that replays it.
  */
 import { visibleJson } from '@jwp/protocol'
 import {
@@ -20,25 +20,25 @@ import { linesOfFailure, linesOfSummary } from './simulation-lines.js'
 import { Tally, type SimulationSummary } from './tally.js'
 
 export interface SimulationOptions {
-  /** Default 1. */
+  /** The first seed to run. Default 1. */
   readonly firstSeed?: number
   /** How many seeds, from `firstSeed` on. Default 100. */
   readonly seeds?: number
-  /** Default `processes`. */
+  /** The fault mix. Default `processes`. */
   readonly faults?: FaultMix
-  /** Print what happened in each world: milliseconds, process, event. Heartbeats and the like are left out. */
+  /** Print each run's events with their time and process. Heartbeats and similar traffic are left out. */
   readonly trace?: boolean
-  /** Make a failing world smaller while it still breaks the same promise, and print (or trace) that one. */
+  /** Minimise a failing run while it still violates the same guarantee, and print (or trace) the minimised run. */
   readonly shrink?: boolean
-  /** Gets the story of each world that broke a promise (the smaller one, with `shrink`), line by line. */
+  /** Receives the transcript of each failing run (the minimised run, with `shrink`). */
   readonly keepTranscript?: (seed: number, lines: readonly string[]) => void
   /** Print one JSON object at the end and nothing else. */
   readonly json?: boolean
-  /** Gets every line of output, without its end. Default: standard output. */
+  /** Receives every line of output, without its line break. Default: standard output. */
   readonly write?: (line: string) => void
   /** Called after each seed. */
   readonly onProgress?: (progress: SimulationProgress) => void
-  /** Aborted: the run ends after the world under way, and its account is about what was run. */
+  /** Aborting stops the simulation after the current seed. The summary covers the seeds that ran. */
   readonly signal?: AbortSignal
 }
 
@@ -50,19 +50,19 @@ export interface SimulationProgress {
 }
 
 export interface SimulationOutcome extends SimulationSummary {
-  /** 0: every promise held in every world. 1: some promise was broken. */
+  /** 0 if every guarantee held in every run, 1 otherwise. */
   readonly exitCode: 0 | 1
 }
 
-/** Between worlds the process may serve signals and timers; not after each, since worlds are short. */
+/** How often to yield to the event loop for signals and timers. Runs are too short to yield after each. */
 const breatheEveryMs = 50
-/** A world takes some tenths of a second; a shrunk one less. */
+/** Bounds the time spent shrinking: a run takes a few tenths of a second at most. */
 const maxShrinkRuns = 400
 
 export async function runSimulation(options: SimulationOptions = {}): Promise<SimulationOutcome> {
   const { firstSeed = 1, seeds = 100, faults = 'processes', trace = false, json = false } = options
   const out = options.write ?? ((line: string) => void process.stdout.write(`${line}\n`))
-  // Simulated users have odd names, too.
+  // Escapes invisible characters, which simulated usernames can contain.
   const write = (line: string): void => {
     out(visibleJson(line))
   }

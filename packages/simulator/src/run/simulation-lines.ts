@@ -1,4 +1,4 @@
-/** The account of a simulation, for people. */
+/** Formats the results of a simulation as human-readable text. */
 import { describeFault, type RunResult } from '@jwp/simulator/world'
 import type { FaultMix } from '@jwp/simulator/world'
 import type { GuaranteeCoverage, SimulationSummary } from './tally.js'

@@ -1,4 +1,4 @@
-/** What many worlds had to say, added up. */
+/** Adds up the results of many simulation runs. */
 import type { RunResult, Violation } from '@jwp/simulator/world'
 import type { FaultMix } from '@jwp/simulator/world'
 
@@ -13,17 +13,17 @@ export interface SimulationSummary {
   readonly faults: FaultMix
   readonly seeds: number
   readonly failures: readonly FailedSeed[]
-  /** Activities handed to clients, in all worlds together. */
+  /** Messages delivered to clients, over all runs. */
   readonly deliveries: number
-  /** Acknowledged messages whose survival was promised, and checked. */
+  /** Acknowledged messages whose survival was guaranteed, and checked. */
   readonly acknowledgedChecked: number
   /** For each guarantee, in alphabetical order: how many cases were checked, how many were excused, and why. */
   readonly coverage: RunResult['coverage']
-  /** In how many worlds one order for all clients was promised, and why it was not in the others. */
+  /** The number of runs in which total order was guaranteed, and of the other runs by reason. */
   readonly order: Readonly<Record<RunResult['orderPromise'], number>>
-  /** Worlds in which the order was broken where it was not promised. */
+  /** Runs in which clients saw different orders while total order was not guaranteed. */
   readonly orderBrokenUnpromised: number
-  /** From the end of the harm until everything was whole, in invented milliseconds. */
+  /** Time from the end of the faults until the cluster converged, in simulated milliseconds. */
   readonly healedInMs: { readonly median: number; readonly most: number }
   readonly seedsPerSecond: number
 }

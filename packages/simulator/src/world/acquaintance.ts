@@ -1,8 +1,7 @@
 /**
- * After healing the network becomes one tree if every fragment knows one live address outside itself. Where crashes
- * have left servers that know no live server, the operator of such a server starts it again with an address that
- * works, as an operator would. And where all live servers have moved or are new, clients may know none of them: then
- * the operator starts the first server again, whose address all were given.
+ * Plays the operator after the faults end. The cluster can only merge into one tree if every fragment knows a live
+ * address outside itself, so servers that know none are restarted with a working address. If all live servers have
+ * moved or are new, clients may know none of them, so the first server, whose address every client has, is restarted.
  */
 import type { ServerProcess } from './processes/server-process.js'
 import type { World } from './world.js'
@@ -29,7 +28,7 @@ export function introduceUnknownServers(world: World): string[] {
   return introduced
 }
 
-/** Living servers, grouped by "one knows where the other is". */
+/** Groups live servers into connected components. Two are connected if one knows the other's address. */
 function groupsOfAcquaintance(alive: readonly ServerProcess[]): ServerProcess[][] {
   const groupOf = new Map<string, Set<ServerProcess>>()
   for (const server of alive) groupOf.set(server.host, new Set([server]))
@@ -49,14 +48,14 @@ function groupsOfAcquaintance(alive: readonly ServerProcess[]): ServerProcess[][
 }
 
 /**
- * The servers that it would ask, and find: one that has moved is not where others knew it. A child asks none while it
- * has a parent, but passes up its configured parent.
+ * The hosts that this server would contact and reach, which excludes those that have changed address. A child contacts
+ * none while it has a parent, but reports its configured parent up the tree.
  */
 function hostsKnownTo(server: ServerProcess, hostAt: ReadonlyMap<string, string>): string[] {
   const { role, childIds, contacts } = server.core.inspect()
   const { remote, disk } = server.options
   const known = childIds.map((id): string => id.slice(0, id.lastIndexOf('#')))
-  // A server without a configured parent does not ask those of the run before.
+  // A server with neither a configured parent nor a disk does not use the contacts from before its restart.
   const asked = remote === undefined && disk === undefined ? contacts() : server.contacts
   const addresses = role === 'child' ? [] : [...asked]
   if (remote !== undefined) addresses.push(remote)

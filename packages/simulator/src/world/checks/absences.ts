@@ -1,4 +1,4 @@
-/** Whether a device was away for long enough to be forgotten, judged by what reached its programs. */
+/** Decides whether a device was offline for long enough to expire, based on what its clients received. */
 import type { ServerCommand } from '@jwp/protocol'
 import { clockJumpsMs } from '../faults/disturbances.js'
 import { partitionsOf } from '../faults/partitions.js'
@@ -9,7 +9,7 @@ import { isVisit, visitorOf } from './is-visit.js'
 
 export const absentTooLong = 'the device was away for longer than the backlog age'
 
-/** A line may still arrive this long after the log has recorded the end of its connection. */
+/** A message may still reach a client this long after the log has recorded the end of its connection. */
 const inFlightMs = 250
 /** Unlike a PONG, these show that the server is connected to a root. */
 const signsOfService: readonly ServerCommand['command'][] = ['LOGIN_SUCCESS', 'ACTIVITY_BROADCAST', 'AT']
@@ -24,7 +24,10 @@ export class Absences extends Checker implements Observer {
     times.push(this.world.elapsedMs)
   }
 
-  /** Whether this period has such an absence. During a partition or fork, a device is absent from the other side. */
+  /**
+   * Whether the device was offline for longer than the backlog age in this period. During a partition or fork, the
+   * other side sees it as offline.
+   */
   mayBeForgotten(visitor: string, fromMs: number, toMs: number): boolean {
     const { plan, servers } = this.world
     const { backlogMs, retentionMs } = servers[0]!.options.limits

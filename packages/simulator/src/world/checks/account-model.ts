@@ -1,6 +1,6 @@
 /**
- * What accounts are, worked out from a log entry by entry in the plainest way: all that was ever said is kept, and looked
- * through at each question.
+ * A deliberately naive reference model of accounts: it keeps every account entry of a log, and scans them on each
+ * query.
  */
 import { jsonOf } from './read-bytes.js'
 
@@ -42,13 +42,13 @@ interface Entry {
 }
 
 export class AccountModel {
-  /** Of all secrets that the log tells, whether they hold or not. */
+  /** The verifiers of all passwords in the log, current or not. */
   readonly verifiers = new Set<string>()
   readonly #owners = new Map<string, Registered>()
   readonly #deleted = new Set<string>()
   readonly #changes: (Said & { readonly mark: Mark })[] = []
 
-  /** @returns whose name has no owner any more with that, or another one */
+  /** @returns the username, if this entry removed or replaced its owner */
   apply({ kind, publisher, n, body }: Entry): string | undefined {
     if (kind !== 'register' && kind !== 'account') return undefined
     const said = jsonOf(body) as Said & Registered
@@ -72,7 +72,7 @@ export class AccountModel {
     return this.#deleted.has(`${username} ${account}`)
   }
 
-  /** The name was somebody's, and is nobody's. */
+  /** Whether the name's account was deleted, and the name has not been registered again. */
   isFree(username: string): boolean {
     return this.#ownerOf(username) === undefined && this.#hadOthers(username)
   }
@@ -86,7 +86,7 @@ export class AccountModel {
     return { account, salt, verifier, isBanned: this.isBanned(username) }
   }
 
-  /** By a ban of its present account, or of the name. */
+  /** Whether the name or its current account is banned. */
   isBanned(username: string): boolean {
     const owner = this.#ownerOf(username)
     return [ofTheName, ...(owner === undefined ? [] : [owner.account ?? owner.salt])].some((account) =>
@@ -94,7 +94,7 @@ export class AccountModel {
     )
   }
 
-  /** A change stands unless somebody who knew it has said something else since. */
+  /** The changes still in effect. A change is superseded by a later one whose author had seen it. */
   #standing(username: string, account: string, does: Said['does']): readonly Said[] {
     const about = this.#changes.filter(
       (change) => change.username === username && change.account === account && change.does === does,
@@ -102,7 +102,7 @@ export class AccountModel {
     return about.filter(
       ({ mark: [publisher, n] }, k) =>
         !about.some(({ knows = [] }) => knows.some(([by, last]) => by === publisher && last >= n)) &&
-        // Several servers may have said it again.
+        // Several servers may have logged the same change again.
         about.findIndex(({ mark }) => mark[0] === publisher && mark[1] === n) === k,
     )
   }

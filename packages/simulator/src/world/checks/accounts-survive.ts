@@ -1,8 +1,7 @@
 /**
- * A user who was told that a name is registered can log in under it for as long as a `logged` message is safe: while
- * one of {the root, its in-sync children, the server that said so} at that time lives, or comes back with its disk.
- * Accounts that were lost with all of those are beyond what docs/reference/guarantees.md promises; and no user is
- * denied while its branch of the network knows it.
+ * Checks that a confirmed registration is as durable as a `logged` message: it survives while the root, one of its
+ * in-sync children or the confirming server stays alive or restarts with its disk (docs/reference/guarantees.md). Also
+ * checks that no user is rejected as unregistered while a server in the same tree knows the account.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -19,14 +18,14 @@ interface Registered {
   readonly writers: readonly ServerProcess[]
 }
 
-/** A name that a server has applied, where in its log, and when. */
+/** A registration that a server has applied, with its log index and time. */
 interface Known {
   readonly username: string
   readonly index: number
   readonly sinceMs: number
 }
 
-/** A server that answers a login has asked all others within this. */
+/** The longest that a server takes to consult the other servers about a login. */
 const decidedWithinMs = 10_000
 
 export class AccountsSurvive extends Checker implements Observer {
@@ -58,12 +57,12 @@ export class AccountsSurvive extends Checker implements Observer {
     }
   }
 
-  /** That is judged in `changed-accounts.ts`. */
+  /** Accounts that can be deleted are checked in `changed-accounts.ts`. */
   #mayBeDeleted(username: string): boolean {
     return this.world.members.some((member) => member.username === username)
   }
 
-  /** To be called when the world is whole. @param log the final log, whole */
+  /** Call after the cluster has converged, with the complete final log. */
   judge(log: ShadowLog): void {
     const names = namesIn(log, log.entries.length)
     for (const { username, by, atMs, witnesses, writers } of this.#all) {
@@ -80,7 +79,7 @@ export class AccountsSurvive extends Checker implements Observer {
     }
   }
 
-  /** What came to its branch while it was being asked may have come too late. */
+  /** Checks a rejected login. Ignores registrations that reached the tree while the login was being decided. */
   #denied(by: ServerProcess, username: string): void {
     const beforeMs = this.world.elapsedMs - decidedWithinMs
     for (const server of this.run.witnesses.attached(by)) {

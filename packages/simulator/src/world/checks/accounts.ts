@@ -1,6 +1,6 @@
 /**
- * F3: a name belongs to one account, the one whose registration comes first in the healed log, wherever it was made.
- * A user that believed to own it is told in words that it does not.
+ * F3: a name belongs to the account whose registration comes first in the final log, at whichever server it was made. A
+ * user that loses the name gets an error message.
  */
 import type { RegisterBody } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -26,7 +26,7 @@ export class Accounts extends Checker implements Observer {
       this.accuse('F3 the loser of a name gets an error', `${client.options.name}: "${info}"`)
   }
 
-  /** Names that more than one client believes to own. */
+  /** Names that more than one client believes it owns. */
   claimedTwice(): string[] {
     const twice: string[] = []
     for (const [username, owners] of this.#owners) {
@@ -36,7 +36,7 @@ export class Accounts extends Checker implements Observer {
     return twice
   }
 
-  /** To be called when the world is whole. @param log the final log, whole */
+  /** Call after the cluster has converged, with the complete final log. */
   judge(
     log: readonly { readonly registers: RegisterBody | undefined }[],
     sha256Hex: (text: string) => string,

@@ -1,10 +1,12 @@
 /**
- * Acknowledged messages survive as promised, whether or not their client lives to send them again:
- * - `held`: while the publisher's server or its parent at that time lives, so that no single crash loses it;
- * - `logged`: while one of {root, its core, the publisher's server} at that time lives;
- * - `everywhere`: while one of the servers lives that were attached then.
- * When one of these servers ends, those that have the message in their logs take its place.
- * In strict mode they all survive. A server with a disk lives on in its next run; then what its acknowledgement stood on must be written there.
+ * Checks that acknowledged messages survive, even if their client dies and cannot resend them:
+ * - `held`: while the publisher's server or its parent at that time lives, so that no single crash loses them;
+ * - `logged`: while the root, one of its in-sync children or the publisher's server at that time lives;
+ * - `everywhere`: while any server lives that was attached then.
+ *
+ * When one of these servers stops, the servers that have the message in their logs replace it. In strict mode, all
+ * acknowledged messages survive. A server that restarts with its disk counts as alive, so it must persist a message
+ * before acknowledging it.
  */
 import { commonPrefix, type AckLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -19,9 +21,9 @@ interface Acknowledged {
   readonly level: AckLevel
   readonly atMs: number
   readonly by: ServerProcess
-  /** One of these must live to the end for the promise to bind. */
+  /** The guarantee applies if one of these servers survives the run. */
   witnesses: readonly ServerProcess[]
-  /** Or one of these, perhaps in a later run that found its disk: they had it written before. */
+  /** Servers that had persisted the message. The guarantee also applies if one of them restarts with its disk. */
   readonly writers: readonly ServerProcess[]
 }
 
@@ -95,14 +97,14 @@ export class AcknowledgedSurvive extends Checker implements Observer {
     if (level === 'logged' && !this.#hasAnyEnded) this.#checkCopies(by, entryKey(publisher, id))
   }
 
-  /** While no server has died, a logged message must really be with its witnesses. */
+  /** Until the first server dies, every in-sync server must have a message that is acknowledged as `logged`. */
   #checkCopies(by: ServerProcess, key: string): void {
     const { plan, elapsedMs } = this.world
     if (plan.faults.some((fault) => fault.atMs <= elapsedMs && ('forMs' in fault || 'downMs' in fault)))
       return
     if (!this.#isOnItsRootsBranch(by)) return
     for (const witness of this.run.witnesses.inSync(by)) {
-      // The turn under way is not shadowed yet: only then is the core itself asked.
+      // The shadow log lacks the current turn, so fall back to inspecting the core.
       if (this.run.shadow.has(witness, key) || hasNow(witness, key)) continue
       this.accuse(
         'logged means replicated',
@@ -111,7 +113,7 @@ export class AcknowledgedSurvive extends Checker implements Observer {
     }
   }
 
-  /** Two trees are just merging: what it has was logged in the one that is no more, and goes up again. */
+  /** False during a merge, while the server still has entries from the losing tree that it must resend. */
   #isOnItsRootsBranch(by: ServerProcess): boolean {
     const root = this.run.witnesses.rootOf(by)
     const { lineage, applied } = by.core.inspect()

@@ -12,9 +12,9 @@ import { entryOverheadBytes } from './log-retention.js'
 
 /** An upper bound for what a message adds to its size in the history, where it may fill a chunk of its own. */
 const storedOverheadBytes = entryOverheadBytes + 128
-/** Of `--retention-bytes`: what a backlog without a durable subscription keeps per topic. */
+/** The share of `--retention-bytes` that a backlog without a durable subscription keeps per topic. */
 export const topicShare = 1 / 16
-/** Of `--history-bytes`: what pending messages can claim. */
+/** The share of `--history-bytes` that pending messages can use. */
 const pendingShare = 3 / 4
 
 interface Report {
@@ -23,9 +23,9 @@ interface Report {
   readonly to: LogIndex
 }
 
-/** Must follow the log's retention in the list of observers. */
+/** Must come after `LogRetention` in the list of observers. */
 export class BacklogLosses extends Checker implements Observer {
-  /** Sent in the current turn, which the log shadow does not have yet. */
+  /** Loss reports sent in the current turn, which the log shadow does not cover yet. */
   #reports: Report[] = []
   /** By visitor and message: the excuse, or undefined if the loss was reported within all limits. */
   readonly #reported = new Map<string, string | undefined>()
@@ -101,7 +101,7 @@ export class BacklogLosses extends Checker implements Observer {
   }
 }
 
-/** Only a GAP says where a loss begins, and a plain client is not told where it ends. */
+/** The log range that a command reports as lost. Only a GAP gives the start, and plain clients do not get the end. */
 function lostRangeOf(command: ServerCommand): Omit<Report, 'visitor'> | undefined {
   switch (command.command) {
     case 'GAP':

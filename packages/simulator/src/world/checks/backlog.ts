@@ -1,11 +1,11 @@
 /**
- * What users who come and go have received, and each of their devices by itself, judged by the final log: with `missed`
- * everything that was sent while they were connected, as the log says when that was, and nothing else of what was sent before they came; with `all`
- * what was sent in between, too. Of what a client has confirmed nothing comes again.
+ * Checks the backlogs of intermittently connected users against the final log, per device. With the offline policy
+ * `missed`, a user gets everything published while the log shows it as connected, and no other message from before its
+ * login. With `all`, it also gets what was published in between. Confirmed messages are never redelivered.
  *
- * A client that confirms has what it has read. So has a plain one, if the network holds nothing up: what it had not
- * read when it was killed was written less than a second before, and is in its backlog again. Else, and when it logs
- * out, it has what was written to its socket.
+ * A confirming client counts as having received what it has read. So does a plain client if no fault delays it: what it
+ * had not read when it was killed was written less than a second earlier, and returns to its backlog. After a delay or
+ * a logout, a plain client counts as having received everything written to its socket.
  */
 import type { DurableBody, ClientCommand, ClientId, LevelBody, ServerCommand } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
@@ -26,22 +26,22 @@ import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
 import { takes } from './takes.js'
 import { asciiOf, jsonOf } from './read-bytes.js'
 
-/** One login of one visit. */
+/** One login of a client process, and what the server delivered on that connection. */
 interface Sitting {
   readonly server: ServerProcess
   readonly visit: string
-  /** Of its connection: one turn may let a user in twice. Undefined: it ended in the turn in which it began. */
+  /** The connection's number, since a user may log in twice in one turn. Undefined if it closed within that turn. */
   readonly number: number | undefined
   readonly beganAtMs: number
-  /** By the library, which knew where it was, so that what the log tells of this user does not count. */
+  /** The client library resumed at its own log position, so the user's logged backlog does not apply. */
   readonly isResumed: boolean
-  /** What the server had applied at the login: all before was a backlog. */
+  /** The server's applied index at the login. Messages up to it come from the backlog. */
   readonly appliedUpTo: number
-  /** Keys, or texts for clients that get no positions, in the order in which they were written. */
+  /** The messages written to the client, in order: their keys, or their texts for clients that get no positions. */
   readonly written: string[]
-  /** Those of them that a fault may have kept from being read within a second. */
+  /** The written messages that a fault may have kept from being read within a second. */
   readonly delayed: Set<string>
-  /** Those of them that came on a topic: what is owed of these is judged where durable subscriptions are. */
+  /** The written messages that have a topic. `DurableDelivery` checks those. */
   readonly onTopics: Set<string>
 }
 
@@ -51,7 +51,7 @@ type Cursors = NonNullable<Confirmation['cursors']>
 interface Hold {
   readonly visit: string
   readonly atMs: number
-  /** What the visit's server had applied when it was sent. */
+  /** The applied index of the client's server when the confirmation was sent. */
   readonly appliedUpTo: number
   readonly cursors: Cursors
 }
@@ -60,13 +60,13 @@ export class Backlog extends Checker implements Observer {
   readonly #open = new Map<ServerProcess, Map<ClientId, Sitting>>()
   readonly #sittings: Sitting[] = []
   readonly #holds: Hold[] = []
-  /** What was in the backlog, and was judged. */
+  /** The number of messages checked that a backlog had to include. */
   judged = 0
-  /** What was outside the backlog, and was judged. */
+  /** The number of delivered messages checked for having been published while the user was offline. */
   outsideBacklog = 0
-  /** Devices that stayed away for too long. */
+  /** The number of devices that expired while offline. */
   forgotten = 0
-  /** Confirmed deliveries whose return would have shown. */
+  /** The number of confirmed deliveries checked for redelivery. */
   once = 0
 
   constructor(
@@ -116,7 +116,7 @@ export class Backlog extends Checker implements Observer {
     }
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge(log: ShadowLog): void {
     const { users, plan } = this.world
     if (users.length === 0) return
@@ -140,7 +140,7 @@ export class Backlog extends Checker implements Observer {
     return this.run.forks.seenBy(...visits.map(({ host }) => host))
   }
 
-  /** @param index of a message, as the servers of the fork had it */
+  /** @param index the message's index on the fork's branch */
   #precededLogin(index: number | undefined, visitor: string, { servers, toMs }: Fork): boolean {
     return (
       index !== undefined &&
@@ -199,7 +199,7 @@ export class Backlog extends Checker implements Observer {
     const forgottenUpTo = this.absences.mayBeForgotten(name, 0, this.world.elapsedMs) ? since : 0
     const excuse = (key: string, index: number): string | undefined => {
       if (index <= forgottenUpTo) return absentTooLong
-      // The side that did not know of the user kept no backlog for it.
+      // The side of a fork that did not know the user kept no backlog for it.
       if (this.losses.wasReported(name, key))
         return this.losses.excuse(name, key) ?? excuseOnEitherSide(forks, key, index)
       // A merge can move a message from before a login to after it.
@@ -219,7 +219,7 @@ export class Backlog extends Checker implements Observer {
       for (let index = after + 1; index <= Math.min(upTo, log.entries.length); index++) {
         const { key, isActivity, topic } = log.entries[index - 1]!
         if (!isActivity || topic !== undefined) continue
-        // Sent again by a publisher that was forgotten: a client that has received more of it drops it.
+        // Skip a duplicate from an expired publisher: clients that have its later messages discard it.
         if (log.indexByKey.get(key) !== index) continue
         if (!counter.checksUnless(excuse(key, index))) continue
         this.judged++
@@ -251,7 +251,7 @@ export class Backlog extends Checker implements Observer {
       if (visitorOf(visit) !== name || isResumed) continue
       const cameAt = loginOf(user, sitting, model)?.index
       if (cameAt === undefined) continue
-      // With `none` the times that were over at the login count for nothing.
+      // With the policy `none`, connections that ended before this login leave no backlog.
       const counting = windows.filter(({ upTo }) => policy === 'missed' || upTo > cameAt)
       for (const said of written) {
         const key = byText.get(said) ?? said
@@ -270,9 +270,10 @@ export class Backlog extends Checker implements Observer {
   }
 
   /**
-   * A confirmation that was sent long enough before the end was heard by a server, and is in the log unless that dies.
-   * The log may hear of the next login before it hears of this end, since lines differ: then the user seems to have
-   * been there all along, and may get the last of it twice. But not from the same server, which needs no log to know.
+   * Checks that confirmed messages are not redelivered. A confirmation sent long enough before the disconnect has
+   * reached the server, and is logged unless that server dies. Link latencies differ, so the next login may be logged
+   * before the disconnect. The user then appears continuously connected and may get its last messages twice, but not
+   * from the same server, which knows of the confirmation without the log.
    */
   #judgeOnce(user: User, model: PresenceModel, log: ShadowLog): void {
     const forks = this.#forksOf(user)
@@ -294,7 +295,7 @@ export class Backlog extends Checker implements Observer {
             (loginOf(user, other, model)?.index ?? 0) > leftAt),
       )
       if (later.length === 0) continue
-      // It may have been sent on before.
+      // The client may have been redirected before it stopped.
       const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
       const confirmations: readonly Confirmation[] = visit.confirmed
       const sent = confirmations.filter(({ atMs }) => atMs + heardWithinMs < endedMs)
@@ -318,7 +319,7 @@ export class Backlog extends Checker implements Observer {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
         return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
       }
-      // A cluster that has had such a server keeps its level until it is raised.
+      // A cluster that has had a server below feature level 3 keeps the low level until it is raised.
       const isRaised = log.entries
         .slice(0, leftAt)
         .some(({ kind, body }) => kind === 'level' && (jsonOf(body) as LevelBody).level >= 3)
@@ -352,8 +353,8 @@ export class Backlog extends Checker implements Observer {
   }
 
   /**
-   * What other runs of the device held back during this sitting, before their servers knew of its end.
-   * docs/reference/guarantees.md lets those messages repeat.
+   * The cursors that other clients of the device held back during this connection, before their servers knew of its
+   * end. docs/reference/guarantees.md lets those messages repeat.
    */
   #heldDuring({ visit, beganAtMs }: Sitting, leftAt: number): Cursors {
     return this.#holds
@@ -362,7 +363,7 @@ export class Backlog extends Checker implements Observer {
       .flatMap(({ cursors }) => cursors)
   }
 
-  /** A client that was given one shows it at each login. */
+  /** A library client that has a session resumes it at every login. */
   #hasSession(host: string): boolean {
     const client = this.world.clients.find((other) => other.host === host)
     return client instanceof LibraryClient && client.publisher !== undefined
@@ -374,8 +375,8 @@ export class Backlog extends Checker implements Observer {
 }
 
 /**
- * The filters that a sitting asked for after another run of its device had created them. It has not got their earlier
- * messages, so they stay pending from there on.
+ * The filters that a connection requested after another client of its device had created them. It has not received
+ * their earlier messages, so those stay pending.
  */
 function createdByOthers(
   log: ShadowLog,
@@ -389,10 +390,10 @@ function createdByOthers(
   return asked.filter((filter, k) => asked.indexOf(filter) < k).map((filter) => [filter, 0] as const)
 }
 
-/** What was sent is received within this, in a network without partitions, and the end of a connection noticed. */
+/** Without partitions, a message arrives and a closed connection is noticed within this time. */
 const heardWithinMs = 250
 
-/** The entry that says so; undefined: the log was cut meanwhile, or another one has taken its place. */
+/** The logged login of this connection, or undefined if the entry was truncated or replaced. */
 function loginOf(
   user: User,
   { server, number: its, appliedUpTo }: Sitting,
@@ -404,14 +405,14 @@ function loginOf(
   )
 }
 
-/** Who does has all that was written before that. */
+/** A client that logs out has read everything written to it before. */
 function hasNotLoggedOut(user: User, host: string): boolean {
   return user.visits.some(
     (visit) => visit.host === host && visit instanceof VisitClient && !visit.hasLoggedOut,
   )
 }
 
-/** As the log names it. Each device is judged by itself. */
+/** The user or device, as the log names it. Each device is checked separately. */
 const recipient = ({ account, plan }: User): string => recipientOf(account.username, plan.device?.name)
 
 function activityOf(body: Uint8Array): unknown {

@@ -1,6 +1,6 @@
 /**
- * Accounts that change: all servers know of each what their log tells, nobody is in who may not be there behind the place
- * of the change, whoever has the right secret is let in, and what an operator was told to hold is never lost.
+ * Checks account changes: every server's accounts match its log, no user stays logged in after a change that revokes
+ * its access, the correct password is accepted, and no change confirmed to an operator is lost.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -22,9 +22,9 @@ interface Known {
   upTo: number
   epoch: string | undefined
   model: AccountModel
-  /** Of the secrets that this server had applied before any cut of its log. */
+  /** The password verifiers that this server had applied before any truncation of its log. */
   readonly verifiersBeforeCuts: ReadonlySet<string>
-  /** By name: since when its account is as it is. */
+  /** By username: when the account last changed. */
   readonly sinceMs: Map<string, Since>
 }
 
@@ -39,7 +39,7 @@ interface Promised {
 export class ChangedAccounts extends Checker implements Observer {
   readonly #known = new Map<ServerProcess, Known>()
   readonly #promised: Promised[] = []
-  /** How often somebody was looked at who was in, and changes that were promised. */
+  /** The numbers of logged-in sessions and of confirmed changes that were checked. */
   readonly judged = { sessions: 0, changes: 0 }
 
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
@@ -68,7 +68,10 @@ export class ChangedAccounts extends Checker implements Observer {
     }
   }
 
-  /** A secret whose entry was cut here is a newer one, not an old one. It is judged when it has its place again. */
+  /**
+   * A password whose entry was truncated here is newer than the log, not outdated. It is checked once it is logged
+   * again.
+   */
   #isAheadOfLog(server: ServerProcess, verifier: string | undefined): boolean {
     const { model, verifiersBeforeCuts } = this.#modelOf(server)
     return verifier !== undefined && verifiersBeforeCuts.has(verifier) && !model.verifiers.has(verifier)
@@ -96,14 +99,14 @@ export class ChangedAccounts extends Checker implements Observer {
   serverAnswersOperator(by: ServerProcess, { index, request }: OperatorAnswer): void {
     if (index === undefined || request !== accountRequest) return
     const entry = by.core.inspect().entryAt(index)
-    // What a snapshot has brought has no entry here.
+    // A change that arrived in a snapshot has no log entry at this server.
     if (entry?.kind !== 'account') return
     const [witnesses, writers] = [this.run.witnesses.inSync(by), this.run.witnesses.writers(by, 'logged')]
     const mark = [entry.publisher, entry.n] as const
     this.#promised.push({ mark, said: bodyOf(entry.body), by, witnesses, writers })
   }
 
-  /** To be called when the world is whole. @param log the final log, whole */
+  /** Call after the cluster has converged, with the complete final log. */
   judge(log: ShadowLog): void {
     const all = log.entries
       .filter(({ kind }) => kind === 'account' || kind === 'register')
@@ -130,7 +133,7 @@ export class ChangedAccounts extends Checker implements Observer {
                 isAt(mark, known),
               )),
         )
-      // Who was sent away by it is away; that need not be said again.
+      // A kick has already disconnected the user, so it need not be logged again.
       if (!isThere && does !== 'kick')
         this.accuse('operator changes persist', `${does} of ${username}, by ${by.id}, is lost`)
     }
@@ -155,7 +158,7 @@ export class ChangedAccounts extends Checker implements Observer {
     for (const entry of entries.slice(known.upTo, applied)) known.model.apply(entry)
     known.upTo = applied
     known.epoch = entries[applied - 1]?.epoch
-    // By the same watch as the logins that it is compared with.
+    // Uses the same clock as the login times that it is compared with.
     const atMs = this.world.queue.nowMs
     for (const { username } of this.world.members) {
       const account = JSON.stringify(known.model.find(username) ?? null)
@@ -189,5 +192,5 @@ type Mark = readonly [publisher: string, n: number]
 
 const bodyOf = (body: Uint8Array): Said => jsonOf(body) as Said
 
-/** That one, or a later one of the same publisher, which knows it. */
+/** Whether the second mark is the same entry as the first, or a later entry of the same publisher. */
 const isAt = ([publisher, n]: Mark, [by, last]: Mark): boolean => by === publisher && last >= n

@@ -41,6 +41,6 @@ export abstract class Checker {
   }
 }
 
-/** Nothing that was applied anywhere was cut, or lost with a server. */
+/** Whether the log never forked: no applied entry was truncated or lost with a server. */
 export const isOneHistory = ({ shadow, precondition }: CheckedRun): boolean =>
   shadow.cutApplied === 0 && precondition.promise() === 'holds'

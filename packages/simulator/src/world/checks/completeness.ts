@@ -1,6 +1,6 @@
 /**
- * I5: in the end the log holds every message of every living client once, and every client has got every message
- * that was published while it was there, or knows that it is kept no longer.
+ * I5: the final log has every message of every live client once. Every client has received each message published since
+ * its login, or was told that the message has expired.
  */
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -29,7 +29,7 @@ export class Completeness extends Checker implements Observer {
   }
 
   /**
-   * To be called when the world is whole.
+   * Call after the cluster has converged.
    * @param skipped the entries that expired on the losing side of a long partition
    */
   judge({ entries, indexByKey }: ShadowLog, skipped: ReadonlySet<string>): void {

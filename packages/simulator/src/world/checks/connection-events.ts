@@ -15,7 +15,7 @@ interface LoggedEvent {
   readonly username: string
   readonly protocol: string
   readonly online: boolean
-  /** Its publisher was not the root of its term. */
+  /** The event's publisher was not the root of the term that logged it. */
   readonly isLate: boolean
 }
 
@@ -32,7 +32,7 @@ export class ConnectionEvents extends Checker {
     const opened = entries.findIndex(
       ({ kind, body }) => kind === 'access' && (jsonOf(body) as { filter: string }).filter === clientsTopic,
     )
-    // The rule may have died with its server.
+    // The ACL rule that enables the events may have been lost in a crash.
     if (opened === -1) return
     const events = entries.flatMap(({ topic, body, publisher, epoch }): LoggedEvent[] =>
       topic === clientsTopic

@@ -34,7 +34,7 @@ export function whyNotConverged(world: World, ignoredClients: readonly string[] 
     if (commit !== lastIndex || applied !== lastIndex)
       return `${name} has committed ${commit} and applied ${applied} of ${lastIndex}`
     if (pendingCount > 0) return `${name} has ${pendingCount} entries waiting`
-    // It may wait for a server that is absent.
+    // Delivery of a backlog may be waiting for history from an absent server.
     if (server.core.inspect().hasArchivedBacklog()) return `${name} has not delivered a backlog`
   }
   if (root.clockMode === 'hybrid' && world.clock.isAlive && !world.clock.refuses(root.server.host))
@@ -51,7 +51,7 @@ function whyClientsWait(world: World, root: ServerProcess, ignored: readonly str
   for (const client of [...world.clients, ...world.topicClients]) {
     if (!client.isAlive || ignored.includes(client.options.name)) continue
     const { name, topics } = client.options
-    // Who chooses topics is told where it is, also when nothing was for it.
+    // A topic subscriber gets position updates even when no message matches its filters.
     const why = client.whyWaiting(topics === undefined ? shownToAll : shown)
     if (why !== undefined) return `${name} ${why}`
     if (client.endpoint !== undefined && world.serverAt(client.endpoint) === undefined)
@@ -78,6 +78,6 @@ function whyClientsWait(world: World, root: ServerProcess, ignored: readonly str
   return undefined
 }
 
-/** Something that every client hears of. */
+/** Whether every client receives this entry: a term marker or a broadcast. */
 const isForAll = (entry: LogEntry | undefined): boolean =>
   entry?.kind === 'marker' || (entry?.kind === 'activity' && entry.topic === undefined)

@@ -7,7 +7,7 @@ export interface GuaranteeCoverage {
   readonly unit: string
   /** Cases in which a violation would have failed the run. */
   readonly checked: number
-  /** Cases in which it would not, by reason. */
+  /** Cases in which a violation would have been tolerated, by reason. */
   readonly excused: Readonly<Record<string, number>>
 }
 

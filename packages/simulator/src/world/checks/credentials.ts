@@ -15,7 +15,7 @@ const shortestRenewedMs = 500
 
 interface Grant {
   readonly username: string
-  /** By the server's clock. */
+  /** The token's expiry, on the server's clock. */
   expiresMs: number
 }
 

@@ -10,9 +10,9 @@ import type { Missed } from './missed.js'
 export class DeliveryOrder extends Checker implements Observer {
   readonly #last = new Map<ClientProcess, Map<string, number>>()
   readonly #texts = new Map<string, string>()
-  /** The last number of each publisher. */
+  /** The last sequence number of each publisher. */
   readonly #published = new Map<string, number>()
-  /** Of users who come and go: what had been published when they were let in first. */
+  /** For clients that may have a backlog: each publisher's last sequence number at the client's first login. */
   readonly #before = new Map<ClientProcess, ReadonlyMap<string, number>>()
   readonly #missed: Missed
   readonly #counter = this.run.coverage.of("each publisher's messages arrive once and in order", 'deliveries')
@@ -28,7 +28,8 @@ export class DeliveryOrder extends Checker implements Observer {
   }
 
   clientLoggedIn(client: ClientProcess): void {
-    // A login that the user never heard of counts: what was sent after it was cut off is not kept for it.
+    // A named user may have had an earlier login whose reply was lost. Messages after that disconnect are not kept for
+    // it.
     const mayHaveBeenAway = isVisit(client.host) || client.options.username !== undefined
     if (mayHaveBeenAway && !this.#before.has(client)) this.#before.set(client, new Map(this.#published))
   }
@@ -39,8 +40,8 @@ export class DeliveryOrder extends Checker implements Observer {
     let last = this.#last.get(client)
     if (last === undefined) this.#last.set(client, (last = new Map<string, number>()))
     const before = last.get(publisher)
-    // What a server publishes for others has numbers that no client sees: registrations, questions to the log. And of who
-    // speaks on topics a client gets what it has chosen.
+    // Sequence numbers may skip in two cases: a server also numbers entries that no client sees, such as registrations
+    // and barriers, and a topic subscriber gets only what matches its filters.
     const isNext =
       publisher.includes('#') || topic !== undefined
         ? n > (before ?? 0)
@@ -61,8 +62,8 @@ export class DeliveryOrder extends Checker implements Observer {
   }
 
   /**
-   * It was told that all between these two are no longer kept. And a user who comes back gets first what it had not
-   * handled, and not what was sent while it was away.
+   * Whether the client was told that all messages between these two have expired. Messages from before its login are
+   * exempt, since a returning user gets its backlog but not what was published while it was offline.
    */
   #isAllMissed(client: ClientProcess, publisher: string, before: number, n: number): boolean {
     const old = this.#before.get(client)?.get(publisher) ?? 0

@@ -4,14 +4,14 @@
  */
 import type { World } from '../world.js'
 
-/** What a drained server still has, in words; undefined: nothing that others could take. */
+/** Describes why a drain is incomplete or wrong, or returns undefined if nothing is left to move. */
 export function whyNotDrained(world: World): string | undefined {
   const servers = world.alive().map(({ host, core }) => ({ host, ...core.drainProgress }))
   const isQuorumLeft = servers.filter(({ isOn }) => !isOn).length >= (world.plan.minInSync ?? 0)
   const early = isQuorumLeft ? undefined : servers.find(({ isDone }) => isDone)
   if (early !== undefined)
     return `${early.host} counts as drained, although the cluster cannot commit without it`
-  // Where servers are full, clients stay; and the last one keeps everything.
+  // Clients stay if the other servers may be full, or if all servers are draining.
   if (world.plan.growth !== undefined || servers.every(({ isOn }) => isOn)) return undefined
   const late = servers.find(
     ({ isOn, isDone, isRoot, clients, children }) =>

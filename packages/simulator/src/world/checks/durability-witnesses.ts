@@ -1,4 +1,4 @@
-/** The servers that must keep what a server says to be safe: those that live at that moment, and their disks. */
+/** Determines which servers and disks must hold a copy of a message at the moment that it is acknowledged. */
 import type { AckLevel, ServerId } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
@@ -35,7 +35,7 @@ export class DurabilityWitnesses implements Observer {
       if (role === 'root') return at
       if (role === 'orphan' || parent === undefined) return undefined
       const above = byId.get(parent)
-      // A child that was given up as silent (and perhaps sleeps) does not know yet that it is no child any more.
+      // A child that timed out, perhaps while paused, may not know yet that its parent has dropped it.
       if (above?.core.inspect().childIds.includes(at.id) !== true) return undefined
       at = above
     }
@@ -43,8 +43,8 @@ export class DurabilityWitnesses implements Observer {
   }
 
   /**
-   * Servers that claim to keep something only when it is written: a parent that holds, heirs, and a root without
-   * children.
+   * The servers that persist a message before it is acknowledged: the parent for `held`, otherwise the heirs, or a root
+   * without heirs.
    */
   writers(by: ServerProcess, level: AckLevel): ServerProcess[] {
     const root = this.rootOf(by)
@@ -61,7 +61,7 @@ export class DurabilityWitnesses implements Observer {
     return writers.filter((server) => server.options.disk?.isFull === false)
   }
 
-  /** For `logged`: the root, its heirs, and the server that says so. */
+  /** The servers with a copy at ack level `logged`: the root, its heirs, and the acknowledging server. */
   inSync(by: ServerProcess): ServerProcess[] {
     const root = this.rootOf(by)
     if (root === undefined) return [by]
@@ -72,7 +72,9 @@ export class DurabilityWitnesses implements Observer {
     return witnesses
   }
 
-  /** For `held`: the server that acknowledges, and its parent. A root has its second copy at a child. */
+  /**
+   * The servers with a copy at ack level `held`: the acknowledging server and its parent, or a child if it is the root.
+   */
   holders(by: ServerProcess): ServerProcess[] {
     const { role, parent, childIds } = by.core.inspect()
     const inSync = role === 'root' ? this.inSync(by) : []
@@ -88,7 +90,7 @@ export class DurabilityWitnesses implements Observer {
       )
   }
 
-  /** For `everywhere`. */
+  /** The servers with a copy at ack level `everywhere`: all that have been in the same tree for `settledMs`. */
   attached(by: ServerProcess): ServerProcess[] {
     const root = this.rootOf(by)
     const nowMs = this.#world().elapsedMs
@@ -107,7 +109,7 @@ export class DurabilityWitnesses implements Observer {
   }
 }
 
-/** Itself, or in a later run that found its disk. */
+/** Whether the server is alive, or has been restarted with its disk and is alive now. */
 export function livesOn(server: ServerProcess): boolean {
   return server.isAlive || (server.continuedBy !== undefined && livesOn(server.continuedBy))
 }

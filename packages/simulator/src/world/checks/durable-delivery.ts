@@ -1,9 +1,8 @@
 /**
- * A device gets what it has subscribed to for good, over all its visits, wherever it comes back: all that its filters match
- * from where it was told that they hold, up to where it said that it is done with them; and nothing from before it asked.
- * A program with a loop per filter counts only with what each loop has handled: what it receives for a filter that it has
- * not opened must come again.
- * Judged by what its programs have said and heard, and by the log that all servers have in the end.
+ * Checks durable subscriptions across reconnects and servers: a device gets every matching message from the
+ * confirmation of a subscription until it unsubscribes, and nothing from before its request. For a client with one
+ * receive loop per filter, only handled messages count: those for a filter that it has not opened must be redelivered.
+ * The check uses the commands that the clients sent and received, and the final log.
  */
 import type { ClientCommand, DurableBody, LogIndex, ServerCommand } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -32,19 +31,19 @@ interface Place {
 /** One filter of one device. */
 interface Span {
   readonly filter: string
-  /** Where its program stood when it first asked: nothing from before that is for it. */
+  /** The client's log position at the first request. It must get no earlier message. */
   asked: Place
   readonly askedMs: number
-  /** From here on the network has promised; undefined: it has not. */
+  /** The position at which the cluster confirmed the subscription, or undefined if it has not. */
   told: Place | undefined
   toldMs?: number
-  /** The start that the answer named, if that is later than `told`. */
+  /** The start index given in the confirmation. It applies if it is after the confirmed position. */
   startsAfter?: LogIndex
-  /** Messages before this index had left some log by then, when no server knew that they were wanted. */
+  /** Messages before this index had already left some server's log when the subscription was confirmed. */
   keptFrom?: LogIndex
-  /** Its program was done with it. */
+  /** The position at which the client unsubscribed. */
   over: Place | undefined
-  /** So is the network: the device stayed away for too long. What it had not got by then is owed to it no more. */
+  /** The subscription expired because the device was offline for too long. Undelivered messages may be dropped. */
   isForgotten: boolean
 }
 
@@ -57,35 +56,38 @@ interface Listing {
 }
 
 interface Device {
-  /** Its name in the plan. */
+  /** The device's name in the plan. */
   readonly visitor: string
   readonly listings: Listing[]
   readonly spans: Span[]
-  /** What has come to it, and where that stood. */
+  /** The messages that the device has received, with their log positions. */
   readonly got: Map<string, Place & { readonly topic: string }>
-  /** What has come to programs that take all filters at once. */
+  /** The messages received by clients that read all filters in one stream. */
   readonly gotByAll: Set<string>
   /**
-   * What first came to it after a later message of the same publisher: it preceded the subscription in a history that
-   * a merge has replaced. The library drops it, since each publisher's order is guaranteed.
+   * Messages that first arrived after a later one from the same publisher, because they preceded the subscription on a
+   * branch that a merge replaced. The library drops them to keep each publisher's order.
    */
   readonly overtaken: Set<string>
-  /** Each program, with the highest number that it has received from each publisher, and its epoch. */
+  /** For each client process: the highest sequence number received from each publisher, and its epoch. */
   readonly programs: Map<ClientProcess, Map<string, readonly [n: number, epoch: string | undefined]>>
-  /** It has heard that something up to there is kept no longer. */
+  /** The device was told of lost messages up to this index. */
   missedUpTo: LogIndex
-  /** The highest index that one of its programs has confirmed or logged in at. No filter may be postponed beyond it. */
+  /**
+   * The highest index that a client of the device has confirmed or logged in at. No filter's start may be postponed
+   * beyond it.
+   */
   confirmedUpTo: LogIndex
 }
 
 export class DurableDelivery extends Checker implements Observer {
   readonly #devices = new Map<string, Device>()
   /**
-   * What its device had been promised when a program began to log in. Nothing for one that goes on with what it had: its
-   * server may not know yet what the last one has promised.
+   * The device's confirmed subscriptions when a client began to log in. Empty for a resumed session, whose new server
+   * may not yet know what the previous one confirmed.
    */
   readonly #promised = new Map<ClientProcess, readonly Span[]>()
-  /** Messages that some device had to get, and got. */
+  /** The number of required deliveries that were checked. */
   judged = 0
 
   /** A server has logged that its quota, age or size cost pending messages. */
@@ -124,7 +126,7 @@ export class DurableDelivery extends Checker implements Observer {
             over: undefined,
             isForgotten: false,
           })
-        // The earlier request may have been lost with its program.
+        // The earlier request may have been lost when its client died.
         else if (span.told === undefined && command.durable === true && here.index < span.asked.index)
           span.asked = here
       }
@@ -168,7 +170,7 @@ export class DurableDelivery extends Checker implements Observer {
   }
 
   /**
-   * To be called when the world is whole, with the log that all servers have.
+   * Call after the cluster has converged, with the final log.
    * @param isIntact no server has lacked any history, so a loss must also have been logged, and must spare the quiet
    * topic
    */
@@ -246,7 +248,7 @@ export class DurableDelivery extends Checker implements Observer {
         )
   }
 
-  /** A new program was told which subscriptions its device has. */
+  /** Records whether a login reply listed the device's confirmed subscriptions. */
   #listed({ listings }: Device, client: ClientProcess, durable: readonly string[]): void {
     for (const span of this.#promised.get(client)?.filter(isOpen) ?? []) {
       const isListed = durable.includes(span.filter)

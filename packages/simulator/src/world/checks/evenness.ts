@@ -1,10 +1,10 @@
-/** Whether clients are spread evenly, in worlds whose servers balance them. */
+/** Checks that clients are spread evenly, in runs with load balancing. */
 import type { World } from '../world.js'
 
-/** Clients that one server may have more than another. */
+/** The largest permitted difference between two servers' client counts. */
 const mostApart = 2
 
-/** What is uneven, in words; undefined: nothing is. */
+/** Describes the imbalance, or returns undefined if there is none. */
 export function whyNotEven(world: World): string | undefined {
   if (world.plan.balance !== true) return undefined
   const loads = world

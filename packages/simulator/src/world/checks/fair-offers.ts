@@ -1,7 +1,6 @@
 /**
- * A server that is asked to take clients takes at most half of the difference, by its own word: so every move makes
- * two loads more equal, and moves come to an end. A server that asks because it is full sends clients that have no
- * room anywhere: that is another matter.
+ * Checks that a server accepts at most half of the load difference when another offers it clients, so every move evens
+ * out two loads and rebalancing terminates. Offers from a full server are exempt.
  */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { Connection } from '../network/connection.js'
@@ -10,7 +9,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 export class FairOffers extends Checker implements Observer {
-  /** Clients of the last asker; the answer comes over the same connection, before the next question. */
+  /** The client count in the last OFFER on each connection. Its result arrives before the next offer. */
   readonly #asked = new WeakMap<Connection, number>()
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {

@@ -1,7 +1,7 @@
 /**
- * A server of another version is refused in words when it asks, and asked less and less often when it is known: by
- * roots that look for other trees. Orphans ask all known servers, each time: their way home may lead through it. A
- * server that is configured to join it says why it cannot, and ends.
+ * Checks how servers treat a peer with an incompatible protocol version. Its requests get an explicit refusal. Roots
+ * that look for other trees probe it with exponential backoff, but orphans poll it every time, since it may be their
+ * only route back. A server that is configured to join it exits with an error.
  */
 import type { Address, ServerMessage } from '@jwp/protocol'
 import type { Fault, FaultKind } from '../faults/fault.js'
@@ -10,10 +10,10 @@ import type { ForeignServer } from '../processes/foreign-server.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
-/** An answer that is late or lost teaches nothing, and a watch that jumps shortens every pause. */
+/** Faults that defeat the backoff: they delay or lose the refusal, or shorten the pauses by moving the clock. */
 const late: readonly FaultKind[] = ['partition', 'flap', 'pause', 'slow', 'stall', 'jump', 'calendar']
 const firstPauseMs = 2_000
-/** A question that was under way when the first answer came. */
+/** Allows for one request that was in flight when the first refusal arrived. */
 const underWay = 1
 
 interface Questions {
@@ -24,13 +24,12 @@ interface Questions {
 
 export class ForeignVersions extends Checker implements Observer {
   readonly #questions = new Map<string, Questions>()
-  /** Knocks that were refused, and questions that were asked of foreigners. */
+  /** The numbers of requests refused from, and sent to, incompatible servers. */
   refused = 0
   asked = 0
 
   foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void {
-    // A server that has died, or was cut off from it, said nothing; and what has come in its place meanwhile may be
-    // as foreign.
+    // A dead or partitioned server gives no answer, and its replacement may be incompatible too.
     if (answers.length === 0 || this.world.foreignAt(`${door.host}:${door.port}`) !== undefined) return
     this.refused++
     const [answer] = answers
@@ -51,7 +50,7 @@ export class ForeignVersions extends Checker implements Observer {
     if (questions === undefined)
       this.#questions.set(key, (questions = { sinceMs: nowMs, probes: 0, joins: 0 }))
     if (message.type === 'PROBE') questions.probes++
-    // What it has answered with was never "I would take you".
+    // An incompatible server never accepts a probe, so servers have no reason to keep trying to join it.
     if (message.type === 'AUTHENTICATE' && !message.dry) questions.joins++
     const pauses = Math.floor(Math.log2((nowMs - questions.sinceMs) / firstPauseMs + 1))
     if (questions.probes > 1 + pauses + underWay && !this.world.plan.faults.some(isLate))

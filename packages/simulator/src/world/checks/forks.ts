@@ -30,7 +30,7 @@ export interface Fork {
   toMs: number
   /** The entries of the branch, with their indexes there. A merge appends them to the final log, unless they are lost. */
   readonly keys: Map<string, LogIndex>
-  /** The servers that applied any of them. */
+  /** The servers that applied any entry of the branch. */
   readonly servers: Set<ServerProcess>
 }
 
@@ -46,7 +46,7 @@ interface AppliedEntry extends Position {
   readonly appliedMs: number
   /** The last time at which it was the newest entry that some server had applied. */
   newestUntilMs: number
-  /** The servers for which it was. */
+  /** The servers at which this was the newest applied entry at some time. */
   readonly newestAt: ServerProcess[]
 }
 
@@ -55,7 +55,7 @@ const idOf = ({ epoch, index }: Position): string => `${epoch} ${index}`
 /** Must follow the log shadow in the list of observers. Its queries need `resolve`. */
 export class Forks implements Observer {
   readonly all: Fork[] = []
-  /** By position. Each entry follows its predecessor. */
+  /** All applied entries by position, each inserted after its predecessor. */
   readonly #applied = new Map<string, AppliedEntry>()
   readonly #newest = new Map<ServerProcess, AppliedEntry | undefined>()
   /** By client host and epoch: the furthest entry that a server had applied when it wrote to that client. */

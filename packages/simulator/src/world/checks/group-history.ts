@@ -21,11 +21,11 @@ interface Operation {
 
 export class GroupHistory {
   readonly jobs: LoggedJob[] = []
-  /** How many there are of each text. */
+  /** The number of dead letters for each job text. */
   readonly deadLetters = new Map<string, number>()
-  /** Where a root declared a server gone. */
+  /** The log entries in which a root declared a server gone. */
   readonly gone: { readonly server: string; readonly index: LogIndex }[] = []
-  /** Where a server logged that it had lost a member. */
+  /** The indexes at which a server logged the loss of a member. */
   readonly lostMembers: LogIndex[] = []
   /** A server could not hand over some job, and has returned it. */
   readonly hasObstacles: boolean = false

@@ -15,14 +15,17 @@ import { GroupOperation } from './group-operation.js'
 import { whyGroupsAreBusy } from './groups-at-rest.js'
 import { entryKey, skippedKeys, type ShadowLog } from './log-shadow.js'
 
-/** A server keeps a count of the lag once it was asked, so it is asked during the faults too. */
+/** A server tracks a group's lag incrementally after the first query, so query it during the faults too. */
 const askEveryMs = 1_000
 
 const isDone = ({ outcome }: JobRun): number => Number(outcome === 'done')
 /** The key of a lease begins with its log index. */
 const leasedAt = ({ lease = '' }: JobRun): LogIndex => Number.parseInt(lease)
 
-/** Within an attempt, a returned run comes first, even if it reached its worker later and was finished there too. */
+/**
+ * Sorts a job's runs by assignment. Within an attempt, a returned run comes first, even if it reached its worker later
+ * and finished there too.
+ */
 const byHandout = (a: JobRun, b: JobRun): number =>
   a.attempt - b.attempt || isDone(a) - isDone(b) || leasedAt(a) - leasedAt(b) || a.atMs - b.atMs
 
@@ -32,7 +35,7 @@ export class GroupJobs extends GroupOperation implements Observer {
   readonly #published = new Map<ClientProcess, number[]>()
   /** Runs whose SETTLE their server has read, each with an index by which it is committed; Infinity: not yet. */
   readonly #loggedBy = new Map<JobRun, LogIndex>()
-  /** A run that was delivered again since is settled again. */
+  /** The membership under which each run was settled. A redelivered run must be settled again. */
   readonly #settledIn = new Map<JobRun, Membership>()
   readonly #unlogged = new Map<ServerProcess, JobRun[]>()
   readonly #askedMs = new Map<ServerProcess, number>()
@@ -138,7 +141,7 @@ export class GroupJobs extends GroupOperation implements Observer {
       } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
       else if (job.index > history.createdAt || isOwed(job.key)) open.push(job.key)
     }
-    // Jobs of a side that gave way after its log had dropped them.
+    // Add the jobs that the losing side of a merge had already dropped from its log.
     for (let index = 1; index <= log.entries.length; index++)
       open.push(...skippedKeys(log, index).filter((key) => isOwed(key) && !runsOf.has(key)))
     const { missed } = this.world
@@ -159,10 +162,11 @@ export class GroupJobs extends GroupOperation implements Observer {
     return all
   }
 
-  /** @param open neither done nor dead letters */
+  /** @param open the jobs that are neither done nor dead letters */
   #judgeOpen({ name }: GroupPlan, open: readonly string[], missed: number): void {
     this.judged.missed += open.length
-    // The history has room for every job here, but its holders may die before a server with a snapshot has copied it.
+    // The history is large enough for every job, but the servers that have it may die before one with a snapshot has
+    // copied it.
     const mayLackHistory = this.#hasSnapshot && this.world.servers.some(({ isAlive }) => !isAlive)
     const { coverage, forks, retention } = this.run
     const excuse =
@@ -176,7 +180,7 @@ export class GroupJobs extends GroupOperation implements Observer {
       this.accuse('no job is lost', `${name} lacks ${open.length}, from ${open[0]} on, and reports ${missed}`)
   }
 
-  /** A server with room for every job has been in the tree throughout, or all have room. */
+  /** Whether all servers have unlimited history, or one such server has been in the tree throughout. */
   get #isHeldSomewhere(): boolean {
     const { servers, plan } = this.world
     if (plan.servers.every(({ historyBytes }) => historyBytes === undefined)) return true
@@ -186,7 +190,7 @@ export class GroupJobs extends GroupOperation implements Observer {
     return !this.#hasSnapshot && servers.some(({ id, isAlive }) => isAlive && roomy.includes(id))
   }
 
-  /** @param losses of members and servers, each of which may have cost an attempt */
+  /** @param losses the number of lost members and servers, each of which may have cost an attempt */
   #judgeDeadLetter({ text }: LoggedJob, runs: readonly JobRun[], losses: number, group: GroupPlan): void {
     this.judged.dead++
     const failures = runs.filter(({ outcome }) => outcome === 'failed').length

@@ -1,11 +1,14 @@
-/** In daily operation, a planned move costs nothing, suspect jobs hold up no others, and members learn of losses. */
+/**
+ * Checks that moving a group member costs no attempt, that jobs suspected of crashing workers starve no others, and
+ * that members are told of missed jobs.
+ */
 import type { JobRun, Move } from '../processes/groups/records.js'
 import type { Worker } from '../processes/groups/worker.js'
 import { simulatedTiming } from '../simulated-timing.js'
 import type { GroupHistory } from './group-history.js'
 import { GroupRights } from './group-rights.js'
 
-/** Two in a row take a change of the root, which does not know whose turn it is. */
+/** Suspect and new jobs alternate, except after a failover, when the new root does not know whose turn it is. */
 const maxSuspectsInARow = 3
 
 export class GroupOperation extends GroupRights {
@@ -49,13 +52,13 @@ export class GroupOperation extends GroupRights {
     }
   }
 
-  /** Suspects that run one at a time, although the member has room and a new job was logged before them. */
+  /** Reports suspect jobs that keep running alone, although the member has free slots and a new job is waiting. */
   #judgeTurns({ plan, runs }: Worker, { jobs }: GroupHistory): void {
     if (plan.concurrency === 1 || plan.resumes !== true) return
     let streak: JobRun[] = []
     const failures = new Map<string, number>()
     for (const run of runs) {
-      // A job whose handler failed in every earlier attempt has lost no member. It shares the slots, and comes first.
+      // A job whose handler failed in every earlier attempt is no suspect. It runs beside others, and before new jobs.
       const failed = failures.get(run.key) ?? 0
       if (run.outcome === 'failed') failures.set(run.key, failed + 1)
       if (run.membership !== streak[0]?.membership) streak = []

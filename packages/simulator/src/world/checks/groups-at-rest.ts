@@ -1,7 +1,7 @@
 /** Once all jobs are over, every server reports no lag, nothing in flight, and only the members that exist. */
 import type { World } from '../world.js'
 
-/** Undefined: all groups are at rest. */
+/** Describes a group that is still busy, or returns undefined if all are idle. */
 export function whyGroupsAreBusy(world: World): string | undefined {
   for (const { plan, membership } of world.workers) {
     if (membership?.confirmedAtMs === undefined) return `${plan.name} is no member`

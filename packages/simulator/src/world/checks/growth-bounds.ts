@@ -1,11 +1,11 @@
-/** Growth keeps its word: no server has more clients than it may, and none is started beyond the most. */
+/** Checks the autoscaling limits: no server exceeds `maxClients`, and the cluster does not exceed `maxServers`. */
 import type { Inspection, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 export class GrowthBounds extends Checker implements Observer {
-  /** Servers that are being started, by the server that starts them. */
+  /** The servers that are currently starting another server. */
   readonly #starting = new Set<ServerProcess>()
 
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {

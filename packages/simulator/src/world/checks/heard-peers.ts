@@ -1,11 +1,11 @@
-/** Where no fault makes a server silent, none is given up for being silent: however long its frames take. */
+/** Checks that no peer is timed out unless a fault silences it, however long its frames take to transmit. */
 import type { ServerEvent } from '@jwp/server/core'
 import type { Fault, FaultKind } from '../faults/fault.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
-/** Cuts, sleep, and frames that take longer than the silence limit before their first byte is there. */
+/** Faults that can delay a frame's first byte beyond the heartbeat timeout. */
 const silent: readonly FaultKind[] = ['partition', 'cut', 'flap', 'pause', 'slow']
 
 const isSilent = (fault: Fault): boolean =>

@@ -1,6 +1,6 @@
 /**
- * Where no server has lost a range, a `removed` gap means that a message which the walk had yet to pass is gone. A disk
- * still serves what it is about to evict, so the loss may show only in the walks after healing.
+ * Checks that a history page reports a `removed` gap only if a message ahead of its cursor is gone, provided that no
+ * server has lost a range. A disk still serves what it is about to evict, so the loss may show only after healing.
  */
 import { filtersOverlap } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
@@ -10,7 +10,7 @@ import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { takes } from './takes.js'
 
 export class HistoryGaps extends Checker {
-  /** @returns how many gaps were judged */
+  /** @returns how many gaps were checked */
   judge(walks: readonly Walk[], { entries }: ShadowLog, publishedMs: ReadonlyMap<string, number>): number {
     let judged = 0
     for (const walk of walks) {
@@ -24,7 +24,7 @@ export class HistoryGaps extends Checker {
         const hasCursor = !walk.isBackward && page !== walk.pages[0]
         if (hasCursor && next !== undefined && publishedMs.get(next.key)! <= expiredMs) continue
         judged++
-        // A walk that changes servers may have got from another what this one lacks.
+        // A reader that changes servers between pages may have got from another server what this one lacks.
         const own = walks
           .filter(({ at, filter }) => at === page.server && filter === walk.filter)
           .filter(({ pages }) => pages.at(-1)?.end.more === false)

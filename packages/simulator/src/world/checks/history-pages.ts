@@ -40,9 +40,9 @@ export class HistoryPages extends Checker implements Observer {
   readonly #removal = new HistoryRemoval(this.run)
   readonly #gaps = new HistoryGaps(this.run)
   /**
-   * Messages that pages had to hold: all, those that had left the log in the end, those of the quiet topic, those that
-   * another server had, and those that only a junior side had. Also the gaps that needed a cause, and the limits
-   * and purges that had to exclude something.
+   * Counts of checked cases: messages that pages had to contain (`due`), and those that had left the log (`archived`),
+   * were on the quiet topic, were seen at another server (`compared`) or existed only on a merge's junior side
+   * (`united`); reported gaps; and limits and purges that had to exclude something.
    */
   readonly judged = { due: 0, archived: 0, quiet: 0, compared: 0, united: 0, gaps: 0, excluded: 0 }
 
@@ -51,7 +51,9 @@ export class HistoryPages extends Checker implements Observer {
     return this.#isUndamaged && !this.#hasSnapshot && !this.#hasFullDisk
   }
 
-  /** Or a server has started below its floor, which leaves its history no room to grow either. */
+  /**
+   * Whether a disk ran full, or a server started below its minimum of free space, so that its history could not grow.
+   */
   get #hasFullDisk(): boolean {
     return (
       this.#hasStartedShort ||

@@ -1,4 +1,7 @@
-/** After healing, no walk has more than a policy allows, and no disk or backup holds a purged message. */
+/**
+ * Checks that, after healing, history reads return no more than a policy allows, and no disk or backup holds a purged
+ * message.
+ */
 import { entriesIn, filtersOverlap, type PolicyBody } from '@jwp/protocol'
 import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'

@@ -47,7 +47,7 @@ export class HistoryUnion extends Checker {
     return this.#published.filter((key) => !log.indexByKey.has(key)).length
   }
 
-  /** The fault that sets the policy may have found no server to take it. */
+  /** Whether the retention policy was logged. The fault that sets it may have found no server available. */
   #isKept({ entries }: ShadowLog): boolean {
     return entries.some(
       ({ kind, body }) => kind === 'policy' && (jsonOf(body) as PolicyBody).filter === keptFilter,

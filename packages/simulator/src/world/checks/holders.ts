@@ -1,7 +1,6 @@
 /**
- * A session has one holder in the end, however many it had on the sides of a partition; and what each of them was
- * acknowledged is in the log once, as it was sent: under one number of a session two of them may have sent two
- * messages.
+ * Checks that only one client holds a session in the end, even if each side of a partition had a holder. Every
+ * acknowledged message must be logged once and unchanged, although two holders may have used the same sequence number.
  */
 import { hasMeta } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -19,16 +18,16 @@ export class Holders extends Checker implements Observer {
     this.#acknowledged.set(client, Math.max(n, this.#acknowledged.get(client) ?? 0))
   }
 
-  /** All clients of these worlds name a holder. */
+  /** All simulated clients send a holder id, so no message may be replaced. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'messages-replaced')
       this.accuse('no message is replaced', `${server.id} lost ${event.count}`)
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge(log: ShadowLog): void {
     this.#judgeHolders()
-    // Reading every body of every world would cost more than all else; elsewhere no two messages have one number.
+    // Parsing every body is expensive, and only the `twin` fault can give two messages the same sequence number.
     if (!this.world.plan.faults.some(({ kind }) => kind === 'twin')) return
     const keyByText = this.#judgeTexts(log)
     for (const [client, upTo] of this.#acknowledged)
@@ -54,7 +53,7 @@ export class Holders extends Checker implements Observer {
       // A dead letter repeats its job.
       if (topic?.startsWith('$dead/') === true) continue
       const text = textOf(body)
-      // An activity without members clears what was retained: all of them are alike.
+      // Empty messages, which clear a retained value, cannot be told apart.
       if (text === '') continue
       const other = keyByText.get(text)
       if (other !== undefined && other !== key)
@@ -64,7 +63,10 @@ export class Holders extends Checker implements Observer {
     return keyByText
   }
 
-  /** Whether it is there at all is judged with the acknowledgements; if its number is, it is this. */
+  /**
+   * Checks that the entry with this sequence number has the text that the client sent. `AcknowledgedSurvive` checks
+   * that it exists.
+   */
   #judgeMessage(
     client: ClientProcess,
     n: number,
@@ -81,6 +83,6 @@ export class Holders extends Checker implements Observer {
 
 function textOf(body: Uint8Array): string {
   const { activity } = jsonOf(body) as { activity: { text?: unknown } }
-  // Long lines are their number with zeros in front.
+  // Long messages pad their sequence number with leading zeros.
   return typeof activity.text === 'string' ? activity.text.replace(/ says 0+/, ' says ') : ''
 }

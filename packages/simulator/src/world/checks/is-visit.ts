@@ -1,4 +1,4 @@
-/** Whether this is the host of one visit of a user who comes and goes. */
+/** Whether the host runs a visit: one client process of an intermittently connected user. */
 export const isVisit = (host: string): boolean => host.startsWith('visitor')
 
 /** The name, in the plan, of the user or device that makes this visit. */

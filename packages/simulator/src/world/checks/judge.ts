@@ -69,7 +69,7 @@ import { TracedPassages } from './traced-passages.js'
 import type { Violation } from './violation.js'
 import { whyNotConverged } from './convergence.js'
 
-/** After this many there is nothing more to learn from a run. */
+/** Further violations in the same run are not recorded. */
 const maxViolations = 20
 
 export interface Verdict {
@@ -77,44 +77,44 @@ export interface Verdict {
   /** How much of each guarantee was checked, and how much was excused. */
   readonly coverage: readonly GuaranteeCoverage[]
   readonly orderPromise: OrderPromise
-  /** The order was broken, in a run where it was not promised. */
+  /** Clients saw different orders, in a run where total order was not guaranteed. */
   readonly orderBrokenElsewhere: boolean
   readonly deliveries: number
   readonly acknowledgedChecked: number
   readonly acknowledgedNotPromised: number
-  /** Messages that clients had chosen, and got: by topic, or because they had none. */
+  /** Checked deliveries of messages that matched a client's filters or were broadcasts. */
   readonly chosen: number
-  /** Messages that devices had subscribed to for good, and got. */
+  /** Checked deliveries to durable subscriptions. */
   readonly durable: number
   /** Gaps that clients were told of. */
   readonly gaps: number
-  /** Lines that readers could not take, and passed. */
+  /** Messages that subscribers could not process, and skipped. */
   readonly passedOver: number
-  /** Of those that speak another version: how often they were refused, and asked. */
+  /** Requests refused from, and sent to, servers with an incompatible version. */
   readonly foreign: { readonly refused: number; readonly asked: number }
-  /** Where runs were cut in their middle. */
+  /** How often a run of log entries was split in the middle, by cause. */
   readonly cutsInRuns: Readonly<CutsInRuns>
-  /** Entries with timestamps of the clock, and those of them that had been granted before they were needed. */
+  /** Entries with a timestamp from the clock, and how many of them used a prefetched timestamp. */
   readonly stamped: { readonly count: number; readonly fromReserve: number }
-  /** Messages of which a client was told in time that they are everywhere, where nothing lasted that may delay it. */
+  /** Messages checked for a timely `everywhere` acknowledgement, outside faults that may delay it. */
   readonly toldEverywhere: number
-  /** Messages of which a client was told their place in the log. */
+  /** Messages whose acknowledgement included their log position. */
   readonly toldPlaces: number
-  /** What servers have told operators of messages on their way. */
+  /** Message trace records that servers sent to operators. */
   readonly traced: number
-  /** Entries that all servers had applied at some moment, and whose position was judged. */
+  /** Entries that all servers had applied at some moment, and whose position was checked. */
   readonly settled: number
-  /** Looks at sessions of users whose accounts change, and changes that had to hold. */
+  /** Checks of logged-in users whose accounts change, and confirmed changes that had to survive. */
   readonly changedAccounts: { readonly sessions: number; readonly changes: number }
   /** Logins that resumed with a ticket, renewals, and logins with an expired token. */
   readonly credentials: Readonly<Credentials['judged']>
-  /** Of readers of topics: what they had to get, and what they must not. */
+  /** ACL checks: messages that subscribers had to get, and messages that they must not get. */
   readonly rights: { readonly allowed: number; readonly forbidden: number }
   /** Messages in inboxes that their owners had to get. */
   readonly letters: number
-  /** Messages that servers refused, and nobody may have got. */
+  /** Messages that servers refused, and that no client may receive. */
   readonly refused: number
-  /** Messages of the past that late readers had to get. */
+  /** Replayed and retained messages that late subscribers had to get. */
   readonly past: { readonly replayed: number; readonly retained: number }
   /** Messages that pages of history had to hold. */
   readonly history: Readonly<HistoryPages['judged']>
@@ -122,16 +122,16 @@ export interface Verdict {
   readonly mqtt: Readonly<MqttDelivery['judged'] & MqttMerges['judged'] & MqttWills['judged']>
   /** Requests of a greedy user that quotas have refused. */
   readonly quotaRefusals: number
-  /** Jobs of consumer groups by their end, and runs that were followed by another. */
+  /** Consumer group jobs by outcome, and how often a job ran again. */
   readonly jobs: Readonly<GroupJobs['judged']>
   /** Conditional messages, by their outcome. */
   readonly compareAndSet: Readonly<CompareAndSet['judged']>
   readonly roomPresence: Readonly<RoomPresence['judged']>
-  /** Servers that came to a newer level, and old ones that were refused for theirs. */
+  /** Servers whose feature level rose, and old servers that were refused because theirs was too low. */
   readonly levels: { readonly raised: number; readonly refused: number }
-  /** Users who were sent to another server, and must not be reported as gone. */
+  /** Users that were redirected to another server, and must not be reported as offline. */
   readonly quietMoves: number
-  /** Of users who come and go: what was in their backlog, what was not, and what they must not get again. */
+  /** Backlog checks: messages that had to be included, omitted or not redelivered, and expired devices. */
   readonly backlog: {
     readonly inBacklog: number
     readonly outsideBacklog: number
@@ -264,12 +264,12 @@ export class Judge {
     this.#toldEverywhere.harmIsOver()
   }
 
-  /** To be called when all is even, and before a while in which nothing happens. */
+  /** Call when the load is balanced, before an idle period in which no client may be redirected. */
   expectCalm(): void {
     this.#redirects.expectCalm()
   }
 
-  /** To be called when the world should be whole. */
+  /** Runs the final checks. Call when the cluster should have converged. */
   judgeEnd(): void {
     const world = this.#world!
     const why = whyNotConverged(world)

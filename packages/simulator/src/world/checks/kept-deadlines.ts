@@ -1,4 +1,7 @@
-/** A server does not ask all of its pieces for their deadlines after each turn. It must not sleep through one for that. */
+/**
+ * A server does not poll every component's deadline after each turn. Checks that it still wakes in time for all of
+ * them.
+ */
 import type { Inspection } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'

@@ -1,13 +1,13 @@
 /**
- * What is published to an inbox comes to its owner, once, and to nobody else. The owner is known by the topic, and by
- * nothing that servers say.
+ * Checks that an inbox message reaches its owner once, and no other client. The owner is derived from the topic,
+ * independently of the servers.
  */
 import { isInbox, type RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'
 import { StreamChecker } from './stream-checker.js'
 
 export class Letters extends StreamChecker {
-  /** Those that some client had to get. */
+  /** The number of inbox messages that a client had to get. */
   judged = 0
 
   judge({ entries }: ShadowLog, readers: readonly RoomClient[]): void {
