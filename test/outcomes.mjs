@@ -54,7 +54,7 @@ export async function recordOutcomes(events, path) {
       record(result)
     }
   }
-  // No event reports these.
+  // ava emits no event for files without tests, or with tests that never end.
   for (const [file, { declaredTests, remainingTests }] of stats?.byFile ?? []) {
     if (failedFiles.has(file) || (declaredTests > 0 && remainingTests === 0)) continue
     const title = declaredTests === 0 ? 'the file has no tests' : 'some tests never ended'

@@ -20,7 +20,7 @@ function fail(message) {
   process.exit(1)
 }
 
-// Reading this file slows every start of Node, and only npm leaves loopback (see support/registry.ts).
+// Loading extra CA certificates slows every start of Node, and only npm needs them (see support/registry.ts).
 if (process.env.NODE_EXTRA_CA_CERTS) process.env.TEST_REGISTRY_CA_CERTS = process.env.NODE_EXTRA_CA_CERTS
 delete process.env.NODE_EXTRA_CA_CERTS
 
@@ -34,7 +34,7 @@ if (argv[0] === '--suite') {
   argv.unshift(...suite.files)
   if (name === 'quick') {
     isGrouping = true
-    // Its processes end before eager optimisation pays off. Later versions of Node have no interrupt budget.
+    // The quick suite's processes end before eager optimisation pays off. Node after 20 has no interrupt budget.
     const later = process.versions.node.startsWith('20.') ? ' --interrupt-budget=500000' : ''
     argv.push(`--node-arguments=--max-inlined-bytecode-size-cumulative=200${later}`)
   }

@@ -37,7 +37,7 @@ test('a page and a program in Node fail over through the proxy, and dial no othe
     globalThis.since = performance.now()
     void (async () => { for await (const { activity } of connection) got.push(activity.n) })()
   })()`)
-  // More than one WebSocket message may hold.
+  // Together, these exceed the size limit of one WebSocket message.
   await Promise.all([1, 2, 3].map((n) => ann.send({ n, text: 'x'.repeat(500_000) })))
   await page.waitForFunction('got.length === 3')
   // A connection that was lost within its first second does not begin a new round of addresses.

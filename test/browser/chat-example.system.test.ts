@@ -1,4 +1,4 @@
-/** The chat of `examples/chat`, as two people use it. */
+/** The `examples/chat` page in Chromium, with several users. */
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { connect } from '@jwp/client'
@@ -42,7 +42,7 @@ const nobodyTypes = (page: Page): Promise<unknown> =>
 const type = (page: Page, text: string): Promise<void> =>
   page.getByLabel('Message', { exact: true }).fill(text)
 
-/** Goes on typing until it is seen: on a busy machine, one keystroke's notice may be over before the test looks. */
+/** Keeps typing until the watcher shows the indicator, which on a busy machine may vanish before the test checks. */
 const typeUntilSeen = (typist: Page, watcher: Page, name: string): Promise<unknown> =>
   eventually(`${name} is seen typing`, async () => {
     await type(typist, 'Hel')
@@ -60,7 +60,7 @@ async function recordMembers(page: Page): Promise<() => Promise<string[]>> {
   return () => page.evaluate<string[]>('[...lists]')
 }
 
-test('two people see each other, talk, and go on when their server is killed', async (t) => {
+test('two chat users see each other, exchange messages, and continue when their server is killed', async (t) => {
   const network = new RealNetwork(t)
   await network.startServer('a', undefined, ['--page', chat])
   const { port } = await network.startServer('b', 'a', ['--page', chat])
@@ -73,7 +73,7 @@ test('two people see each other, talk, and go on when their server is killed', a
   await shows(ann, 'Online: 1')
   await say(ann, 'Anybody here?')
   await ann.locator('.waits').waitFor({ state: 'detached' })
-  // A browser of his own: it has had nothing yet.
+  // Bob gets a fresh browser context, without stored messages.
   const bob = await enter(await browser.newContext(), port, 'bob')
   await shows(bob, 'Anybody here?')
   await shows(ann, 'bob is here')
@@ -94,7 +94,7 @@ test('two people see each other, talk, and go on when their server is killed', a
   t.deepEqual(faults, [])
 })
 
-test('rooms are topics: others count as unread, and one may open more of them by keyboard', async (t) => {
+test('chat rooms are topics: inactive rooms count unread messages, and new rooms open by keyboard', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--page', chat])
   const context = await (await startChromium(t)).newContext({ viewport: { width: 1000, height: 640 } })
@@ -123,7 +123,7 @@ test('rooms are topics: others count as unread, and one may open more of them by
     await page.keyboard.press('Enter')
     await page.getByPlaceholder('Write to tea & cake').waitFor()
   }
-  // What is typed next goes there: the field has the focus.
+  // The message field has the focus, so typing goes to the new room.
   await ann.keyboard.type('Earl Grey?')
   await ann.keyboard.press('Enter')
   await shows(bob, 'Earl Grey?')
@@ -138,7 +138,7 @@ test('rooms are topics: others count as unread, and one may open more of them by
   t.deepEqual(faults, [])
 })
 
-test('a page that is loaded anew has its rooms, what it has had there, and what was said meanwhile', async (t) => {
+test('a reloaded chat page restores its rooms and messages, and receives the messages that it missed', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--page', chat])
   const browser = await startChromium(t)
@@ -163,14 +163,14 @@ test('a page that is loaded anew has its rooms, what it has had there, and what 
   await shows(bob, 'ann has left')
   await say(bob, 'Or Assam?')
   await bob.locator('.waits').waitFor({ state: 'detached' })
-  // The same tab: it need not log in again.
+  // The same tab does not need to log in again.
   await ann.goto(`http://localhost:${port}/`)
   await room(ann, 'tea, 1 unread').click()
   await shows(ann, 'Or Assam?')
   t.deepEqual(await messagesOf(ann), ['Earl Grey?', 'Or Assam?'])
   t.is(await room(ann, 'travel').count(), 0, 'she has left it')
 
-  // Another tab of the same browser has the same, and both go on.
+  // A second tab of the same browser has the same state, and both tabs keep working.
   const second = await enter(hers, port, 'ann')
   await room(second, 'tea').click()
   await say(bob, 'Milk?')
@@ -186,7 +186,7 @@ test('a page that is loaded anew has its rooms, what it has had there, and what 
   t.deepEqual(faults, [])
 })
 
-test('what one says to another alone reaches all pages of the two, and no third person', async (t) => {
+test('a direct message reaches all pages of its sender and recipient, and no other user', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--page', chat])
   const browser = await startChromium(t)
@@ -309,7 +309,7 @@ test('a room shows who is in it and who is typing, each user once', async (t) =>
   await eventually('each tab is a member', () => members.size === 3)
   await bob.close()
   await eventually('the closed tab has left', () => members.size === 2)
-  // This follows the leave in the log, so her page has had that too.
+  // The typing event follows the leave in the log, so Ann's page has also processed the leave.
   await typeUntilSeen(second, ann, name)
   t.deepEqual(await lists(), [`${name},ann`])
   await second.close()
@@ -329,7 +329,7 @@ test('the members of a room do not flicker when a server is killed', async (t) =
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
   const [ann, bob] = [await enter(context, a.port, 'ann'), await enter(context, b.port, 'bob')]
-  // This member cannot return. Once it is removed, the time in which Bob could be is over too.
+  // Carl cannot reconnect. Once he is removed, the deadline for removing Bob has passed too.
   const doomed = await enter(context, b.port, 'carl')
   for (const page of [ann, bob, doomed]) await hasMembers(page, 'ann', 'bob', 'carl')
   await doomed.evaluate('WebSocket = class extends EventTarget { close() {} }')

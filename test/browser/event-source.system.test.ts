@@ -77,7 +77,7 @@ test.serial(
     const base = `https://localhost:${await startNginx(network, { letters: ['b', 'c'], certificate: authority.issue() })}`
     await publish(network, 'a', 'old', 1)
     await publish(network, 'a', 'old', 2)
-    // Two of each, so that one of each is at either server. None gets a live message before the failover.
+    // Open each query twice, so that both servers have one. No stream gets a live message before the failover.
     for (const query of ['subscribe=quiet', 'subscribe=quiet&subscribe=old&last=5'])
       for (let k = 0; k < 2; k++) await page.evaluate(`listen('${base}/events?${query}')`)
     await page.waitForFunction('streams.slice(2).every(({ got }) => got.length === 2)')

@@ -39,51 +39,54 @@ async function isLost(page: Page, name: string): Promise<void> {
   await page.getByRole('status').getByText(`${name} was lost`, { exact: true }).waitFor()
 }
 
-/** For the README, when they are asked for. */
+/** Saves a screenshot for the README if UPDATE_DOCS is set. */
 async function keepPicture(page: Page, file: string): Promise<void> {
   if (process.env['UPDATE_DOCS'] !== undefined)
     writeFileSync(docs + file, await page.screenshot({ animations: 'disabled' }))
 }
 
-test.serial('the tree is drawn, and drawn anew when a server dies, with what it took to heal', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  for (const [letter, parent] of ['a', 'ba', 'ca', 'db', 'ed', 'fd'].map(([letter, parent]) => [
-    letter!,
-    parent,
-  ]))
-    await network.startServer(letter!, parent, ['--name', letter!])
-  const browser = await startChromium(t)
-  const { page, faults } = await open(browser, `http://localhost:${network.server('a').port}/`)
-  await server(page, 'Server a, the root, 0 clients').waitFor()
-  await server(page, 'Server e, below d, 0 clients').waitFor()
-  await isWhole(page)
-  await keepPicture(page, 'tree.png')
+test.serial(
+  'the live page draws the tree, and redraws it with recovery times when a server dies',
+  async (t) => {
+    const network = new RealNetwork(t)
+    await network.startClock()
+    for (const [letter, parent] of ['a', 'ba', 'ca', 'db', 'ed', 'fd'].map(([letter, parent]) => [
+      letter!,
+      parent,
+    ]))
+      await network.startServer(letter!, parent, ['--name', letter!])
+    const browser = await startChromium(t)
+    const { page, faults } = await open(browser, `http://localhost:${network.server('a').port}/`)
+    await server(page, 'Server a, the root, 0 clients').waitFor()
+    await server(page, 'Server e, below d, 0 clients').waitFor()
+    await isWhole(page)
+    await keepPicture(page, 'tree.png')
 
-  await network.kill('d')
-  await server(page, 'Server d, gone').waitFor()
-  await isLost(page, 'd')
-  for (const letter of ['e', 'f'])
-    await page
-      .getByRole('listitem')
-      .filter({
-        hasText: new RegExp(`${letter} lost d, and is attached to \\w after [\\d,]+ ms`),
-      })
-      .waitFor()
-  await keepPicture(page, 'tree-healed.png')
+    await network.kill('d')
+    await server(page, 'Server d, gone').waitFor()
+    await isLost(page, 'd')
+    for (const letter of ['e', 'f'])
+      await page
+        .getByRole('listitem')
+        .filter({
+          hasText: new RegExp(`${letter} lost d, and is attached to \\w after [\\d,]+ ms`),
+        })
+        .waitFor()
+    await keepPicture(page, 'tree-healed.png')
 
-  // A page that is opened after the loss, at another server, shows it too.
-  const { page: later } = await open(browser, `http://localhost:${network.server('c').port}/`)
-  await isLost(later, 'd')
-  await server(later, 'Server d, gone').waitFor()
+    // A page that is opened after the loss, at another server, shows it too.
+    const { page: later } = await open(browser, `http://localhost:${network.server('c').port}/`)
+    await isLost(later, 'd')
+    await server(later, 'Server d, gone').waitFor()
 
-  await network.startServer('d', 'a', ['--name', 'd'])
-  await server(page, 'Server d, below a, 0 clients').waitFor()
-  await isWhole(page)
-  t.deepEqual(faults, [])
-})
+    await network.startServer('d', 'a', ['--name', 'd'])
+    await server(page, 'Server d, below a, 0 clients').waitFor()
+    await isWhole(page)
+    t.deepEqual(faults, [])
+  },
+)
 
-test.serial('the page of a server that dies says so, and where the tree can be seen', async (t) => {
+test.serial('the live page reports the death of its own server, and links to another server', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   await network.startServer('a')
@@ -98,34 +101,37 @@ test.serial('the page of a server that dies says so, and where the tree can be s
   t.is(new URL(page.url()).port, String(network.server('b').port))
 })
 
-test.serial('with a token, the page asks for it, and jwp dashboard leads around it, once', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, [], {
-    environment: { JWP_HTTP_TOKEN: 'open-sesame' },
-  })
-  const browser = await startChromium(t)
-  const { page } = await open(browser, `http://localhost:${port}/`)
-  const refusal = page.getByRole('alert')
-  await refusal.getByText('Server response: this server requires its token.').waitFor()
-  await page.getByLabel('Token').fill('guess')
-  await page.getByRole('button', { name: 'Show the tree' }).click()
-  await refusal.getByText('wrong token').waitFor()
-  await page.getByLabel('Token').fill('open-sesame')
-  await page.getByRole('button', { name: 'Show the tree' }).click()
-  await isWhole(page)
+test.serial(
+  'a token-protected live page asks for the token, and jwp dashboard prints a one-time link',
+  async (t) => {
+    const network = new RealNetwork(t)
+    const { port } = await network.startServer('a', undefined, [], {
+      environment: { JWP_HTTP_TOKEN: 'open-sesame' },
+    })
+    const browser = await startChromium(t)
+    const { page } = await open(browser, `http://localhost:${port}/`)
+    const refusal = page.getByRole('alert')
+    await refusal.getByText('Server response: this server requires its token.').waitFor()
+    await page.getByLabel('Token').fill('guess')
+    await page.getByRole('button', { name: 'Show the tree' }).click()
+    await refusal.getByText('wrong token').waitFor()
+    await page.getByLabel('Token').fill('open-sesame')
+    await page.getByRole('button', { name: 'Show the tree' }).click()
+    await isWhole(page)
 
-  const asked = network.start('dashboard', port, ['dashboard', '-rp', String(port)])
-  t.is(await asked.ended, 0)
-  const address = asked.printed().trim()
-  const { page: led, faults } = await open(browser, address)
-  await isWhole(led)
-  t.is(led.url(), `http://localhost:${port}/tree`, 'the code does not stay in the address')
-  await led.reload()
-  await isWhole(led)
-  t.deepEqual(faults, [])
-  const { page: late } = await open(browser, address)
-  await late.getByLabel('Token').waitFor()
-})
+    const asked = network.start('dashboard', port, ['dashboard', '-rp', String(port)])
+    t.is(await asked.ended, 0)
+    const address = asked.printed().trim()
+    const { page: led, faults } = await open(browser, address)
+    await isWhole(led)
+    t.is(led.url(), `http://localhost:${port}/tree`, 'the code does not stay in the address')
+    await led.reload()
+    await isWhole(led)
+    t.deepEqual(faults, [])
+    const { page: late } = await open(browser, address)
+    await late.getByLabel('Token').waitFor()
+  },
+)
 
 test.serial('jwp up --open shows a page that kills, stops and starts servers', async (t) => {
   const network = new RealNetwork(t)
@@ -161,7 +167,7 @@ test.serial('jwp up --open shows a page that kills, stops and starts servers', a
 })
 
 for (const [name, options] of Object.entries(views))
-  test.serial(`axe finds nothing to complain about: ${name}`, async (t) => {
+  test.serial(`the live page passes the axe accessibility checks: ${name}`, async (t) => {
     const network = new RealNetwork(t)
     await network.startClock()
     const { port } = await network.startServer('a')

@@ -41,7 +41,7 @@ test('mosquitto_sub with a password is listed, counted, traced and drained', asy
   await page.goto(`http://localhost:${a.port}/tree`)
   await page.getByRole('button', { name: /^Server beta, .*, 1 clients?$/ }).waitFor()
 
-  // It knows only this server, and connects again a second after it is closed.
+  // mosquitto_sub knows only this server, and reconnects a second after being disconnected.
   const connectedSince = async () => /kitchen .* since (\S+)/.exec(await jwp('users'))?.[1]
   const before = await connectedSince()
   t.truthy(before)

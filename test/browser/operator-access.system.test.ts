@@ -1,4 +1,4 @@
-/** Who may use the Clients, Topics and Groups views, and how their requests reach a server. */
+/** Access control for the Clients, Topics and Groups views, and how their requests reach a server. */
 import { eventually, freePortRange } from '@jwp/transport'
 import test from 'ava'
 import { TestAuthority } from '#certificates'
@@ -66,7 +66,7 @@ test.serial('a hidden tab does not poll, and catches up when it is shown', async
   await callApi(a, '/messages', { topic: 'lamp', payload: 'switched on' })
   await tab.evaluate(`location.hash = '#topics?topic=lamp'`)
   await until(`document.body.textContent.includes('Recent messages')`)
-  // The tree's stream goes on, and shows that the page has had its turn.
+  // The tree's event stream still updates, which proves that the page had a chance to poll.
   await mqttAt(t, a, 'other')
   await until(`document.body.textContent.includes('1 client')`)
   t.false(
@@ -92,42 +92,45 @@ test.serial('the views work behind a proxy under a sub-path', async (t) => {
   t.is(page.url(), `https://localhost:${port}/jwp/tree#topics?filter=lamps/%23`)
 })
 
-test.serial('the page of jwp up relays only its routes, for its pass, and outlives a server', async (t) => {
-  const network = new RealNetwork(t)
-  const clockPort = await freePortRange(4)
-  const first = clockPort + 1
-  const ports = ['--clock-port', String(clockPort), '--port-base', String(first)]
-  const up = network.start('up', first, ['up', '--open', '--servers', '3', ...ports])
-  const url = await loginUrlOf(up)
-  const { page } = await openPage(await startChromium(t), url)
-  await page.getByText('Healthy').waitFor()
-  await mqttAt(t, first + 2, 'lamps/#', { clientId: 'lamp' })
-  await link(page, 'Clients').click()
-  await link(page, 'lamp').waitFor()
+test.serial(
+  "the page of jwp up proxies only its own routes, requires its pass, and survives a server's death",
+  async (t) => {
+    const network = new RealNetwork(t)
+    const clockPort = await freePortRange(4)
+    const first = clockPort + 1
+    const ports = ['--clock-port', String(clockPort), '--port-base', String(first)]
+    const up = network.start('up', first, ['up', '--open', '--servers', '3', ...ports])
+    const url = await loginUrlOf(up)
+    const { page } = await openPage(await startChromium(t), url)
+    await page.getByText('Healthy').waitFor()
+    await mqttAt(t, first + 2, 'lamps/#', { clientId: 'lamp' })
+    await link(page, 'Clients').click()
+    await link(page, 'lamp').waitFor()
 
-  const port = Number(new URL(url).port)
-  const pass = await page.evaluate<string>(`sessionStorage.getItem('jwp-pass')`)
-  const statusOf = async (path: string, token: string, init: RequestInit = {}, origin?: string) => {
-    const headers = { authorization: `Bearer ${token}`, ...(origin && { origin }) }
-    return (await fetch(`http://127.0.0.1:${port}${path}`, { ...init, headers })).status
-  }
-  t.is(await statusOf('/groups', pass), 200)
-  t.is(await statusOf('/groups', 'not-the-pass'), 403)
-  t.is(await statusOf('/groups', pass, {}, 'http://localhost:1'), 403)
-  t.is(await statusOf('/clients/kick', pass), 405)
-  t.is(await statusOf('/messages', pass, { method: 'POST', body: '{' }), 400)
-  for (const path of ['/users', '/backup', '/clients/']) t.is(await statusOf(path, pass), 404, path)
+    const port = Number(new URL(url).port)
+    const pass = await page.evaluate<string>(`sessionStorage.getItem('jwp-pass')`)
+    const statusOf = async (path: string, token: string, init: RequestInit = {}, origin?: string) => {
+      const headers = { authorization: `Bearer ${token}`, ...(origin && { origin }) }
+      return (await fetch(`http://127.0.0.1:${port}${path}`, { ...init, headers })).status
+    }
+    t.is(await statusOf('/groups', pass), 200)
+    t.is(await statusOf('/groups', 'not-the-pass'), 403)
+    t.is(await statusOf('/groups', pass, {}, 'http://localhost:1'), 403)
+    t.is(await statusOf('/clients/kick', pass), 405)
+    t.is(await statusOf('/messages', pass, { method: 'POST', body: '{' }), 400)
+    for (const path of ['/users', '/backup', '/clients/']) t.is(await statusOf(path, pass), 404, path)
 
-  await go(page, `#servers?server=localhost:${first}`)
-  await button(page, 'Kill').click()
-  await page.getByRole('button', { name: /^Server .*, gone/ }).waitFor()
-  await go(page, '#topics?topic=lamps/1')
-  await page.getByLabel('Payload').fill('still here')
-  await button(page, 'Publish').click()
-  await region(page, 'Recent messages').getByText('still here').waitFor()
-  up.child.kill('SIGINT')
-  t.is(await up.ended, 0, up.printed())
-})
+    await go(page, `#servers?server=localhost:${first}`)
+    await button(page, 'Kill').click()
+    await page.getByRole('button', { name: /^Server .*, gone/ }).waitFor()
+    await go(page, '#topics?topic=lamps/1')
+    await page.getByLabel('Payload').fill('still here')
+    await button(page, 'Publish').click()
+    await region(page, 'Recent messages').getByText('still here').waitFor()
+    up.child.kill('SIGINT')
+    t.is(await up.ended, 0, up.printed())
+  },
+)
 
 test.serial('the page of jwp up reaches servers with TLS and a token from the environment', async (t) => {
   const authority = new TestAuthority()

@@ -1,4 +1,6 @@
-/** Pages in a real browser have what clients in Node have, whatever happens to them and their servers. */
+/**
+ * The client library gives pages in Chromium the same delivery guarantees as in Node, despite tab and server faults.
+ */
 import { connect, register } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -7,7 +9,7 @@ import { HideableTabs } from '../support/hideable-tabs.js'
 import { addressOfPage, allGot, ListenerInNode, ListenerPage, pageFlags } from '../support/listener-page.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** a, and b and c below it; pages come from b. */
+/** Starts the root a with children b and c. Server b serves the pages. */
 async function network(t: ExecutionContext): Promise<{ network: RealNetwork; home: number; far: number }> {
   const servers = new RealNetwork(t)
   await servers.startServer('a')
@@ -33,7 +35,7 @@ test.serial('a page chats while its server is killed', async (t) => {
   t.true(events.some((event) => event.startsWith('connected')))
 })
 
-test.serial('two tabs are two clients; one that is closed harms nobody', async (t) => {
+test.serial('each tab is a separate client, and closing one does not affect the others', async (t) => {
   const { home, far } = await network(t)
   const context = await (await startChromium(t)).newContext()
   const [first, second, third] = [
@@ -54,7 +56,7 @@ test.serial('two tabs are two clients; one that is closed harms nobody', async (
   await allGot(t, 300, witness, first, second)
 })
 
-test.serial('offline and back: the page goes on at once', async (t) => {
+test.serial('a page resumes when the browser comes back online', async (t) => {
   const { home, far } = await network(t)
   const context = await (await startChromium(t)).newContext()
   const page = await ListenerPage.open(context, home)
@@ -69,30 +71,33 @@ test.serial('offline and back: the page goes on at once', async (t) => {
   await allGot(t, 140, witness, page)
 })
 
-test.serial('a hidden tab goes on while its server dies; a frozen one has all when it wakes', async (t) => {
-  const { network: servers, home, far } = await network(t)
-  const tabs = await HideableTabs.in(await startChromium(t))
-  const tab = await tabs.open(addressOfPage(home))
-  const page = await ListenerPage.in(tab)
-  const witness = await ListenerInNode.join(t, far)
-  await tabs.open('about:blank')
-  await eventually('it is hidden', async () =>
-    (await tab.evaluate('document.visibilityState')) === 'hidden' ? true : undefined,
-  )
-  await witness.publish(50, 1)
-  await servers.kill('b')
-  await witness.publish(50, 1)
-  await page.run(`connection.send({ from: 'a hidden tab' })`)
-  await allGot(t, 101, witness, page)
+test.serial(
+  'a hidden tab fails over when its server dies, and a frozen tab catches up when it wakes',
+  async (t) => {
+    const { network: servers, home, far } = await network(t)
+    const tabs = await HideableTabs.in(await startChromium(t))
+    const tab = await tabs.open(addressOfPage(home))
+    const page = await ListenerPage.in(tab)
+    const witness = await ListenerInNode.join(t, far)
+    await tabs.open('about:blank')
+    await eventually('it is hidden', async () =>
+      (await tab.evaluate('document.visibilityState')) === 'hidden' ? true : undefined,
+    )
+    await witness.publish(50, 1)
+    await servers.kill('b')
+    await witness.publish(50, 1)
+    await page.run(`connection.send({ from: 'a hidden tab' })`)
+    await allGot(t, 101, witness, page)
 
-  await tab.freeze()
-  await witness.publish(50, 1)
-  t.is((await page.got()).length, 101, 'it sleeps')
-  await tab.toFront()
-  await allGot(t, 151, witness, page)
-})
+    await tab.freeze()
+    await witness.publish(50, 1)
+    t.is((await page.got()).length, 101, 'it sleeps')
+    await tab.toFront()
+    await allGot(t, 151, witness, page)
+  },
+)
 
-test.serial('a page that is loaded anew goes on where it was', async (t) => {
+test.serial('a reloaded page resumes at its previous position', async (t) => {
   const { home, far } = await network(t)
   const context = await (await startChromium(t)).newContext()
   const tab = await context.newPage()
@@ -113,7 +118,7 @@ test.serial('a page that is loaded anew goes on where it was', async (t) => {
 })
 
 test.serial(
-  'two tabs of one user are two devices: one that was closed has what it has missed itself',
+  'two tabs of one user are separate devices, and a reopened tab gets its own backlog',
   async (t) => {
     const { home, far } = await network(t)
     const ann = { username: 'ann', secret: 'sesame' }
@@ -136,7 +141,7 @@ test.serial(
       said += count
       await Promise.all(Array.from({ length: count }, (_, i) => witness.send({ i }, { topic: 'team/red' })))
     }
-    /** All but the first so many. */
+    /** Checks that the page has received all messages except the first `without`. */
     const has = async (page: ListenerPage, without: number): Promise<void> => {
       await eventually('all have all', async () =>
         heard.length === said && (await page.got()).length >= said - without ? true : undefined,
@@ -156,32 +161,38 @@ test.serial(
   },
 )
 
-test.serial('a page with a window reads late, stays connected, and has everything', async (t) => {
-  const { home, far } = await network(t)
-  const context = await (await startChromium(t)).newContext()
-  const page = await ListenerPage.open(context, home, { maxBuffered: 10, window: 20 })
-  const witness = await ListenerInNode.join(t, far)
-  const text = 'x'.repeat(50_000)
-  for (let i = 0; i < 400; i++) await witness.connection.send({ i, text })
-  void page.run('void readAll()')
-  await allGot(t, 400, witness, page)
-  t.deepEqual(await page.events(), [])
-})
+test.serial(
+  'a page with a receive window that reads late stays connected and receives every message',
+  async (t) => {
+    const { home, far } = await network(t)
+    const context = await (await startChromium(t)).newContext()
+    const page = await ListenerPage.open(context, home, { maxBuffered: 10, window: 20 })
+    const witness = await ListenerInNode.join(t, far)
+    const text = 'x'.repeat(50_000)
+    for (let i = 0; i < 400; i++) await witness.connection.send({ i, text })
+    void page.run('void readAll()')
+    await allGot(t, 400, witness, page)
+    t.deepEqual(await page.events(), [])
+  },
+)
 
-test.serial('a page that reads late has everything, and kept little', async (t) => {
-  const { home, far } = await network(t)
-  const context = await (await startChromium(t)).newContext()
-  const page = await ListenerPage.open(context, home, { maxBuffered: 10 })
-  const witness = await ListenerInNode.join(t, far)
-  const text = 'x'.repeat(50_000)
-  for (let i = 0; i < 400; i++) await witness.connection.send({ i, text })
-  void page.run('void readAll()')
-  await allGot(t, 400, witness, page)
-  t.true(
-    (await page.events()).some((event) => event.startsWith('disconnected')),
-    '20 MB were not kept',
-  )
-})
+test.serial(
+  'a page without a window that reads late reconnects instead of buffering, and receives every message',
+  async (t) => {
+    const { home, far } = await network(t)
+    const context = await (await startChromium(t)).newContext()
+    const page = await ListenerPage.open(context, home, { maxBuffered: 10 })
+    const witness = await ListenerInNode.join(t, far)
+    const text = 'x'.repeat(50_000)
+    for (let i = 0; i < 400; i++) await witness.connection.send({ i, text })
+    void page.run('void readAll()')
+    await allGot(t, 400, witness, page)
+    t.true(
+      (await page.events()).some((event) => event.startsWith('disconnected')),
+      '20 MB were not kept',
+    )
+  },
+)
 
 test.serial('a page consumes jobs, retries one, and joins again when its server is killed', async (t) => {
   const { network: servers, home, far } = await network(t)

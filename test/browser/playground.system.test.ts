@@ -13,7 +13,7 @@ const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 interface Playground {
   readonly address: string
   readonly open: (hash: string, options?: BrowserContextOptions) => Promise<Page>
-  /** What no page may do: load from elsewhere, throw, or have something refused by its own policy. */
+  /** Page errors: cross-origin loads, exceptions and Content Security Policy violations. */
   readonly faults: string[]
 }
 
@@ -38,12 +38,12 @@ async function playground(t: ExecutionContext): Promise<Playground> {
   }
 }
 
-/** The world has come to the moment that the address names. */
+/** Waits until the simulation has reached the time given in the URL. */
 const isThere = (page: Page): Promise<void> => page.locator('.stage[aria-busy=false]').waitFor()
 
 const lamp = (page: Page, text: string) => page.locator('.lamps li', { hasText: text })
 
-/** Sends Tab until the focus is on it: as somebody does who has no mouse. */
+/** Presses Tab until the element with this text has the focus. */
 async function tabTo(page: Page, name: string): Promise<void> {
   for (let k = 0; k < 40; k++) {
     const focused = await page.evaluate('document.activeElement?.textContent')
@@ -54,7 +54,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
 }
 
 test.serial(
-  'the tour can be walked to its end by keyboard, and a missing rule turns a lamp red',
+  'the tour can be completed by keyboard, and a disabled safety rule turns an indicator red',
   async (t) => {
     const { open, faults } = await playground(t)
     const page = await open('', { ...wide, reducedMotion: 'reduce' })
@@ -80,7 +80,7 @@ test.serial(
         await press(task)
       }
       t.is(said.size, tasks.length, 'each task begins with what has become of the one before')
-      // What has happened is said before it goes on.
+      // The tour explains each step's result before it continues.
       await page.getByRole('button', { name: 'Next', exact: true }).waitFor()
       t.is(await page.locator('.lamps li.broken').count(), k === 5 ? 1 : 0, `step ${k + 1}`)
       await press('Next')
@@ -92,7 +92,7 @@ test.serial(
   },
 )
 
-/** When nothing moves any more. */
+/** Takes screenshots until two consecutive ones are identical. */
 async function stillPicture(page: Page): Promise<Buffer> {
   for (let last: Buffer | undefined; ;) {
     const shot = await page.screenshot({ animations: 'disabled' })
@@ -104,19 +104,19 @@ async function stillPicture(page: Page): Promise<Buffer> {
 const drawn = async (page: Page): Promise<string> =>
   `${await page.content()} ${await page.evaluate<string>('document.querySelector("canvas").toDataURL()')}`
 
-/** Those in the README are made by this test. */
+/** This test also generates the README's screenshots. */
 const pictures = {
   'playground.png': '#seed=1&servers=7&rate=50&at=2250',
   'playground-cut.png': '#seed=1&servers=7&rate=20&acts=500.part.b_4200.publish.ann&at=4247',
 }
 
-test.serial('the same address gives the same picture twice', async (t) => {
+test.serial('the same playground URL renders the same picture twice', async (t) => {
   const { open, faults } = await playground(t)
   for (const [file, hash] of Object.entries(pictures)) {
     const [one, other] = [await open(hash), await open(hash)]
     const shot = await stillPicture(one)
     await stillPicture(other)
-    // Not the pixels: a corner that lies between two of them is drawn one way or the other.
+    // Compare the DOM and canvas rather than screenshots, because subpixel corners render inconsistently.
     t.is(await drawn(one), await drawn(other), file)
     t.true(shot.length < 150_000)
     t.is(await one.getByRole('button', { name: /, the root\./ }).count(), hash.includes('part') ? 2 : 1)
@@ -126,7 +126,7 @@ test.serial('the same address gives the same picture twice', async (t) => {
   t.deepEqual(faults, [])
 })
 
-test.serial('one may click on everything, and go back in time', async (t) => {
+test.serial('the playground applies clicked actions, and can rewind them', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=3&servers=7&rate=50&at=100')
   const act = async (on: string | RegExp, what: string): Promise<void> => {
@@ -154,7 +154,7 @@ test.serial('one may click on everything, and go back in time', async (t) => {
   t.deepEqual(faults, [])
 })
 
-test.serial('the mode can be switched, and the same partition then gives one root', async (t) => {
+test.serial('switching the playground to strict mode leaves one root in the same partition', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=1&servers=7&rate=20&acts=500.part.b&at=4400')
   const roots = page.getByRole('button', { name: /^Server \w+, the root/ })
@@ -167,7 +167,7 @@ test.serial('the mode can be switched, and the same partition then gives one roo
   t.deepEqual(faults, [])
 })
 
-test.serial('each rule that servers may lack can be seen to be needed', async (t) => {
+test.serial('disabling any safety rule in the playground breaks a guarantee', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=1&at=0')
   const rules = page.getByLabel('Disable a safety rule')
@@ -185,7 +185,7 @@ test.serial('each rule that servers may lack can be seen to be needed', async (t
   t.deepEqual(faults, [])
 })
 
-test.serial('a world of jwp sim can be looked at, and nothing can be done to it', async (t) => {
+test.serial('the playground shows a run of jwp sim read-only', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#seed=5&faults=all&at=2500')
   await page.getByRole('heading', { name: 'Run 5 of the simulator' }).waitFor()
@@ -195,7 +195,7 @@ test.serial('a world of jwp sim can be looked at, and nothing can be done to it'
   t.deepEqual(faults, [])
 })
 
-test.serial('an address that says nonsense is told so, and shows a world', async (t) => {
+test.serial('the playground reports errors in its URL, and still shows a simulation', async (t) => {
   const { open, faults } = await playground(t)
   const page = await open('#servers=9999&acts=1.explode.b')
   t.deepEqual(await page.getByRole('alert').allInnerTexts(), [
@@ -207,7 +207,7 @@ test.serial('an address that says nonsense is told so, and shows a world', async
 })
 
 for (const [name, options] of Object.entries(views))
-  test.serial(`axe finds nothing to complain about: ${name}`, async (t) => {
+  test.serial(`the playground passes the axe accessibility checks: ${name}`, async (t) => {
     const { open, faults } = await playground(t)
     const places = ['#tour=1', '#seed=1&acts=500.kill.a_900.part.c&at=560', '#acts=100.part.b&at=4000']
     for (const place of places) {

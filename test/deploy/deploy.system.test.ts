@@ -1,4 +1,4 @@
-/** What is in the folder `deploy`, as far as it can be checked without the machines that it is for. */
+/** Checks the files in `deploy` as far as possible without their target environments. */
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url))
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 const jwp = join(root, 'packages/cli/bin/jwp.js')
 
-test('dashboard and alerts ask for figures that exist', async (t) => {
+test('the dashboard and alerts query only metrics that exist', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startOnDisk('a')
   const metrics = await ask({ port, path: '/metrics', tls: false })
@@ -33,7 +33,7 @@ test('dashboard and alerts ask for figures that exist', async (t) => {
     t.like(Object.keys(rule).sort(), { 0: 'alert', 1: 'annotations', 2: 'expr' })
 })
 
-test('the commands of units, containers and the guide have the flags that they are given', (t) => {
+test('commands in units, container files and the deployment guide use only existing flags', (t) => {
   const files = ['deploy/compose.yaml', 'deploy/kubernetes.yaml', 'docs/operate/deployment.md']
   const units = ['deploy/systemd/jwp-clock.service', 'deploy/systemd/jwp-server.service']
   for (const file of [...files, ...units]) {
@@ -58,14 +58,14 @@ function helpOf(command: string): string {
   return known
 }
 
-test('systemd takes the units', (t) => {
+test('systemd-analyze accepts the units', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-units-'))
   t.teardown(() => rmSync(folder, { recursive: true, force: true }))
   for (const name of ['jwp-clock.service', 'jwp-server.service']) {
     const file = join(folder, name)
-    // Where it is installed on this machine.
+    // Point the unit at this checkout's executable.
     writeFileSync(file, read(`deploy/systemd/${name}`).replace('/usr/local/bin/jwp', jwp))
-    // A word that it does not know is a warning to it, and no failure.
+    // systemd only warns about unknown directives, so check its output as well as its exit status.
     const { status, stderr } = spawnSync('systemd-analyze', ['verify', '--man=no', file], {
       encoding: 'utf8',
     })
@@ -90,7 +90,7 @@ interface Manifest {
   }
 }
 
-test('the services of the cluster find their servers', (t) => {
+test('each Kubernetes service selects the pods of its StatefulSet', (t) => {
   const manifests = parseAllDocuments(read('deploy/kubernetes.yaml')).map((each) => each.toJS() as Manifest)
   const sets = manifests.filter(({ kind }) => kind === 'StatefulSet')
   t.is(sets.length, 2)
@@ -103,7 +103,7 @@ test('the services of the cluster find their servers', (t) => {
   }
 })
 
-test('the containers of one machine know each other', (t) => {
+test('the Compose services use consistent host names, volumes and configuration', (t) => {
   const { services, volumes } = parse(read('deploy/compose.yaml'), { merge: true }) as {
     services: Record<string, { command: string[] }>
     volumes: object
@@ -170,7 +170,7 @@ test('both units take further flags from a file', (t) => {
     t.regex(read(`deploy/systemd/jwp-${name}.service`), /^EnvironmentFile=.*\nExecStart=.* \$JWP_FLAGS$/m)
 })
 
-test('the files fit what the guide says of tokens, images and the job of Prometheus', (t) => {
+test('the deployment files agree with the guide on tokens, images and the Prometheus job', (t) => {
   t.regex(read('deploy/compose.yaml'), /^ +JWP_HTTP_TOKEN:/m)
   t.notRegex(read('deploy/kubernetes.yaml'), /image: jwp\n(?! +imagePullPolicy: IfNotPresent)/)
   const [, job] = /job_name: (\w+)/.exec(read('docs/operate/deployment.md'))!

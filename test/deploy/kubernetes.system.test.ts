@@ -117,7 +117,7 @@ withMount(
         PATH: `${bin}:${dirname(process.execPath)}:${process.env['PATH']}`,
       })
     }
-    /** The kubelet names the pod by its address. */
+    /** The kubelet sends the pod's IP address as the Host header. */
     const statusOf = (pod: number, path: string, host = '10.1.2.3'): Promise<number | undefined> =>
       new Promise((done) => {
         request({ host: addressOf(pod), port, path, headers: { host: `${host}:${port}` }, agent: false })
@@ -135,7 +135,7 @@ withMount(
       /waiting for the cluster: jwp-2\.jwp/.test(first.printed()),
     )
     t.deepEqual([await ready(0), await statusOf(0, server.livenessProbe.httpGet.path)], [503, 200])
-    // With a fourth replica, which is no peer.
+    // Add a fourth replica, which is not in the peer list.
     resolve(0, 1, 2, 3)
     for (const pod of [2, 3]) startPod(pod)
     for (const pod of [0, 1, 2, 3]) await untilReady(pod)

@@ -1,10 +1,10 @@
-/** The dice of `examples/bot`. */
+/** The dice-rolling bot of `examples/bot`. */
 import { connect } from '@jwp/client'
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('the bot answers in the room in which it is asked, and passes over nonsense', async (t) => {
+test('the bot answers in the room of the request, and ignores invalid requests', async (t) => {
   const network = new RealNetwork(t)
   const place = `localhost:${(await network.startServer('a')).port}`
   await new ExampleProgram(network, 'bot/bot.js', place).shows(/in any room/)

@@ -1,9 +1,9 @@
-/** The heaters of `examples/fleet`, and the program that tells them what to do. */
+/** The heaters of `examples/fleet`, and their control program. */
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('heaters report, and one or all of them do what they are told, also when their server is killed', async (t) => {
+test('heaters report their state and obey individual or fleet-wide commands, also when their server is killed', async (t) => {
   const network = new RealNetwork(t)
   const a = await network.startServer('a')
   const b = await network.startServer('b', 'a')

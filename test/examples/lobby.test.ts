@@ -3,7 +3,7 @@ import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('of all who want the last seat one gets it, and everybody sees the same one', async (t) => {
+test('exactly one player gets the last seat, and all players agree on the winner', async (t) => {
   const network = new RealNetwork(t)
   const a = await network.startServer('a')
   const b = await network.startServer('b', 'a')

@@ -88,7 +88,7 @@ test('a tRPC client that reconnects at another process gets exactly what it miss
   const client = new ExampleProgram(network, 'trpc/client.js', ...ports.map(String))
   await client.shows(/^subscribed/)
 
-  // It has had no message yet.
+  // The client has not received any message yet.
   await first.kill()
   await publish('1')
   const second = await startTrpc(network, 'b', ports[1])

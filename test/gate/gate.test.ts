@@ -61,7 +61,7 @@ test('a file that starts processes and passes its second run is flaky, and count
     t,
     {
       'test/dist/cluster.js': startsProcesses,
-      // Its tests are synchronous, but it must not share a process with `steady`.
+      // The tests of `asserts` are synchronous, but it must not share a process with `steady`.
       ...testFile('asserts', `import './cluster.js'\n${failsOnce}\ntest('other', (t) => t.pass())`),
       ...testFile(
         'dies',
@@ -163,7 +163,7 @@ test('a run in which no file matches fails', (t) => {
   t.like(runTests(t, {}, 'test/dist/missing.test.js'), { status: 1, counts: '0 passed, 1 failed' })
 })
 
-/** @param cases of a shell `case` over the arguments of `npm`; by default it succeeds, and 3 tests pass */
+/** @param cases branches of a shell `case` over the fake npm's arguments; by default it succeeds, and 3 tests pass */
 function runGate(t: ExecutionContext, cases: string) {
   const cwd = project(t, {
     'bin/npm': `#!/bin/sh\ncase "$*" in\n${cases}\ntest) printf 'Summary:\\n3 passed, 0 failed\\nnpm notice\\n';;\nesac\n`,

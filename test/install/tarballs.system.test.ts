@@ -43,7 +43,7 @@ test('the packages install from tarballs, run, and have their types', async (t) 
     'npm',
     [
       ...['install', '--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'],
-      // As with --global, in the image and on machines: no package finds what only another one depends on.
+      // Like a global installation, this stops a package from finding dependencies that it does not declare.
       '--install-strategy=shallow',
       ...names.map((name) => join(tarballs, name)),
     ],

@@ -11,7 +11,7 @@ import { clients, isClosing, type Step } from './steps.js'
 import type { Target } from './target.js'
 
 export interface Outcome {
-  /** Undefined: the broker has done what the model predicts. */
+  /** The first difference from the model's prediction, or undefined if there was none. */
   readonly difference: string | undefined
   readonly rules: ReadonlySet<RuleName>
   readonly comparedSteps: number
@@ -19,13 +19,13 @@ export interface Outcome {
   readonly wasSlow: boolean
 }
 
-/** Mosquitto counts whole seconds, and looks once a second. */
+/** Mosquitto counts expiry in whole seconds, and checks it once a second. */
 const expiryWaitMs = 3_000
 /** JWP waits 500 ms for the previous connection of a session, and the shortest expiry is a second. */
 const slowMs = 450
 /** A packet that is still missing after this many round trips through all servers is lost. */
 const maxRounds = 40
-/** It must also be missing for this long, since the shared messages of a lost member wait for a backoff. */
+/** A lost packet must also be missing for this long, since a lost member's shared messages wait for a backoff. */
 const lostAfterMs = 2_000
 
 let plays = 0
@@ -56,7 +56,7 @@ export async function compare(target: Target, steps: readonly Step[]): Promise<O
         while (!isComplete() && performance.now() < untilMs) await sleep(20)
       }
       await settle()
-      // A server may close the socket before it logs the end.
+      // A server may close the socket before it logs the disconnection.
       if (isClosing(step)) await target.round(player.server)
       wasSlow ||=
         (model.isTimed || step.actions[0]!.does === 'connect') && performance.now() - startMs > slowMs
@@ -66,7 +66,7 @@ export async function compare(target: Target, steps: readonly Step[]): Promise<O
         await sleep(expiryWaitMs)
         await settle()
       }
-      // Elsewhere, a surplus packet that comes late shows in the next step.
+      // Only the last step needs this wait: after any other, a late surplus packet shows up in the next step.
       if (step === steps.at(-1)) {
         for (const server of clients) await target.round(server)
         await Promise.all(players.map((each) => each.barrier()))

@@ -15,7 +15,7 @@ import type { Step } from './steps.js'
 import { Target } from './target.js'
 
 const [count = 100, first = 1] = process.env['MQTT_SEQUENCES']?.split('@').map(Number) ?? []
-/** The more, the more entries share a turn of the servers. */
+/** More concurrent sequences make more entries share one server turn. */
 const playedAtOnce = 100
 const batchSize = 500
 const replayedAtOnce = 8
@@ -26,7 +26,7 @@ const shrinkForMs = 30_000
 async function startMosquitto(network: RealNetwork): Promise<number[]> {
   const port = await freePort()
   const file = join(network.folder, 'mosquitto.conf')
-  // By default it has 20 messages in flight, where JWP has 1,024.
+  // Mosquitto allows 20 messages in flight by default, where JWP allows 1,024.
   const settings = ['allow_anonymous true', 'max_inflight_messages 1024', 'set_tcp_nodelay true']
   writeFileSync(file, [`listener ${port} 127.0.0.1`, ...settings, 'log_type information', ''].join('\n'))
   const broker = network.startCommand('mosquitto', port, ['mosquitto', '-c', file], {
@@ -73,7 +73,7 @@ async function reportOf({ target, seed, difference, comparedSteps }: Failure): P
     .replaceAll('"', '')
 }
 
-/** Calls `use` for each item, for so many at once. */
+/** Calls `use` for each item, with at most `atOnce` concurrent calls. */
 async function forEach<Item>(
   items: Item[],
   atOnce: number,

@@ -22,7 +22,7 @@ class Generator {
   readonly #limits: Pick<Connect, 'receiveMaximum' | 'limitsSize'>[]
   readonly #held: Message[][] = clients.map(() => [])
   #messages = 0
-  /** Each costs a few seconds. */
+  /** Each expiry timer in a sequence costs a few seconds of real time. */
   #timersLeft = 2
 
   constructor(seed: number) {
@@ -50,7 +50,7 @@ class Generator {
       if (actions.some(({ does }) => does === 'disconnect' || does === 'drop')) this.#connected.delete(client)
       steps.push({ client, actions })
     }
-    // What the sessions still hold comes to light.
+    // Finally resume every session, to reveal the messages that it still holds.
     for (const client of clients) {
       const resume = {
         does: 'connect',

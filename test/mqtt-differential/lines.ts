@@ -1,9 +1,11 @@
-/** What a client receives, as text that can be compared. A line begins with its lane: only a lane has an order. */
+/**
+ * A client's received packets as comparable text. Each line starts with its lane, and order matters only within a lane.
+ */
 import type { Message } from './steps.js'
 
 export interface Arrival {
   readonly topic: string
-  /** Without its padding. */
+  /** The payload without its padding. */
   readonly payload: string
   readonly qos: number
   readonly retain: boolean
@@ -35,7 +37,7 @@ export function lineOf(arrival: Arrival): string {
     .join(' ')
 }
 
-/** In a takeover, the ends of two connections may cross. */
+/** The sort key of a line. Shared messages have no order, nor do the ends of two connections in a takeover. */
 const keyOf = (line: string): string => (/^(shared|end)/.test(line) ? line : line.split(' ')[0]!)
 
 export const inLanes = (lines: readonly string[]): string[] =>

@@ -23,20 +23,20 @@ interface Delivery {
   readonly retain: boolean
   readonly identifiers: readonly number[]
   readonly isShared: boolean
-  /** It is shared, and its subscription has had a member ever since. */
+  /** The message is shared, and its subscription has had a member ever since it was published. */
   hasGroup: boolean
   state: 'queued' | 'sent' | 'received'
-  /** Its PUBLISH or PUBREL has been sent on the present connection. */
+  /** The message's PUBLISH or PUBREL has been sent on the current connection. */
   isOut: boolean
 }
 
 interface Session {
   readonly client: number
   readonly subscriptions: Map<Filter, Subscribe>
-  /** Messages of its client at QoS 2 that are not released. */
+  /** The client's QoS 2 messages that await PUBREL. */
   readonly held: Map<number, Message>
   deliveries: Delivery[]
-  /** The latest. */
+  /** The session's latest CONNECT. */
   connect: Connect
   isConnected: boolean
   expiry: number
@@ -53,11 +53,11 @@ export class Model {
   /** A fault with unpredictable effects has struck, so the rest of the sequence says nothing about this broker. */
   isSpoilt = false
   readonly #sessions = new Map<number, Session>()
-  /** In the order of their topics' first use. */
+  /** Retained messages, in the order of their topics' first use. */
   readonly #retained = new Map<Topic, Message | undefined>()
   readonly #publishedAt = new Map<Message, number>()
   readonly #expired = new Set<Message>()
-  /** Of the shared subscription, in turn. */
+  /** Members of the shared subscription, in round-robin order. */
   #members: Session[] = []
   #jobs: Message[] = []
   #lines: string[][] = []
@@ -70,7 +70,7 @@ export class Model {
     return this.#lines.flat().length + (this.#takers.length > 0 ? this.#jobs.length : 0)
   }
 
-  /** Something ends within a second. */
+  /** Whether a message expiry, session expiry or will delay is due within a second. */
   get isTimed(): boolean {
     return (
       [...this.#publishedAt.keys()].some((each) => this.#isShort(each) && !this.#expired.has(each)) ||
@@ -119,7 +119,9 @@ export class Model {
     return this.#members.filter(({ isConnected }) => isConnected)
   }
 
-  /** Call only where the rule makes a difference. */
+  /**
+   * Whether this broker follows the rule. This records the rule as used, so call it only where it changes the result.
+   */
   #follows(rule: RuleName): boolean {
     if (rules[rule].of === this.broker) this.used.add(rule)
     return rules[rule].of === this.broker
@@ -349,7 +351,7 @@ export class Model {
     this.#queue(member, message, [member.subscriptions.get('shared')!])
   }
 
-  /** @returns false: it is at QoS 0, and the client is offline */
+  /** @returns false if the message is dropped because it has QoS 0 and the client is offline */
   #queue(session: Session, message: Message, subscriptions: readonly Subscribe[]): boolean {
     const qos = Math.min(message.qos, Math.max(...subscriptions.map((each) => each.qos)))
     if (qos === 0 && !session.isConnected) return false

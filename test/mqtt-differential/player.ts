@@ -23,12 +23,12 @@ const bytesOf = (message: Message): Buffer =>
   Buffer.from(payloadOf(message).padEnd(message.isLarge === true && message.isEmpty !== true ? 300 : 0))
 
 export class Player {
-  /** Received, and not yet compared. */
+  /** Lines that were received but not yet compared. */
   readonly lines: string[] = []
   server = 0
   #wire: Wire | undefined
   readonly #wires: Wire[] = []
-  /** By packet id, across connections. */
+  /** Message names by packet id, across connections. */
   readonly #names = new Map<number, string>()
   #unanswered: { readonly id: number; readonly qos: number; readonly isShared: boolean }[] = []
   #released: number[] = []
@@ -42,7 +42,10 @@ export class Player {
     private readonly client: number,
   ) {}
 
-  /** Resolves once its server has handled the step, or with a test for that if the client does not wait. */
+  /**
+   * Sends the step and waits for the server to handle it. If the client closes without waiting, the returned function
+   * reports whether the server has done so.
+   */
   async play(step: Step): Promise<() => boolean> {
     const [first] = step.actions
     if (first?.does === 'connect') this.#open(first, isHasty(step))
@@ -65,7 +68,7 @@ export class Player {
       .until('UNSUBACK', () => this.#barriers > before)
   }
 
-  /** Leaves no session behind. */
+  /** Disconnects, and deletes the client's session. */
   async end(): Promise<void> {
     if (this.#wire?.version === 5 && !this.#wire.isClosed)
       await this.#wire

@@ -39,7 +39,7 @@ export const rules = {
   'a takeover that resumes the session discards the will': fault('MQTT-3.1.2-8'),
   'a new connection discards a delayed will although the session ends': fault('MQTT-3.1.2-8'),
 
-  // The effects of these are not modelled, so the rest of the sequence is compared only for JWP.
+  // The effects of the following faults are not modelled, so the rest of the sequence is compared only for JWP.
   'an acknowledgement lets out more than Receive Maximum': fault('MQTT-3.3.4-9'),
   'a discarded message keeps its place in the window': fault('MQTT-3.1.2-25'),
   'a resumed session keeps its former window': fault('MQTT-4.9.0-1'),

@@ -11,13 +11,13 @@ export type Topic = 't/a' | 't/b' | 's'
 export type Filter = 't/a' | 't/b' | 't/+' | 't/#' | 'shared' | 'overlong'
 
 export interface Message {
-  /** Unique in its sequence. It is the payload and the packet id. */
+  /** The message's number, unique in its sequence, and used as both payload and packet id. */
   readonly n: number
   readonly topic: Topic
   readonly qos: QoS
   readonly retain?: boolean
   readonly isEmpty?: boolean
-  /** It exceeds the Maximum Packet Size of a client that has one. */
+  /** The message exceeds the Maximum Packet Size of any client that sets one. */
   readonly isLarge?: boolean
   readonly expiry?: number
   readonly hasProperties?: boolean
@@ -28,7 +28,7 @@ export interface Connect {
   readonly version: Version
   readonly server: number
   readonly clean?: boolean
-  /** In version 5. */
+  /** The Session Expiry Interval, in MQTT 5 only. */
   readonly expiry?: number
   readonly receiveMaximum?: number
   readonly limitsSize?: boolean
@@ -50,9 +50,9 @@ export type Action =
   | Connect
   | Subscribe
   | { readonly does: 'unsubscribe'; readonly filter: Filter }
-  /** At QoS 2, PUBREL follows at once unless it `holds`. */
+  /** At QoS 2, PUBREL follows at once unless `holds` is set. */
   | ({ readonly does: 'publish'; readonly holds?: boolean } & Message)
-  /** PUBLISH once more, or PUBREL, for a message that is held. */
+  /** Repeats the PUBLISH, or sends the PUBREL, of an unreleased QoS 2 message. */
   | ({ readonly does: 'resend' | 'release' } & Message)
   /** `first` and `last` are among the unshared messages, and `last` only at QoS 1. Only `all` answers PUBREL. */
   | { readonly does: 'acknowledge'; readonly which: 'first' | 'last' | 'messages' | 'all' }
@@ -65,7 +65,7 @@ export type Action =
     }
   | { readonly does: 'drop' }
 
-/** One write of one client. */
+/** The actions that one client sends in a single socket write. */
 export interface Step {
   readonly client: number
   readonly actions: readonly Action[]
@@ -80,7 +80,7 @@ export const isClosing = ({ actions }: Step): boolean =>
 export const isHasty = ({ actions }: Step): boolean =>
   actions.some((action) => action.does === 'disconnect' && action.isHasty === true)
 
-/** Those of the unanswered messages that an `acknowledge` answers. */
+/** Selects the unacknowledged messages that an `acknowledge` action answers. */
 export function acknowledgedOf<Open extends { readonly qos: number; readonly isShared: boolean }>(
   which: Extract<Action, { does: 'acknowledge' }>['which'],
   open: readonly Open[],

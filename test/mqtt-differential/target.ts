@@ -1,4 +1,4 @@
-/** The servers of one broker, and marker messages that show how far all of them have come. */
+/** The servers of one broker, with marker messages that show how far each has applied the traffic. */
 import type { Packet } from 'mqtt-packet'
 import type { Broker } from './rules.js'
 import { Wire } from './wire.js'
@@ -7,7 +7,7 @@ const topic = 'markers'
 
 export class Target {
   readonly #observers: { readonly wire: Wire; readonly seen: Set<string>; isSubscribed: boolean }[]
-  /** By server: the round that has not been sent yet, which all sequences share. */
+  /** Per server, the next marker round trip. All sequences share it until it is sent. */
   readonly #next = new Map<number, Promise<void>>()
   #markers = 0
 

@@ -16,7 +16,7 @@ export class Wire extends RawMqtt {
     this.socket.on('data', () => handle(this.packets.splice(0))).on('close', () => handle(['closed']))
   }
 
-  /** Also ends when the connection does. */
+  /** Waits until the condition holds or the connection closes. */
   until(what: string, isTrue: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(new Error(`timed out waiting for ${what}`)), patienceMs)

@@ -131,7 +131,7 @@ test('a bundle of the core for browsers needs no Node, and its client dials', as
   t.deepEqual(imports, [])
   t.log(`browser: ${sizes(text)}`)
 
-  // The language and nothing besides: not even what every browser has.
+  // Run in an empty context, with the ECMAScript built-ins but no browser globals.
   const effects = runInContext(
     `${text}
     const options = {

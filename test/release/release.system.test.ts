@@ -1,4 +1,4 @@
-/** A release as CONTRIBUTING tells it, up to the registry, in a repository with what a release touches. */
+/** Runs the release steps from CONTRIBUTING, short of publishing, in a copy of the files that a release changes. */
 import { execFile } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -29,7 +29,7 @@ class Repository {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-release-'))
   readonly #environment = {
     ...process.env,
-    // No registry is asked, and none is told.
+    // Never contact or publish to a registry.
     npm_config_offline: 'true',
     npm_config_dry_run: 'true',
     NX_DAEMON: 'false',
@@ -68,11 +68,11 @@ class Repository {
   }
 }
 
-test('lerna makes a version of all packages, and what belongs to it, and would publish it', async (t) => {
+test('lerna versions all packages, updates the related files, and passes a dry-run publish', async (t) => {
   const repository = new Repository(t)
   await repository.run('git', 'init', '--quiet', '--initial-branch', 'main')
   await repository.commit('As it is')
-  // As lerna runs it before it changes anything.
+  // The check that lerna runs before it changes anything.
   const check = (): Promise<string> =>
     repository.run(process.execPath, 'scripts/prepare-release.js', 'preversion')
 

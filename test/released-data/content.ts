@@ -56,7 +56,7 @@ export class Content {
   async #assertShared(activities: readonly unknown[]): Promise<void> {
     const t = this.#t
     const { hasTopics, hasLevel2 } = this.#fixture.manifest
-    // At the server that lagged behind, if there is one.
+    // Log in at the server that lagged behind, if the fixture has one.
     const [ann] = await this.#login('ann', {}, this.#servers.at(-1))
     t.deepEqual(
       (await broadcasts(ann)).map((line) => line['activity']),
@@ -93,7 +93,7 @@ export class Content {
     zoe.say({ command: 'ACTIVITY_MESSAGE', id: sent + 1, activity: last })
     const lines = await broadcasts(zoe)
     const replayed = delivered.slice(confirmed)
-    // With epoch, index, timestamp, publisher and number.
+    // The comparison includes epoch, index, timestamp, publisher and sequence number.
     t.deepEqual(lines.slice(0, replayed.length), replayed)
     t.deepEqual(
       lines.slice(replayed.length).map((line) => line['activity']),

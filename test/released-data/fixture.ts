@@ -14,7 +14,7 @@ export interface Manifest {
   readonly accounts: Readonly<Record<string, string>>
   /** The LOGIN_SUCCESS of `zoë`, who published `delivered` and `queued`. */
   readonly login: Line
-  /** The broadcasts as that session received them. It confirmed the first `confirmed`. */
+  /** The broadcasts as zoë's session received them. The session confirmed the first `confirmed` of them. */
   readonly delivered: readonly Line[]
   readonly confirmed: number
   /** Activities that were in the outbound queue, since the root was stalled. */
@@ -29,14 +29,14 @@ export interface Manifest {
   readonly hasLevel4?: boolean
   /** The feature level is 5, with the dead letters of `level-5.ts`. */
   readonly hasLevel5?: boolean
-  /** From `connection.save()`, before the first of `delivered`. */
+  /** The result of `connection.save()`, taken before the first message in `delivered`. */
   readonly savedSession?: string | undefined
 }
 
 /** Flags for writing and reading: nothing expires, however old the fixture is. */
 export const keepEverything = ['--offline', 'all', '--retention-age', '36500d', '--backlog-age', '36500d']
 
-/** Lock files are left out: they name the machine. */
+/** Writes a folder as a fixture. Lock files are left out, because they name the machine. */
 export function pack(folder: string, name: string, manifest: Manifest): void {
   for (const file of filesIn(folder).filter((each) => !/\.lock|lock\.mdb/.test(each)))
     write(join(fixtures, name, `${file}.gz`), gzipSync(readFileSync(join(folder, file)), { level: 9 }))

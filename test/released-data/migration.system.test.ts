@@ -79,7 +79,7 @@ test.serial('a full disk fails the migration with an error, and a later start su
   await fixture.assertOpens()
 })
 
-/** In every copy: LMDB leaves earlier versions of a page in the file. */
+/** Corrupts every copy of the text, because LMDB leaves earlier versions of a page in the file. */
 const corrupt = (text: string) => (file: Buffer) =>
   Buffer.from(file.toString('latin1').replaceAll(text, text.toUpperCase()), 'latin1')
 

@@ -1,4 +1,4 @@
-/** Data that a release has stored opens whole. `write-fixture.ts` says which release wrote each fixture. */
+/** Data stored by each release opens without loss. `write-fixture.ts` lists which release wrote each fixture. */
 import { mkdirSync, readdirSync, readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from '@jwp/client'

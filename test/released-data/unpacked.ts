@@ -60,7 +60,7 @@ export class Unpacked {
     return `${await command.ended} ${command.printed()}`
   }
 
-  /** The ports of the run that wrote the fixture may belong to another test. */
+  /** Rewrites the ports of the stored contacts, because the original ports may be in use by another test. */
   async #moveContacts(server: string): Promise<void> {
     const path = this.folderOf(server)
     const moved = (contacts: readonly Address[]): Promise<Address[]> =>

@@ -25,24 +25,27 @@ test.serial(
   },
 )
 
-test.serial('an emptied server with the longer log joins an older cluster, and is screened', async (t) => {
-  const network = new RealNetwork(t)
-  const released = { program: (await buildOf('2d5258b8')).jwp }
-  const at = (letter: string) => ({ servers: `localhost:${network.server(letter).port}`, username: 'ann' })
-  await network.startServer('a', undefined, [], released)
-  await network.startServer('b', 'a', [], released)
-  await register({ ...at('b'), secret: 'right' })
-  await network.kill('a')
-  await network.untilOneTree('b')
-  network.server('b').child.kill('SIGSTOP')
-  await network.startServer('a')
-  await register({ ...at('a'), secret: 'guess' })
-  const ann = await connect({ ...at('a'), secret: 'guess' })
-  await Promise.all(Array.from({ length: 50 }, () => ann.send({})))
-  await ann.close()
-  network.server('b').child.kill('SIGCONT')
-  t.is(await network.untilOneTree('a', 'b'), 'b')
-  await (await connect({ ...at('a'), secret: 'right' })).close()
-  await t.throwsAsync(connect({ ...at('b'), secret: 'guess' }), { message: /wrong secret/ })
-  t.regex(network.server('a').printed(), /discarded 50 messages/)
-})
+test.serial(
+  'an emptied server with the longer log joins an older cluster, whose rules filter its entries',
+  async (t) => {
+    const network = new RealNetwork(t)
+    const released = { program: (await buildOf('2d5258b8')).jwp }
+    const at = (letter: string) => ({ servers: `localhost:${network.server(letter).port}`, username: 'ann' })
+    await network.startServer('a', undefined, [], released)
+    await network.startServer('b', 'a', [], released)
+    await register({ ...at('b'), secret: 'right' })
+    await network.kill('a')
+    await network.untilOneTree('b')
+    network.server('b').child.kill('SIGSTOP')
+    await network.startServer('a')
+    await register({ ...at('a'), secret: 'guess' })
+    const ann = await connect({ ...at('a'), secret: 'guess' })
+    await Promise.all(Array.from({ length: 50 }, () => ann.send({})))
+    await ann.close()
+    network.server('b').child.kill('SIGCONT')
+    t.is(await network.untilOneTree('a', 'b'), 'b')
+    await (await connect({ ...at('a'), secret: 'right' })).close()
+    await t.throwsAsync(connect({ ...at('b'), secret: 'guess' }), { message: /wrong secret/ })
+    t.regex(network.server('a').printed(), /discarded 50 messages/)
+  },
+)

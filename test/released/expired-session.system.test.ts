@@ -56,7 +56,12 @@ const returns = test.macro(async (t, commit: string | undefined, isStrict: boole
 })
 
 test.serial('the current library repeats nothing after its session has expired', returns, undefined, false)
-test.serial('nor does it repeat a compare-and-set', returns, undefined, true)
+test.serial(
+  'the current library repeats no compare-and-set after its session has expired',
+  returns,
+  undefined,
+  true,
+)
 for (const commit of releases)
   test.serial(
     `the library of ${commit} repeats nothing after its session has expired`,

@@ -41,7 +41,7 @@ test('history survives a rollback to cc1a9ffd under load, and a second upgrade',
     await network.untilOneTree('a', 'b')
     await audience.untilAcknowledged(10)
   }
-  /** Few enough for the default policy, and then pushed out of the log by another topic. */
+  /** Publishes few enough messages for the default policy, then pushes them out of the log with another topic. */
   const publish = async (from: number): Promise<void> => {
     await chat.publish('a', numbers(from, from + 6))
     const writer = await connect({ servers: [`localhost:${network.server('a').port}`], broadcasts: false })
@@ -77,7 +77,7 @@ test('history survives a rollback to cc1a9ffd under load, and a second upgrade',
   await audience.judge()
 })
 
-test('873154ce reads a folder and a snapshot with earlier verdicts, cutoffs and bounded losses', async (t) => {
+test('873154ce reads a folder and a snapshot that contain past ACL verdicts, policy cutoffs and loss ranges', async (t) => {
   const { jwp: program } = await buildOf('873154ce')
   const network = new RealNetwork(t)
   const chat = new ChatHistory(network)

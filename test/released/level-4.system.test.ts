@@ -1,4 +1,6 @@
-/** Feature level 4 and its formats mean what they mean to 885565d1. All that it cannot read needs level 5. */
+/**
+ * Feature level 4 and its formats stay compatible with release 885565d1. Anything that it cannot read needs level 5.
+ */
 import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'

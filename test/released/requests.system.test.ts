@@ -7,7 +7,7 @@ import { RealNetwork } from '../support/real-network.js'
 import { buildOf } from '../support/releases.js'
 import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
 
-test('requests and properties pass an older root, and what it cannot do is an error', async (t) => {
+test('requests and properties pass through an older root, and unsupported operations fail with an error', async (t) => {
   const released = await buildOf('873154ce')
   const network = new RealNetwork(t)
   const old = await network.startServer('a', undefined, [], { program: released.jwp })

@@ -21,7 +21,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
     const command = network.start(letter, 0, argv)
     return { exitCode: await command.ended, said: command.printed() }
   }
-  /** With its data, under the address that it had. */
+  /** Starts a server with its previous data folder and address. */
   const start = (letter: string, parent?: string, program?: string): Promise<JwpProcess> =>
     network.startServer(
       letter,
@@ -54,7 +54,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
     t.regex(early.said, new RegExp(`cannot go to .*localhost:\\d+.*, which speaks? level ${speaks} only`))
   }
   await replace('c', 'a')
-  // Back, and forth again.
+  // Roll one server back, and upgrade it again.
   await replace('b', 'a', old)
   await replace('b', 'a')
   await replace('a')

@@ -1,4 +1,4 @@
-/** Calls as release fe26327 took them give the results that it gave. */
+/** Functions still accept the arguments of release fe26327, and return the same results. */
 import { ClientCore, defaultClientLimits } from '@jwp/client/core'
 import { defaultLeaseMs, maxLeaseMs, minLeaseMs } from '@jwp/clock-server/core'
 import * as protocol from '@jwp/protocol'
@@ -77,7 +77,7 @@ test('renamed constants and members keep their values', (t) => {
   t.like(new LockedByProcess(17, 'a.lock'), { pid: 17, message: 'process 17 holds a.lock' })
 })
 
-test('a client core with the first options asks for broadcasts, and says hold and release', (t) => {
+test("a client core with the first release's options requests broadcasts, and emits hold and release effects", (t) => {
   const core = new ClientCore({
     seeds: [{ hostname: 'a', port: 1 }],
     username: 'anonymous',

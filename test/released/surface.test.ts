@@ -73,7 +73,7 @@ const jsonLines = (text: string): Record<string, unknown>[] =>
 const fromCli = async <Module>(file: string): Promise<Module> =>
   (await import(new URL(`../../../packages/cli/dist/${file}`, import.meta.url).href)) as Module
 
-test.serial('entry points and their exports', async (t) => {
+test.serial('all released entry points and exports still exist', async (t) => {
   expectAll(
     t,
     'entry points',
@@ -83,7 +83,7 @@ test.serial('entry points and their exports', async (t) => {
     expectAll(t, `exports ${name}`, Object.keys((await import(name)) as object))
 })
 
-test.serial('types, their members and log events', (t) => {
+test.serial('all released types, type members and log events still exist', (t) => {
   const declarations = new Declarations(entryPointsWith('types'))
   for (const name of entryPointsWith('types')) expectAll(t, `types ${name}`, declarations.names(name))
   for (const name of entryPointsWith('members')) expectAll(t, `members ${name}`, declarations.members(name))
@@ -125,7 +125,7 @@ interface Flag {
   readonly options?: readonly string[]
 }
 
-test.serial('commands, flags, exit codes and environment variables', async (t) => {
+test.serial('all released commands, flags, exit codes and environment variables still exist', async (t) => {
   const { COMMANDS } = await fromCli<{ COMMANDS: Record<string, { flags?: Record<string, Flag> }> }>(
     'command-table.js',
   )
@@ -155,7 +155,7 @@ test.serial('commands, flags, exit codes and environment variables', async (t) =
       readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => join(folder, file)),
     )
     .filter((file) => file.endsWith('.ts'))
-  // As a whole string or a property: a mention in a help text does not count.
+  // A variable must appear as a whole string or a property name. A mention in a help text does not count.
   expectAll(
     t,
     'env',
@@ -165,7 +165,7 @@ test.serial('commands, flags, exit codes and environment variables', async (t) =
   )
 })
 
-test.serial('status, metrics and JSON output of a running cluster', async (t) => {
+test.serial('a running cluster still has all released status fields, metrics and JSON output', async (t) => {
   const network = new RealNetwork(t)
   const clock = await network.startClock()
   const a = await network.startServer('a', undefined, ['--json', '--data', join(network.folder, 'a')])
@@ -207,6 +207,6 @@ test.serial('status, metrics and JSON output of a running cluster', async (t) =>
   expectAll(t, 'json sim', Object.keys(JSON.parse(await output('sim', '--seeds', '1', '--json')) as object))
 })
 
-test.serial('every category of the lists was checked', (t) => {
+test.serial('every category in the surface files was checked', (t) => {
   t.deepEqual([...unchecked], [])
 })

@@ -3,7 +3,7 @@ import test from 'ava'
 import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('the root, an inner server and a leaf are drained and stopped, and nobody misses anything', async (t) => {
+test('the root, an inner server and a leaf are drained and stopped without message loss', async (t) => {
   const network = new RealNetwork(t)
   await network.startSix()
   const audience = new Audience(t, network)

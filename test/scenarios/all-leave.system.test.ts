@@ -1,6 +1,6 @@
 /**
- * With --data, all servers are asked to end at once, under load, and started again: no server is left to hand anything
- * to, and what was acknowledged is delivered all the same, once.
+ * With --data, all servers are stopped at once under load, and restarted. No server is left to take over, but every
+ * acknowledged message is still delivered exactly once.
  */
 import test from 'ava'
 import { Audience } from '../support/audience.js'
@@ -9,7 +9,7 @@ import { RealNetwork } from '../support/real-network.js'
 const parents: Readonly<Record<string, string | undefined>> = { a: undefined, b: 'a', c: 'a', d: 'b' }
 const letters = Object.keys(parents)
 
-test('SIGTERM to all servers at once: what was acknowledged is delivered after the next start', async (t) => {
+test('after SIGTERM to all servers at once, acknowledged messages are delivered after the next start', async (t) => {
   const network = new RealNetwork(t)
   const start = (letter: string) => network.startOnDisk(letter, parents[letter])
   await network.startClock()

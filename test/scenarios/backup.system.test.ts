@@ -1,4 +1,4 @@
-/** Everything is lost but one file: what it knew goes on in a new network, and nothing of the old one gets in. */
+/** Disaster recovery: a new cluster continues from a backup file, and servers of the old cluster cannot join it. */
 import { once } from 'node:events'
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { RealNetwork } from '../support/real-network.js'
 const anHourMs = 3_600_000
 const account = { username: 'ann', secret: "ann's" }
 
-test('users, rules, what is retained and what absent users are owed outlive all machines', async (t) => {
+test('a backup restores users, ACLs, retained messages and backlogs after the loss of all machines', async (t) => {
   const network = new RealNetwork(t)
   const clockFile = join(network.folder, 'clock.json')
   writeFileSync(clockFile, JSON.stringify({ ceiling: timestampAtUnixMs(Date.now() + anHourMs) }))
@@ -40,14 +40,14 @@ test('users, rules, what is retained and what absent users are owed outlive all 
   await writer.send({ is: 'on' }, { topic: 'lamp', retain: true })
   t.regex(await jwp('access', 'deny', 'publish', 'secret/#'), /^0 /)
 
-  // From the server that has no disk.
+  // Take the backup from the diskless server.
   const file = join(network.folder, 'network.backup')
   t.regex(
     await jwp('backup', file, '-rp', String(network.server('b').port)),
     /^0 .*: 1 name, 1 retained topic, /,
   )
   const last = await writer.send({ text: 'too late' }, { topic: 'mail/ann' })
-  // It knows more than the backup now.
+  // Move the client's position beyond the end of the backup.
   const seen = once(writer, 'broadcast')
   await writer.send({ text: 'too late, too' })
   await seen

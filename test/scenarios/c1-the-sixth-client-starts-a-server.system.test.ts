@@ -18,12 +18,12 @@ async function fill(t: ExecutionContext, port: number, count: number): Promise<L
 
 interface Outcome {
   readonly client: LineClient
-  /** Where it is in the end, in or not. */
+  /** The port of the last server that the client tried, whether or not it was admitted. */
   readonly port: number
   readonly refusal: unknown
 }
 
-/** Logs in, and goes where it is sent. */
+/** Logs in, following any redirects. */
 async function logInSomewhere(t: ExecutionContext, port: number): Promise<Outcome> {
   for (let at = port; ;) {
     const client = new LineClient(t, at)
@@ -31,7 +31,7 @@ async function logInSomewhere(t: ExecutionContext, port: number): Promise<Outcom
     const answer = await eventually('an answer', () => client.lines.shift())
     if (answer['command'] === 'LOGIN_FAILED') return { client, port: at, refusal: answer['info'] }
     t.is(answer['command'], 'LOGIN_SUCCESS')
-    // No other line can come before it: a client that stays gets its own message.
+    // The next line is either a redirect or, if the client may stay, its own message.
     client.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'am I in?' } })
     const next = await eventually('it is in, or sent on', () => client.lines.shift())
     if (next['command'] !== 'REDIRECT') return { client, port: at, refusal: undefined }
@@ -60,7 +60,7 @@ test('C1: the sixth client is on a server that was started for it', async (t) =>
   t.regex(a.printed(), /autoscaling: starting a server because this one is full/)
 })
 
-test('C1: the server that was started is killed: its clients get another one', async (t) => {
+test('C1: if the autoscaled server is killed, another is started for its clients', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const a = await network.startServer('a', undefined, ['--max-clients', '1', '--autoscale'])
@@ -72,7 +72,7 @@ test('C1: the server that was started is killed: its clients get another one', a
   t.not(third.port, a.port)
 })
 
-test('C1: a command that fails: clear words, and nothing is lost', async (t) => {
+test('C1: a failing autoscale command gives a clear error, and loses no messages', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const flags = ['--max-clients', '1', '--autoscale', '--autoscale-command']
@@ -93,7 +93,7 @@ test('C1: a command that fails: clear words, and nothing is lost', async (t) => 
   t.is(a.printed().match(/starting a server because this one/g)!.length, 1, 'not once for each client')
 })
 
-test('C1: a command starts a server, with what is in its environment', async (t) => {
+test('C1: an autoscale command starts a server from its environment variables', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const jwp = `${process.execPath} packages/cli/bin/jwp.js`
@@ -114,7 +114,7 @@ test('C1: never more servers than --autoscale-max', async (t) => {
   const flags = ['--max-clients', '1', '--autoscale', '--autoscale-max', '3']
   const a = await network.startServer('a', undefined, flags)
   await fill(t, a.port, 1)
-  // Both at once, and the second at a server that was itself started.
+  // Trigger two starts at once, one of them at a server that was itself autoscaled.
   const second = await logInSomewhere(t, a.port)
   const asked = await Promise.all([a.port, second.port].map((port) => logInSomewhere(t, port)))
   t.deepEqual(asked.map(({ refusal }) => refusal).sort(), [
@@ -124,7 +124,7 @@ test('C1: never more servers than --autoscale-max', async (t) => {
   t.is(network.started().length, 2)
 })
 
-test('C1: what was started ends by itself when it is not needed', async (t) => {
+test('C1: an autoscaled server exits when it is idle', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const flags = ['--max-clients', '1', '--autoscale', '--autoscale-idle', '2s']

@@ -4,7 +4,7 @@ import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 
-test('C2: three ways to say who you are', async (t) => {
+test('C2: the client connects anonymously, registers or logs in, depending on -u and -s', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const { port } = await network.startServer('a')

@@ -14,7 +14,7 @@ import { RealNetwork } from '../support/real-network.js'
 const cluster = new TestAuthority('cluster')
 const devices = new TestAuthority('devices')
 const factory = new TestAuthority('factory', devices)
-/** It has the name of the cluster's CA, but not its key. */
+/** A CA with the name of the cluster's CA, but a different key. */
 const namesake = new TestAuthority('cluster', devices)
 const belowCluster = new TestAuthority('below the cluster', cluster)
 const stranger = new TestAuthority('stranger')
@@ -25,7 +25,7 @@ test.after.always(() =>
 const ca = readFileSync(cluster.ca)
 const flags = ['--client-ca', devices.ca, '--anonymous', 'deny']
 
-/** With its issuer appended. */
+/** Issues a certificate, and appends its issuer's certificate to the file. */
 function filesOf(subject: string, issuer = devices, days = 365): CertificateFiles {
   const files = issuer.issue({ subject, days })
   appendFileSync(files.cert, readFileSync(issuer.ca))
@@ -145,7 +145,7 @@ test.serial('the ban of a certificate outlasts "add" and "delete" of its name', 
     await users('unban', name)
     await (await logIn({ tls })).close()
   }
-  // Its certificate has taken over the deleted name.
+  // At this point, the certificate login has taken over the deleted username.
   const secret = /password for \S+ (\S+)/.exec(await users('add', 'ban-first'))![1]
   t.is((await logIn({ tls: { ca }, username: 'ban-first', secret })).username, 'ban-first')
   await users('delete', 'ban-first')

@@ -35,7 +35,7 @@ function commandsAt(network: RealNetwork, port: number) {
   return { run, jwp, json }
 }
 
-/** Commands go to a, and clients to b. */
+/** Starts two servers. Commands go to a, and clients connect to b. */
 async function setUp(t: ExecutionContext) {
   const network = new RealNetwork(t)
   await network.startClock()
@@ -163,7 +163,7 @@ test.serial('a client is shown, explained and kicked, whatever its id', async (t
     }
 })
 
-test.serial('mistakes get a clear error', async (t) => {
+test.serial('invalid arguments to jwp clients and jwp topics get a clear error', async (t) => {
   const { jwp } = await setUp(t)
   for (const [line, expected] of [
     ['clients lamp', /^2 error: unknown action "lamp"/],

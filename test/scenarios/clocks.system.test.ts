@@ -1,4 +1,6 @@
-/** Several clocks over a real etcd: whatever happens to them, timestamps come once and rise, and nothing is lost. */
+/**
+ * Replicated clocks over a real etcd: under any fault, timestamps stay unique and increasing, and no message is lost.
+ */
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
 import { TimestampChecker } from '@jwp/cli/dist/chaos/timestamp-checker.js'
 import { connect } from '@jwp/client'
@@ -27,12 +29,12 @@ interface Stage {
   readonly hunter: TimestampChecker
 }
 
-/** Three clocks, three servers, a client at each that publishes all the time, and a program that asks all clocks. */
+/** Starts three clocks, three servers with a publisher each, and a checker that requests timestamps from all clocks. */
 async function busyNetwork(t: ExecutionContext, etcd: EtcdProcess): Promise<Stage> {
   const network = new RealNetwork(t)
   const clocks = await ClockGroup.start(network, etcd.url, 3)
   await network.startServer('a')
-  // They learn all three from their parent: this one is nothing.
+  // The children are given no working clock address, so they must learn all three from their parent.
   network.clockPlaces = undefined
   await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
   const hunter = new TimestampChecker(
@@ -54,7 +56,7 @@ const untilMode = (network: RealNetwork, letter: string, wanted: string): Promis
     (await network.status(letter))?.clock.mode === wanted ? true : undefined,
   )
 
-/** The root asks this clock, and is served. */
+/** Waits until the root gets its timestamps from this clock. */
 const untilServedBy = (stage: Stage, root: string, name: string): Promise<true> =>
   eventually(`the root is served by ${name}`, async () => {
     const clock = (await stage.network.status(root))?.clock
@@ -84,22 +86,25 @@ const untilHealth = (port: number, wanted: number): Promise<true> =>
 const healthOf = async (port: number): Promise<number> =>
   (await fetch(`http://127.0.0.1:${port}/healthz`)).status
 
-test.serial('kill -9 of the clock leader: another one does, and the root finds it by itself', async (t) => {
-  const stage = await busyNetwork(t, await startEtcd(t))
-  const { clocks, audience } = stage
-  for (let round = 0; round < 3; round++) {
-    const leader = await clocks.untilLed()
-    await untilServedBy(stage, 'a', leader)
-    await clocks.kill(leader)
-    const next = await clocks.untilLed(clocks.others(leader))
-    await untilServedBy(stage, 'a', next)
-    await audience.untilAcknowledged(20)
-    await clocks.start(leader)
-  }
-  await judge(t, stage)
-})
+test.serial(
+  'after kill -9 of the clock leader, another clock takes over and the root finds it',
+  async (t) => {
+    const stage = await busyNetwork(t, await startEtcd(t))
+    const { clocks, audience } = stage
+    for (let round = 0; round < 3; round++) {
+      const leader = await clocks.untilLed()
+      await untilServedBy(stage, 'a', leader)
+      await clocks.kill(leader)
+      const next = await clocks.untilLed(clocks.others(leader))
+      await untilServedBy(stage, 'a', next)
+      await audience.untilAcknowledged(20)
+      await clocks.start(leader)
+    }
+    await judge(t, stage)
+  },
+)
 
-test.serial('a leader that is stopped for longer than its lease leads no more when it goes on', async (t) => {
+test.serial('a clock leader that is paused beyond its lease resumes as a standby', async (t) => {
   const stage = await busyNetwork(t, await startEtcd(t))
   const { clocks } = stage
   for (let round = 0; round < 2; round++) {
@@ -130,7 +135,7 @@ test.serial('the root dies and its clock with it: the next root finds the next c
 })
 
 test.serial(
-  'etcd is killed: the leader stops when its lease is over, says why, and goes on with etcd',
+  'when etcd is killed, the clock leader stops at the end of its lease, reports why, and recovers with etcd',
   async (t) => {
     const etcd = await startEtcd(t)
     const stage = await busyNetwork(t, etcd)
@@ -152,24 +157,27 @@ test.serial(
   },
 )
 
-test.serial('a leader that is ended in order gives its lease back, and no clock waits for it', async (t) => {
-  const etcd = await startEtcd(t)
-  const gone = { leader: 'x', place: { host: 'x', port: 1 }, leaseMs: 1_000, ceiling: 1, released: true }
-  await put(etcd, JSON.stringify(gone))
-  const network = new RealNetwork(t)
-  const clocks = new ClockGroup(network, etcd.url, 2)
-  // Longer than this test would wait.
-  await clocks.start('c1', ['--lease', '60s'])
-  await clocks.untilLed(['c1'])
-  await clocks.start('c2')
-  await untilHealth(clocks.port('c2'), 200)
-  const { child, ended } = clocks.process('c1')
-  child.kill('SIGTERM')
-  t.is(await ended, 0)
-  t.is(await clocks.untilLed(['c2']), 'c2')
-})
+test.serial(
+  'a clock leader that stops gracefully releases its lease, so its successor need not wait',
+  async (t) => {
+    const etcd = await startEtcd(t)
+    const gone = { leader: 'x', place: { host: 'x', port: 1 }, leaseMs: 1_000, ceiling: 1, released: true }
+    await put(etcd, JSON.stringify(gone))
+    const network = new RealNetwork(t)
+    const clocks = new ClockGroup(network, etcd.url, 2)
+    // The lease is longer than this test would wait.
+    await clocks.start('c1', ['--lease', '60s'])
+    await clocks.untilLed(['c1'])
+    await clocks.start('c2')
+    await untilHealth(clocks.port('c2'), 200)
+    const { child, ended } = clocks.process('c1')
+    child.kill('SIGTERM')
+    t.is(await ended, 0)
+    t.is(await clocks.untilLed(['c2']), 'c2')
+  },
+)
 
-test.serial('a clock that stands by tells any client where the leader is', async (t) => {
+test.serial("a standby clock gives clients the leader's address", async (t) => {
   const etcd = await startEtcd(t)
   const clocks = await ClockGroup.start(new RealNetwork(t), etcd.url, 2)
   const leader = await clocks.untilLed()
@@ -193,7 +201,7 @@ test.serial('a clock that stands by tells any client where the leader is', async
 })
 
 test.serial(
-  'etcd is away at the start: the clock says what it waits for, and begins when it is there',
+  'a clock that starts without etcd logs that it is waiting, and serves once etcd is up',
   async (t) => {
     const etcd = await startEtcd(t)
     await etcd.kill()
@@ -216,7 +224,7 @@ test.serial(
   },
 )
 
-test.serial('what was written by no clock is left alone, and no clock leads on top of it', async (t) => {
+test.serial('a clock neither overwrites nor leads on an etcd key that holds foreign data', async (t) => {
   const etcd = await startEtcd(t)
   await put(etcd, '{"a":1}')
   const network = new RealNetwork(t)

@@ -12,7 +12,7 @@ import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 const parents: Readonly<Record<string, string | undefined>> = { a: undefined, b: 'a', c: 'a', d: 'b', e: 'd' }
 const letters = Object.keys(parents)
 
-test('D1: after kill -9 of everything at once, what was acknowledged is delivered', async (t) => {
+test('D1: after kill -9 of all processes at once, acknowledged messages are delivered', async (t) => {
   const network = new RealNetwork(t)
   const start = (letter: string) => network.startOnDisk(letter, parents[letter])
   await network.startClock()
@@ -48,11 +48,11 @@ function someCameTooLate(servers: readonly JwpProcess[]): boolean {
     )
   const listening = timesOf(/ listening on port /).sort()
   const founding = timesOf(/ became root/).sort()
-  // Times of day compare as text; a midnight between them only makes the test milder.
+  // Times of day are compared as text. A midnight in between only makes the test more lenient.
   return founding[0]! < listening.at(-1)!
 }
 
-test('D1: a single server that comes back goes on from its own disk, and misses nothing', async (t) => {
+test('D1: a single restarted server continues from its own disk, and misses nothing', async (t) => {
   const network = new RealNetwork(t)
   const start = (letter: string) => network.startOnDisk(letter, parents[letter])
   await network.startClock()
@@ -77,7 +77,7 @@ test('D1: a single server that comes back goes on from its own disk, and misses 
 })
 
 for (const ackLevel of ['held', 'logged'] as const) {
-  test(`D1: what was acknowledged as ${ackLevel} outlives its publisher, all servers and a reader's server that was asleep`, async (t) => {
+  test(`D1: messages acknowledged as ${ackLevel} survive the death of all processes, and reach a paused server's reader`, async (t) => {
     const network = new RealNetwork(t, { productTimeouts: true })
     const start = (letter: string) =>
       network.startServer(letter, parents[letter], ['--data', join(network.folder, `data-${letter}`)])
@@ -92,7 +92,7 @@ for (const ackLevel of ['held', 'logged'] as const) {
         member.received.length > 0 ? true : undefined,
       )
 
-    // Its reader gets nothing from now on, so everything that is acknowledged goes into its backlog.
+    // The reader at c receives nothing from here on, so every acknowledged message goes into its backlog.
     network.server('c').child.kill('SIGSTOP')
     const texts = Array.from({ length: 300 }, (_, n) => `m${n}`)
     await Promise.all(texts.map((text) => publisher.send({ text })))

@@ -1,6 +1,6 @@
 /**
- * D2: a disk that takes no more. The server says so in words, leaves in order with exit code 1, and its clients go on
- * elsewhere without missing anything. A folder that cannot be used at all is told at the start.
+ * D2: a server whose disk is full reports it and leaves gracefully with exit code 1. Its clients continue elsewhere
+ * without loss. An unusable data folder is reported at start-up.
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,13 +10,13 @@ import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
 /**
- * No file of a process with this limit may grow beyond 8 MiB. That is what the two files of the journal have from the
- * beginning, and only what is written last may reach further: long messages get there within seconds.
+ * Limits each file to 8 MiB, the initial size of the two journal files. Only a journal's last write can extend past
+ * that, which long messages cause within seconds.
  */
 const fileLimitKib = 8_192
 const paddingBytes = 20_000
 
-test('D2: a server whose disk is full leaves in order, and its clients lose nothing', async (t) => {
+test('D2: a server whose disk is full leaves gracefully, and its clients lose nothing', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   await network.startServer('a')
@@ -37,7 +37,7 @@ test('D2: a server whose disk is full leaves in order, and its clients lose noth
   await audience.untilAcknowledged(100)
   await audience.judge()
 
-  // With room again it goes on from what it had.
+  // Without the size limit, the server continues from its stored data.
   await network.startServer('c', 'a', ['--data', folder])
   await eventually('it has caught up, wherever it hangs', async () => {
     const [a, c] = await Promise.all([network.status('a'), network.status('c')])
@@ -60,7 +60,7 @@ test('D2: a root whose disk is full hands over to its heirs', async (t) => {
   await audience.judge()
 })
 
-test('D2: a folder that cannot be used is told at the start, and stays as it is', async (t) => {
+test('D2: an unusable data folder is reported at start-up, and left unchanged', async (t) => {
   const network = new RealNetwork(t)
   const folder = join(network.folder, 'letters')
   mkdirSync(folder)

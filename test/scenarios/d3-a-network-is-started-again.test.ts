@@ -1,11 +1,11 @@
-/** D3: a whole network that is ended in order and started again with `jwp up --data` goes on where it ended. */
+/** D3: a cluster that is stopped gracefully and restarted with `jwp up --data` keeps its state. */
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('D3: a user of a network knows its secret after all of it was ended and started again', async (t) => {
+test('D3: a user can still log in after the whole cluster is stopped and restarted', async (t) => {
   const network = new RealNetwork(t)
   const port = await freePort()
   const up = async () => {

@@ -1,4 +1,4 @@
-/** A denial that has left the log still applies to a backlog, at a restarted server and at a new one. */
+/** A deny rule whose entry was dropped from the log still applies to a backlog, at restarted and new servers. */
 import { join } from 'node:path'
 import { connect, register } from '@jwp/client'
 import test from 'ava'

@@ -8,7 +8,7 @@ import { buildOf } from '../support/releases.js'
 const account = { username: 'ann', secret: 'horse' }
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, k) => from + k)
 
-/** Runs of a device with the durable filters `a` and `b`. 1,100 messages wait on `b`, then one on `a`. */
+/** Sets up a device with the durable filters `a` and `b`. 1,100 messages wait on `b`, then one on `a`. */
 async function deviceAt(t: ExecutionContext, servers: string[]) {
   const connect = async (library = current): Promise<current.Connection> => {
     const connection = await library.connect({ servers, ...account, device: 'phone' })
@@ -26,7 +26,7 @@ async function deviceAt(t: ExecutionContext, servers: string[]) {
     for await (const { activity } of connection.subscribe(filter, { durable: true }))
       if (taken.push(activity['k']) === count) break
     await connection.close()
-    // A login is logged after the logout before it, at the same server.
+    // Wait for the logout to be logged: a later login at the same server is logged after it.
     await (await connect()).close()
     return taken
   }
@@ -72,7 +72,7 @@ test.serial('cursors survive a failover, a restart from disk and a restore', asy
   await check(2)
 })
 
-test.serial('a released client gets a held backlog once', async (t) => {
+test.serial('a released client gets the backlog of an unopened filter exactly once', async (t) => {
   const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
   const network = new RealNetwork(t)
   await network.startClock()

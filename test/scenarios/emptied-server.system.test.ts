@@ -46,7 +46,9 @@ class Cluster {
     await this.operate('b', 'access', 'deny', 'publish', 'secret/#')
   }
 
-  /** The others are stopped until `merge`, which stretches the moment in which a is alone. */
+  /**
+   * Restarts a with an empty folder. The other servers are paused until `merge`, to prolong the time that a is alone.
+   */
   async emptyFirst(): Promise<void> {
     await this.network.kill('a')
     await this.network.untilOneTree('b', 'c')
@@ -72,7 +74,7 @@ class Cluster {
     return client
   }
 
-  /** As `user topic`, sorted. */
+  /** The matching history as sorted `user topic` strings. */
   async history(letter: string, filter: string): Promise<string[]> {
     const url = `http://localhost:${this.port(letter)}/history?limit=100&topic=${encodeURIComponent(filter)}`
     const { messages } = (await (await fetch(url)).json()) as {
@@ -101,109 +103,115 @@ async function publish(client: LineClient, ...topics: string[]): Promise<void> {
   await client.take('PONG')
 }
 
-test.serial('only what the cluster allows enters, and publishers are told of the rest', async (t) => {
-  const cluster = new Cluster(t)
-  const { network } = cluster
-  await cluster.begin()
-  await cluster.emptyFirst()
-  // A second empty server, which joins the first.
-  await cluster.start('d', 'a')
+test.serial(
+  "only an emptied server's permitted entries are merged, and publishers of the others are notified",
+  async (t) => {
+    const cluster = new Cluster(t)
+    const { network } = cluster
+    await cluster.begin()
+    await cluster.emptyFirst()
+    // A second empty server, which joins the first.
+    await cluster.start('d', 'a')
 
-  const ann = await cluster.logIn('a', 'ann', { device: 'phone' })
-  ann.say({ command: 'SUBSCRIBE', filters: ['mail/#'], durable: true })
-  ann.say({ command: 'CONSUME', id: 1, group: 'thief', filter: 'jobs/#' })
-  await ann.take('CONSUMING')
-  await publish(ann, 'open/ann', 'secret/ann')
-  const bob = await cluster.logIn('d', 'bob')
-  await publish(bob, 'open/bob')
-  await publish(await cluster.logIn('d', 'carl'), 'open/carl', 'secret/carl')
-  const library = await connect({ servers: [`localhost:${cluster.port('a')}`], broadcasts: false })
-  t.teardown(() => library.close({ now: true }))
-  // More entries than the cluster's log has.
-  await Promise.all(numbers(0, 500).map((n) => library.send({ n }, { topic: 'flood' })))
-  await library.send({}, { topic: 'open/library' })
-  const device = { clientId: 'sensor', clean: false, properties: { sessionExpiryInterval: 600 } }
-  const will = (topic: string) => ({ topic, payload: Buffer.from('{}'), retain: true })
-  const annsDevice = new RawMqtt(t, cluster.port('a'), 5)
-  await annsDevice.connect({
-    ...device,
-    username: 'ann',
-    password: Buffer.from('guess'),
-    will: will('open/will'),
-  })
-  await annsDevice.publish('open/mqtt', '{}', { qos: 2 })
-  const delayed = { ...will('secret/will'), properties: { willDelayInterval: 1 } }
-  await new RawMqtt(t, cluster.port('a'), 5).connect({ ...device, will: delayed })
-  await cluster.operate('a', 'access', 'allow', 'subscribe', '$sys/events')
-  await cluster.operate('a', 'access', 'deny', 'publish', 'more/#')
+    const ann = await cluster.logIn('a', 'ann', { device: 'phone' })
+    ann.say({ command: 'SUBSCRIBE', filters: ['mail/#'], durable: true })
+    ann.say({ command: 'CONSUME', id: 1, group: 'thief', filter: 'jobs/#' })
+    await ann.take('CONSUMING')
+    await publish(ann, 'open/ann', 'secret/ann')
+    const bob = await cluster.logIn('d', 'bob')
+    await publish(bob, 'open/bob')
+    await publish(await cluster.logIn('d', 'carl'), 'open/carl', 'secret/carl')
+    const library = await connect({ servers: [`localhost:${cluster.port('a')}`], broadcasts: false })
+    t.teardown(() => library.close({ now: true }))
+    // More entries than the cluster's log has.
+    await Promise.all(numbers(0, 500).map((n) => library.send({ n }, { topic: 'flood' })))
+    await library.send({}, { topic: 'open/library' })
+    const device = { clientId: 'sensor', clean: false, properties: { sessionExpiryInterval: 600 } }
+    const will = (topic: string) => ({ topic, payload: Buffer.from('{}'), retain: true })
+    const annsDevice = new RawMqtt(t, cluster.port('a'), 5)
+    await annsDevice.connect({
+      ...device,
+      username: 'ann',
+      password: Buffer.from('guess'),
+      will: will('open/will'),
+    })
+    await annsDevice.publish('open/mqtt', '{}', { qos: 2 })
+    const delayed = { ...will('secret/will'), properties: { willDelayInterval: 1 } }
+    await new RawMqtt(t, cluster.port('a'), 5).connect({ ...device, will: delayed })
+    await cluster.operate('a', 'access', 'allow', 'subscribe', '$sys/events')
+    await cluster.operate('a', 'access', 'deny', 'publish', 'more/#')
 
-  await cluster.merge('d')
-  t.like(await ann.take('REGISTER_FAILED'), { code: 'name-taken' })
-  t.regex(String((await bob.take('REGISTER_FAILED'))['info']), /discarded 1 messages of bob/)
-  await ann.untilClosed()
-  t.regex(network.server('a').printed(), /joined an older cluster, and discarded \d+ messages of .*"ann"/)
-  await library.send({}, { topic: 'open/library' })
+    await cluster.merge('d')
+    t.like(await ann.take('REGISTER_FAILED'), { code: 'name-taken' })
+    t.regex(String((await bob.take('REGISTER_FAILED'))['info']), /discarded 1 messages of bob/)
+    await ann.untilClosed()
+    t.regex(network.server('a').printed(), /joined an older cluster, and discarded \d+ messages of .*"ann"/)
+    await library.send({}, { topic: 'open/library' })
 
-  // A later will with the same delay shows that the denied one has had its time.
-  const witness = new RawMqtt(t, cluster.port('b'), 5)
-  await witness.connect({ ...device, clientId: 'witness', will: { ...delayed, topic: 'open/witness' } })
-  witness.socket.destroy()
-  await until(
-    'the later will is published',
-    async () => (await cluster.history('b', 'open/witness')).length > 0,
-  )
-  for (const letter of ['a', 'b', 'd']) {
-    t.deepEqual(await cluster.history(letter, 'secret/#'), [])
-    t.deepEqual(await cluster.history(letter, 'open/#'), [
-      ...['anonymous open/library', 'anonymous open/library', 'anonymous open/witness', 'carl open/carl'],
+    // A later will with the same delay shows that the denied one has had its time.
+    const witness = new RawMqtt(t, cluster.port('b'), 5)
+    await witness.connect({ ...device, clientId: 'witness', will: { ...delayed, topic: 'open/witness' } })
+    witness.socket.destroy()
+    await until(
+      'the later will is published',
+      async () => (await cluster.history('b', 'open/witness')).length > 0,
+    )
+    for (const letter of ['a', 'b', 'd']) {
+      t.deepEqual(await cluster.history(letter, 'secret/#'), [])
+      t.deepEqual(await cluster.history(letter, 'open/#'), [
+        ...['anonymous open/library', 'anonymous open/library', 'anonymous open/witness', 'carl open/carl'],
+      ])
+      t.deepEqual(await cluster.retained(letter), ['open/carl', 'open/witness'])
+    }
+
+    const servers = [`localhost:${cluster.port('a')}`]
+    await t.throwsAsync(connect({ servers, username: 'ann', secret: 'guess' }))
+    const phone = await connect({ servers, username: 'ann', secret: 'right', device: 'phone' })
+    t.teardown(() => phone.close({ now: true }))
+    t.deepEqual(phone.durable, [])
+    const sensor = new RawMqtt(t, cluster.port('b'), 5)
+    t.like(await sensor.connect({ ...device, username: 'ann', password: Buffer.from('right') }), {
+      reasonCode: 0,
+      sessionPresent: false,
+    })
+    t.true((await new RawMqtt(t, cluster.port('b'), 5).connect(device)).sessionPresent)
+    const printedBy = async (...argv: string[]): Promise<string> => {
+      const command = network.start(argv[0]!, 0, [...argv, '-rp', String(cluster.port('b'))])
+      await command.ended
+      return command.printed()
+    }
+    t.regex(await printedBy('groups'), /no consumer groups/)
+    t.deepEqual((await printedBy('access', 'list')).match(/^(allow|deny) \S+ \S+/gm)?.sort(), [
+      'deny publish more/#',
+      'deny publish secret/#',
     ])
-    t.deepEqual(await cluster.retained(letter), ['open/carl', 'open/witness'])
-  }
+  },
+)
 
-  const servers = [`localhost:${cluster.port('a')}`]
-  await t.throwsAsync(connect({ servers, username: 'ann', secret: 'guess' }))
-  const phone = await connect({ servers, username: 'ann', secret: 'right', device: 'phone' })
-  t.teardown(() => phone.close({ now: true }))
-  t.deepEqual(phone.durable, [])
-  const sensor = new RawMqtt(t, cluster.port('b'), 5)
-  t.like(await sensor.connect({ ...device, username: 'ann', password: Buffer.from('right') }), {
-    reasonCode: 0,
-    sessionPresent: false,
-  })
-  t.true((await new RawMqtt(t, cluster.port('b'), 5).connect(device)).sessionPresent)
-  const printedBy = async (...argv: string[]): Promise<string> => {
-    const command = network.start(argv[0]!, 0, [...argv, '-rp', String(cluster.port('b'))])
-    await command.ended
-    return command.printed()
-  }
-  t.regex(await printedBy('groups'), /no consumer groups/)
-  t.deepEqual((await printedBy('access', 'list')).match(/^(allow|deny) \S+ \S+/gm)?.sort(), [
-    'deny publish more/#',
-    'deny publish secret/#',
-  ])
-})
+test.serial(
+  "messages already dropped from the emptied server's log are also checked against the cluster's rules",
+  async (t) => {
+    const cluster = new Cluster(t, smallLog)
+    await cluster.begin()
+    await cluster.emptyFirst()
+    await publish(await cluster.logIn('a', 'ann'), 'open/ann', 'open/early')
+    await publish(await cluster.logIn('a', 'anonymous'), 'open/early', 'secret/early')
+    await cluster.operate('a', 'access', 'allow', 'subscribe', '$sys/events')
+    const chat = new ChatHistory(cluster.network)
+    await chat.publish('a', numbers(0, 300))
+    await until('the log is cut', async () => (await cluster.network.status('a'))!.log.first > 100)
 
-test.serial('what has left the log of the emptied server is screened too', async (t) => {
-  const cluster = new Cluster(t, smallLog)
-  await cluster.begin()
-  await cluster.emptyFirst()
-  await publish(await cluster.logIn('a', 'ann'), 'open/ann', 'open/early')
-  await publish(await cluster.logIn('a', 'anonymous'), 'open/early', 'secret/early')
-  await cluster.operate('a', 'access', 'allow', 'subscribe', '$sys/events')
-  const chat = new ChatHistory(cluster.network)
-  await chat.publish('a', numbers(0, 300))
-  await until('the log is cut', async () => (await cluster.network.status('a'))!.log.first > 100)
-
-  await cluster.merge()
-  await until('the allowed value arrives', async () => (await cluster.retained('b')).length > 0)
-  await until('its history is copied', async () => (await cluster.history('b', 'open/#')).length > 0)
-  for (const letter of ['a', 'b']) {
-    t.deepEqual(await cluster.retained(letter), ['open/early'])
-    t.deepEqual(await cluster.history(letter, 'secret/#'), [])
-    t.deepEqual(await cluster.history(letter, 'open/#'), ['anonymous open/early'])
-  }
-  t.regex(cluster.network.server('a').printed(), /discarded 2 retained messages/)
-})
+    await cluster.merge()
+    await until('the allowed value arrives', async () => (await cluster.retained('b')).length > 0)
+    await until('its history is copied', async () => (await cluster.history('b', 'open/#')).length > 0)
+    for (const letter of ['a', 'b']) {
+      t.deepEqual(await cluster.retained(letter), ['open/early'])
+      t.deepEqual(await cluster.history(letter, 'secret/#'), [])
+      t.deepEqual(await cluster.history(letter, 'open/#'), ['anonymous open/early'])
+    }
+    t.regex(cluster.network.server('a').printed(), /discarded 2 retained messages/)
+  },
+)
 
 test.serial(
   'an empty server that waits for its parent accepts no message before it has the ACLs',
@@ -240,7 +248,7 @@ test.serial(
   },
 )
 
-test.serial('a request whose Response Topic the cluster denies does not enter', async (t) => {
+test.serial('a request whose Response Topic the cluster denies is discarded in the merge', async (t) => {
   const cluster = new Cluster(t)
   await cluster.begin()
   await cluster.emptyFirst()

@@ -1,4 +1,4 @@
-/** What was purged or has expired leaves every file of real servers, although they are idle. */
+/** Purged and expired messages are erased from every file of real servers, even idle ones. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { connect, register } from '@jwp/client'
@@ -6,7 +6,7 @@ import test, { type ExecutionContext } from 'ava'
 import { ChatHistory, numbers, until } from '../support/chat-history.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** A file may be deleted meanwhile. */
+/** Whether the file contains the text. The server may delete the file concurrently. */
 function holds(path: string, text: string): boolean {
   try {
     return readFileSync(path).includes(text)
@@ -30,7 +30,7 @@ async function startCluster(t: ExecutionContext, letters: readonly string[]) {
       )
       .filter((path) => holds(path, text))
       .map((path) => relative(network.folder, path))
-  /** Between messages that stay, so that no segment is worth compacting. */
+  /** Publishes secrets between messages that are kept, so that no segment is worth compacting. */
   const publish = async (topic: string, retain: boolean): Promise<void> => {
     const writer = await connect({ servers: [`localhost:${network.server('a').port}`], broadcasts: false })
     for (const n of numbers(0, 10)) {
@@ -50,7 +50,7 @@ async function startCluster(t: ExecutionContext, letters: readonly string[]) {
   return { network, chat, start, holders, publish }
 }
 
-test('purged messages, retained ones included', async (t) => {
+test('purged messages, including retained ones, are erased from every file', async (t) => {
   const { network, chat, start, holders, publish } = await startCluster(t, ['a', 'b'])
   await publish('chat/private', true)
   await until('the tables have them', () => holders('SECRET').includes('b/data.mdb'))
@@ -61,7 +61,7 @@ test('purged messages, retained ones included', async (t) => {
   t.deepEqual((await chat.read('b')).numbers, numbers(0, 10))
 })
 
-test('purged messages that the log holds for an offline device, which keeps its backlog', async (t) => {
+test('purged messages are erased although an offline device holds back the log, and its backlog survives', async (t) => {
   const { network, chat, holders } = await startCluster(t, ['a', 'b'])
   const login = {
     servers: [`localhost:${network.server('a').port}`],
@@ -91,7 +91,7 @@ test('purged messages that the log holds for an offline device, which keeps its 
   t.deepEqual(received, numbers(0, 10))
 })
 
-test('expired messages, on a server without neighbours or clients', async (t) => {
+test('expired messages are erased on a server without neighbours or clients', async (t) => {
   const { chat, holders, publish } = await startCluster(t, ['a'])
   await chat.operate('a', 'retention', 'set', 'brief/#', '--age', '5s')
   await publish('brief', false)

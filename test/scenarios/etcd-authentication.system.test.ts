@@ -22,7 +22,7 @@ const etcdctl = (etcd: EtcdProcess, line: string, ...more: string[]): Promise<un
     ...more,
   ])
 
-/** With the role that the manual describes. Authentication is still off. */
+/** Starts etcd with the role that the manual describes. Authentication is still disabled. */
 async function startEtcd(t: ExecutionContext, flags: readonly string[] = []): Promise<EtcdProcess> {
   const etcd = await EtcdProcess.start(flags)
   t.teardown(() => etcd.end())

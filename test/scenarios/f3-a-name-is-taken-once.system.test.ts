@@ -3,7 +3,7 @@ import test from 'ava'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('F3: a name is registered once in the whole network', async (t) => {
+test('F3: a name can be registered only once in the whole cluster', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const a = await network.startServer('a')
@@ -39,7 +39,7 @@ test('F3: of two registrations at once, at two servers, exactly one succeeds', a
   }
 })
 
-test('F3: of two registrations while the tree is apart, exactly one succeeds, and the other is told', async (t) => {
+test('F3: of two registrations during a partition, exactly one succeeds and the other gets an error', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   await network.startServer('a')
@@ -47,7 +47,7 @@ test('F3: of two registrations while the tree is apart, exactly one succeeds, an
   await network.startServer('b', 'a')
   const d = await network.startServer('d', 'b')
   const names = ['ann', 'ben', 'cid', 'dan', 'eva', 'fay']
-  // d's half of the tree is an orphan for a moment, and what is registered there goes up once it has a parent again.
+  // d is briefly an orphan, and forwards its registrations once it has a parent again.
   await network.kill('b')
   const outcomes = await Promise.all(
     names.map((username) =>

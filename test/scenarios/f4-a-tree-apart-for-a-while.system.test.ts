@@ -1,7 +1,6 @@
 /**
- * F4: with -time_before_reconnect the parent is killed and the tree stays apart for a while; a client publishes
- * meanwhile, and the client that lost its server logs in elsewhere: it and the clients of the other side get the
- * message.
+ * F4: a parent is killed, and -time_before_reconnect keeps the tree partitioned for a while. A message published
+ * meanwhile reaches both the other side and the client that lost its server and logged in elsewhere.
  */
 import test from 'ava'
 import { connect } from '@jwp/client'
@@ -10,7 +9,7 @@ import { Audience, textsOf } from '../support/audience.js'
 import { kill, NamedClients, printedTexts, untilOnline, untilPrinted } from '../support/named-clients.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('F4: what is sent while the tree is apart reaches all clients once it is whole', async (t) => {
+test('F4: a message sent during a partition reaches all clients once the tree has healed', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a')
@@ -26,7 +25,7 @@ test('F4: what is sent while the tree is apart reaches all clients once it is wh
   )
   await atA!.connection.send({ text: 'while apart' })
   t.is((await network.status('c'))?.role, 'orphan', 'c waits as it was told')
-  // b's client was told of the others, and goes on by itself at one of them.
+  // b's client has the server list, and fails over by itself.
   await eventually('the lost client is online again', () =>
     atB!.connection.server === undefined ? undefined : true,
   )
@@ -60,7 +59,7 @@ test('F4: a registered user whose server and program die logs in elsewhere, and 
 
   first.child.kill('SIGSTOP')
   await network.kill('b')
-  // At once: half a second after the death of her server she counts as gone, and is owed nothing new.
+  // Publish at once: half a second after her server dies, Ann counts as offline and her backlog stops growing.
   await Promise.all([atA.send({ text: 'while apart' }), kill(first)])
   t.is((await network.status('c'))?.role, 'orphan', 'c waits as it was told')
   await untilOnline(atA, 'ann', false)

@@ -1,7 +1,4 @@
-/**
- * SIGHUP: certificates, tokens, limits and the log file change under a running network, and a bad file changes
- * nothing.
- */
+/** SIGHUP reloads certificates, tokens and limits, and reopens the log file. An invalid file changes nothing. */
 import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect as connectSecurely } from 'node:tls'
@@ -18,7 +15,7 @@ test.after.always(() => {
   another.end()
 })
 
-/** Who the certificate that this port shows is for. */
+/** The common name of the certificate that this port presents. */
 function shownAt(port: number): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connectSecurely({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => {
@@ -46,7 +43,7 @@ class Files {
   }
 }
 
-/** Waits until it says so, after the signal. */
+/** Sends SIGHUP, and waits for output that matches `says`. */
 async function hangUp(t: ExecutionContext, process: JwpProcess, says: RegExp): Promise<void> {
   const before = process.printed().length
   process.child.kill('SIGHUP')
@@ -55,7 +52,7 @@ async function hangUp(t: ExecutionContext, process: JwpProcess, says: RegExp): P
   )
 }
 
-test('certificates are renewed under connected clients and links; those that do not fit are refused', async (t) => {
+test('certificates are renewed without dropping clients or links, and unsuitable ones are refused', async (t) => {
   const network = new RealNetwork(t)
   const files = new Files(network)
   const clock = await network.startClock()
@@ -77,7 +74,7 @@ test('certificates are renewed under connected clients and links; those that do 
   }
   await connection.send({ text: 'over the old connection' })
   t.is(moves, 0)
-  // New links show, and take, the new ones.
+  // New links present and accept the new certificates.
   await network.startServer('c', 'b')
   await network.kill('a')
   await network.untilOneTree('b', 'c')
@@ -97,7 +94,7 @@ test('certificates are renewed under connected clients and links; those that do 
   await connection.send({ text: 'as ever' })
 })
 
-test('a log file is rotated; tokens and limits are read again, and what cannot change is said', async (t) => {
+test('SIGHUP reopens the log file, reloads tokens and limits, and reports settings that cannot be reloaded', async (t) => {
   const network = new RealNetwork(t)
   const file = (name: string): string => join(network.folder, name)
   const [log, old, token, limits] = ['a.log', 'a.log.1', 'token', 'limits'].map(file) as [
@@ -142,7 +139,7 @@ test('a log file is rotated; tokens and limits are read again, and what cannot c
   t.is(a.printed(), '')
 })
 
-test('operators are told of a certificate that expires, of another CA, and that TLS is needed', async (t) => {
+test('operator commands report an expiring certificate, an untrusted CA and missing TLS flags', async (t) => {
   const network = new RealNetwork(t)
   const files = new Files(network)
   const a = await network.startServer('a')

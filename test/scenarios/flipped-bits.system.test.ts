@@ -38,7 +38,7 @@ function flipped(bytes: Buffer, bit: number): Buffer {
 const everyFlipOf = (bytes: Buffer): Buffer[] =>
   numbers(0, 8 * bytes.length).map((bit) => flipped(bytes, bit))
 
-/** Most bytes are unused or payload, so this aims at the others. In LMDB's files, those are at the ends of pages. */
+/** Most bytes are unused or payload, so this targets the metadata, which LMDB keeps at the ends of its pages. */
 function bitsToFlip(name: string, bytes: Buffer): number[] {
   const filler = new Set([0, 'x'.charCodeAt(0)])
   const telling: number[] = []
@@ -72,7 +72,7 @@ async function historyIn(path: string): Promise<{ index: unknown; contents: unkn
   return { index, contents, warning }
 }
 
-test.serial('in a data folder and a backup', async (t) => {
+test.serial('a flipped bit in a data folder or a backup is detected, repaired or harmless', async (t) => {
   t.timeout(60_000 + 10_000 * flips)
   const network = new RealNetwork(t)
   const chat = new ChatHistory(network)
@@ -90,7 +90,7 @@ test.serial('in a data folder and a backup', async (t) => {
   await chat.operate('a', 'backup', backup)
   network.server('a').child.kill('SIGTERM')
   await network.server('a').ended
-  // These stay in the journal.
+  // The following messages are only in the journal when the server is killed.
   await start()
   await chat.publish('a', numbers(300, 303))
   await network.kill('a')
@@ -148,7 +148,7 @@ test.serial('in a data folder and a backup', async (t) => {
   }
 })
 
-test.serial("in the clock's file", async (t) => {
+test.serial("a flipped bit in the clock's file is detected or harmless", async (t) => {
   const path = join(new RealNetwork(t).folder, 'clock.json')
   const file = new CeilingFile(path)
   await file.write(1_234_567_890_123)
@@ -162,7 +162,7 @@ test.serial("in the clock's file", async (t) => {
   }
 })
 
-test.serial('in a saved session', async (t) => {
+test.serial('a flipped bit in a saved session is detected or harmless', async (t) => {
   const { port } = await new RealNetwork(t).startServer('a')
   const connection = await connect({ servers: [`localhost:${port}`] })
   t.teardown(() => connection.close({ now: true }))
@@ -174,7 +174,7 @@ test.serial('in a saved session', async (t) => {
     t.deepEqual(sessionFromText(bytes.toString()) ?? saved, saved)
 })
 
-test.serial('in the remembered contacts', async (t) => {
+test.serial('a flipped bit in the remembered contacts is detected or harmless', async (t) => {
   const { folder } = new RealNetwork(t)
   process.env['JWP_RUNTIME_DIR'] = folder
   const contact = { name: asServerName('b'), host: '127.0.0.1', port: 3_781, secret: 'bbb' }

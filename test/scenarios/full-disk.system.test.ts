@@ -1,6 +1,6 @@
 /**
- * A disk that is really full, not a limit of file sizes: a small tmpfs in a mount namespace of the test's own. Only readable
- * words are said, the server ends as documented, and with room again everything that was acknowledged is there.
+ * A disk that is really full, rather than a file size limit: a small tmpfs in a private mount namespace. The server
+ * prints only readable errors and exits as documented. Once there is space again, no acknowledged message is missing.
  */
 import { spawnSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -31,7 +31,7 @@ const mount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', '-o', 'size=1
 const withMount = mount.status === 0 ? test : test.skip
 
 withMount(
-  'a full disk: readable words, exit code 1, and nothing that was acknowledged is lost',
+  'a full disk gives a readable error and exit code 1, and loses no acknowledged message',
   async (t) => {
     const network = new RealNetwork(t)
     const folder = join(network.folder, 'small')
@@ -59,7 +59,7 @@ withMount(
       })
     await says(/became root/)
 
-    // A user who is away all the time, and whose backlog is everything.
+    // This user stays offline, so its backlog holds every message.
     const servers = [`localhost:${port}`]
     await register({ servers, username: 'reader', secret: 'sesame' })
     const reading = { servers, username: 'reader', secret: 'sesame' }
@@ -96,9 +96,8 @@ withMount(
     )
     shell.child.kill('SIGTERM')
     t.is(await shell.ended, 0, shell.printed())
-    // Every line is from the log, an error of JWP, or from the script. Three are LMDB's, printed in C, where they cannot
-    // be filtered (the first has no end of line of its own): docs/operate/storage.md tells what they mean. No stack
-    // stands beside them.
+    // Every line must come from the log, a JWP error or the script, without stack traces. LMDB prints three more from
+    // C, where they cannot be filtered (the first lacks a newline). docs/operate/storage.md explains them.
     const lmdb = /^(Write error: [\w ]+ position \d+, size \d+)?(mdb_page_spill (flushing )?error \d+)?$/
     const strange = shell
       .printed()

@@ -17,7 +17,7 @@ for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a 
     const publisher = await connect({ servers: at('a') })
     t.teardown(() => publisher.close({ now: true }))
     const open = async (letter: string) => {
-      // Only the close confirms.
+      // With this interval, deliveries are confirmed only by `close()`.
       const connection = await connect({ servers: at(letter), ...ann, limits: { confirmEveryMs: 600_000 } })
       t.teardown(() => connection.close({ now: true }))
       const subscription = connection.subscribe('t', { durable: true })

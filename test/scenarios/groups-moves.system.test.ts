@@ -62,28 +62,34 @@ test.serial('a job runs once while its worker is moved by a drain, SIGTERM and S
   )
 })
 
-test.serial('a dead letter explains itself to MQTT and the command line, and is retried once', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
-  const [worker, { mqtt, packets }] = [await open(t, port), await device(t, port)]
-  await mqtt.subscribeAsync('$dead/g/#', { qos: 1 })
-  const runs: Job[] = []
-  await worker.consume('jobs', { group: 'g', maxAttempts: 1 }, (job) => {
-    if (runs.push(job) === 1) throw new Error('no {luck}')
-  })
-  await mqtt.publishAsync('jobs', 'payload', { qos: 1, properties: { userProperties: { own: 'kept' } } })
-  const { payload, properties } = await eventually('the dead letter', () => packets[0])
-  t.is(payload.toString(), 'payload')
-  t.like(properties?.userProperties, {
-    ...{ own: 'kept', 'dead-reason': 'failed', 'dead-error': 'no {luck}', 'dead-attempts': '1' },
-    ...{ 'dead-topic': 'jobs', 'dead-publisher': runs[0]!.publisher, 'dead-user': 'anonymous' },
-  })
-  t.regex(await jwp(network, port, 'history', '$dead/g/#', '--json'), /"deadLetter":\{"reason":"failed"/)
-  t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 1 dead letter /)
-  t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 0 dead letters /)
-  t.regex(await jwp(network, port, 'groups', 'retry', 'h'), /^1 [^]*there is no group "h"/)
-  t.like(runs, { length: 2, 1: { topic: 'jobs', n: runs[0]!.n, attempt: 1, activity: { text: 'payload' } } })
-})
+test.serial(
+  "a dead letter's reason is visible over MQTT and on the command line, and it is retried once",
+  async (t) => {
+    const network = new RealNetwork(t)
+    const { port } = await network.startServer('a')
+    const [worker, { mqtt, packets }] = [await open(t, port), await device(t, port)]
+    await mqtt.subscribeAsync('$dead/g/#', { qos: 1 })
+    const runs: Job[] = []
+    await worker.consume('jobs', { group: 'g', maxAttempts: 1 }, (job) => {
+      if (runs.push(job) === 1) throw new Error('no {luck}')
+    })
+    await mqtt.publishAsync('jobs', 'payload', { qos: 1, properties: { userProperties: { own: 'kept' } } })
+    const { payload, properties } = await eventually('the dead letter', () => packets[0])
+    t.is(payload.toString(), 'payload')
+    t.like(properties?.userProperties, {
+      ...{ own: 'kept', 'dead-reason': 'failed', 'dead-error': 'no {luck}', 'dead-attempts': '1' },
+      ...{ 'dead-topic': 'jobs', 'dead-publisher': runs[0]!.publisher, 'dead-user': 'anonymous' },
+    })
+    t.regex(await jwp(network, port, 'history', '$dead/g/#', '--json'), /"deadLetter":\{"reason":"failed"/)
+    t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 1 dead letter /)
+    t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 0 dead letters /)
+    t.regex(await jwp(network, port, 'groups', 'retry', 'h'), /^1 [^]*there is no group "h"/)
+    t.like(runs, {
+      length: 2,
+      1: { topic: 'jobs', n: runs[0]!.n, attempt: 1, activity: { text: 'payload' } },
+    })
+  },
+)
 
 for (const [count, isPresent] of [
   [3, true],
@@ -112,7 +118,7 @@ for (const [count, isPresent] of [
 
 for (const joinsLate of [false, true])
   test.serial(
-    `a cluster reports the jobs that are gone behind one that is left${joinsLate ? ', after a snapshot' : ''}`,
+    `a cluster reports evicted jobs that follow a surviving job${joinsLate ? ', after a snapshot' : ''}`,
     async (t) => {
       const network = new RealNetwork(t)
       const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
@@ -142,7 +148,7 @@ test.serial('a connected $share member that falls too far behind loses its sessi
   const { port } = await network.startServer('a', undefined, limits)
   const { mqtt } = await device(t, port)
   await mqtt.subscribeAsync('$share/g/jobs', { qos: 1 })
-  // It acknowledges nothing.
+  // The member never acknowledges a message.
   mqtt.handleMessage = () => undefined
   const producer = await open(t, port)
   const text = 'x'.repeat(10_000)

@@ -7,7 +7,7 @@ import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 
 const program = fileURLToPath(new URL('../support/group-worker.js', import.meta.url))
 const login = { username: 'worker', secret: 'a long password' }
-/** Of each worker. */
+/** Concurrent jobs per worker. */
 const concurrency = 4
 const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)
 
@@ -31,7 +31,7 @@ async function startCluster(t: ExecutionContext) {
   }
   const untilJoined = () =>
     eventually('the workers have joined', () => workers.every((each) => each.printed().includes('joined')))
-  /** The job numbers of such lines. */
+  /** The numbers of the jobs that the workers have printed as started or done. */
   const lines = (word: 'started' | 'done', of = workers): number[] =>
     of.flatMap((each) =>
       [...each.printed().matchAll(new RegExp(`^${word} (\\d+) `, 'gm'))].map(([, n]) => Number(n)),

@@ -109,6 +109,6 @@ test('a lone server keeps delivering while its first child, not yet healthy, fet
     if (state.hasJoined) answers.push(await health())
   }
   await joining
-  // Between two such answers, a message was committed.
+  // Two "catching up" answers prove that a message was committed between them.
   t.true(answers.filter((answer) => answer === 'catching up with the log\n').length >= 2)
 })

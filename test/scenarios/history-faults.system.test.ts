@@ -20,7 +20,10 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.publish('a', all)
   for (const letter of ['a', ...others]) await chat.untilArchived(letter, 450)
-  /** In place, since the server has mapped the file. Every row of one topic gets another key, which is beyond repair. */
+  /**
+   * Changes the key of every row of one topic, which is beyond repair. Writes in place, since the file is
+   * memory-mapped.
+   */
   const corruptIndex = (letter: string): void => {
     const path = join(network.folder, letter, 'history', 'data.mdb')
     const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
@@ -86,26 +89,29 @@ test.serial('a source with a corrupt index sends no incomplete copy, and the los
   }
 })
 
-test.serial('a purge holds after kill -9 at once, also at a server that missed it', async (t) => {
-  const { network, chat, start } = await startCluster(t, 'b')
-  await network.kill('b')
-  await chat.operate('a', 'purge', 'chat/room-1')
-  await network.kill('a')
-  await start('a')
-  await start('b', 'a')
-  await network.untilOneTree('a', 'b')
-  await chat.publish('b', [601])
-  for (const letter of ['a', 'b']) {
-    t.deepEqual(await chat.read(letter), { numbers: [...all.filter((n) => n % 3 !== 1), 601] })
-    await until(
-      `${letter} has deleted the messages`,
-      async () => (await network.status(letter))!.history!.messages <= 400,
-    )
-  }
-})
+test.serial(
+  'a purge survives an immediate kill -9, and also applies at a server that missed it',
+  async (t) => {
+    const { network, chat, start } = await startCluster(t, 'b')
+    await network.kill('b')
+    await chat.operate('a', 'purge', 'chat/room-1')
+    await network.kill('a')
+    await start('a')
+    await start('b', 'a')
+    await network.untilOneTree('a', 'b')
+    await chat.publish('b', [601])
+    for (const letter of ['a', 'b']) {
+      t.deepEqual(await chat.read(letter), { numbers: [...all.filter((n) => n % 3 !== 1), 601] })
+      await until(
+        `${letter} has deleted the messages`,
+        async () => (await network.status(letter))!.history!.messages <= 400,
+      )
+    }
+  },
+)
 
 test.serial(
-  'below the floor the history stops growing, readers are told, and the server goes on',
+  'below --history-min-free the history stops growing, readers see a gap, and the server keeps running',
   async (t) => {
     const { network, chat, start } = await startCluster(t)
     const archived = (await network.status('a'))!.history!.messages

@@ -47,7 +47,7 @@ async function startCluster(t: ExecutionContext) {
   const flood = async (): Promise<void> => {
     for (let k = 0; k < 4; k++) await publish(range(0, 1_000), () => 'flood')
   }
-  /** Each page comes from the other server. */
+  /** Reads all pages, alternating between the two servers. */
   const readAll = async (filter: string, first: HistoryOptions): Promise<unknown[]> => {
     const pages: unknown[][] = []
     for (let options = first; ;) {

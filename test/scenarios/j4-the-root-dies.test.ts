@@ -1,4 +1,7 @@
-/** J4: kill the root; the heir that holds most takes over, on a tie the first of the heirs; nothing acknowledged is lost. */
+/**
+ * J4: kill the root. The heir with the longest log takes over, or the first heir on a tie. No acknowledged message is
+ * lost.
+ */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { Audience } from '../support/audience.js'

@@ -1,9 +1,9 @@
-/** J5: the published bug of the first design: the second server added dies, then the first, then the root. */
+/** J5: the second server added dies, then the first, then the root. This order is a known bug of one source design. */
 import test from 'ava'
 import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('J5: with more than three servers, every deadpool stays right while they die one after the other', async (t) => {
+test('J5: with more than three servers, failover contacts stay correct while servers die one after another', async (t) => {
   const network = new RealNetwork(t)
   await network.startSix()
   const audience = new Audience(t, network)

@@ -12,7 +12,7 @@ import { RealNetwork } from '../support/real-network.js'
 import { SlowLine } from '../support/slow-line.js'
 
 const letters = ['a', 'b', 'c', 'd', 'e', 'f']
-/** No server is taken for dead because it is stopped. */
+/** A long heartbeat timeout, so that a paused server is not declared dead. */
 const patient = ['--silence-limit', '60s']
 
 test('J7: a user who has just registered can log in at every server, and never with a wrong secret', async (t) => {
@@ -49,7 +49,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
 
   await new ChatHistory(network).operate('a', 'access', 'deny', 'publish', 'secret/#')
 
-  // A log of 100 MB, and aaron at its end.
+  // The log has 100 MB, and aaron's registration is at its end.
   const line = await SlowLine.to(t, a.port, { bytesPerSecond: 5_000_000, mostBytes: 80_000_000 })
   const b = await network.startServer('b', 'a', patient, { throughPort: line.port })
   const hasHeard = async (): Promise<boolean> => (await network.status('b'))!.users > 0
@@ -61,7 +61,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
       const answer = await new LineClient(t, b.port).ask({
         command: 'LOGIN',
         ...{ username: 'aaron', secret },
-        // Who shows what it has seen need not wait for its own login to come down the log.
+        // A client that resumes with a position need not wait for its own login entry.
         ...{ features: ['resume'], resume: { session, publisher, lineage: [] } },
       })
       return String(answer['info']).startsWith('not decided') ? undefined : answer
@@ -71,7 +71,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   t.like(right, { command: 'LOGIN_SUCCESS', info: 'logged in as user aaron' })
   t.deepEqual(wrong, { command: 'LOGIN_FAILED', info: 'wrong secret for aaron', code: 'bad-credentials' })
 
-  // What it publishes waits for the ACLs at the end of the log.
+  // The client's message must wait until the server has the ACLs at the end of the log.
   const early = new LineClient(t, b.port)
   early.say({
     command: 'LOGIN',
@@ -94,7 +94,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
   t.is(plain['command'], 'LOGIN_SUCCESS')
 })
 
-test('J7: an unknown name is denied only when every branch has denied; one that dies is counted out', async (t) => {
+test('J7: an unknown name is denied only when every branch has denied it or died', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const a = await network.startServer('a', undefined, patient)
@@ -107,7 +107,7 @@ test('J7: an unknown name is denied only when every branch has denied; one that 
     await eventually('the log has told a all that it knows', async () =>
       (await network.status('a'))!.log.applied > before ? true : undefined,
     )
-    // The network is well, and takes messages: it is not that which is waited for.
+    // The cluster still delivers messages, so the login is waiting only for d.
     const other = new LineClient(t, a.port)
     await other.ask({ command: 'LOGIN', username: 'anonymous' })
     other.say({ command: 'ACTIVITY_MESSAGE', activity: {} })

@@ -4,7 +4,7 @@ import { eventually } from '@jwp/transport'
 import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('J8: without a clock the network goes on, and with it again timestamps still rise', async (t) => {
+test('J8: the cluster keeps running without its clock, and timestamps still increase when it returns', async (t) => {
   const network = new RealNetwork(t)
   const clock = await network.startClock()
   await network.startServer('a')

@@ -1,4 +1,4 @@
-/** Limits by address and in all, at real servers: a client over a limit hears why, and no other client notices. */
+/** Per-address and global limits at real servers: a client over a limit gets the reason, and others are unaffected. */
 import { connect as connectSocket } from 'node:net'
 import { connect } from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
@@ -17,7 +17,7 @@ function enterOnceThereIsRoom(t: ExecutionContext, port: number): Promise<LineCl
   })
 }
 
-test('more connections than one address may have: told why, others stay', async (t) => {
+test('a connection beyond the per-address limit is refused with the reason, and the others stay', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--max-connections-per-address', '5'])
   const held: LineClient[] = []
@@ -36,7 +36,7 @@ test('more connections than one address may have: told why, others stay', async 
   await enterOnceThereIsRoom(t, port)
 })
 
-test('more clients than a server takes: servers and HTTP still come through', async (t) => {
+test('at the client limit, a server still accepts server links and HTTP requests', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--max-connections', '2'])
   for (let clients = 0; clients < 2; clients++) await enterOnceThereIsRoom(t, port)
@@ -47,13 +47,13 @@ test('more clients than a server takes: servers and HTTP still come through', as
   })
   const { port: other } = await network.startServer('b', 'a')
   await network.untilShape('a b<a')
-  // The library goes where there is room.
+  // The library tries the next server, which has capacity.
   const connection = await connect({ servers: [`localhost:${port}`, `localhost:${other}`] })
   t.is(connection.server?.port, other)
   await connection.close()
 })
 
-test('who guesses is told to wait; the others log in, from the same address as well', async (t) => {
+test('password guessing is throttled, while other users at the same address can log in', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a', undefined, ['--max-failed-logins', '3'])
   const ann = { username: 'ann', secret: 'right' }
@@ -83,7 +83,7 @@ test('a client that publishes faster than allowed is read more slowly, and loses
   for (let n = 1; n <= 150; n++)
     client.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n } })
   await eventually('all came back', () => (client.lines.length >= 151 ? true : undefined))
-  // 50 at once, the other hundred at 50 a second: no busy machine makes that faster.
+  // A burst of 50, then 100 more at 50 per second. A busy machine can only make that slower.
   t.true(performance.now() - startedMs > 1_900)
   t.deepEqual(
     client.lines.slice(1).map((line) => (line['activity'] as { n: number }).n),

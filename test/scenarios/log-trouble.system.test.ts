@@ -1,4 +1,4 @@
-/** A server outlives what becomes of its log: the disk under it is full, or its reader is gone. */
+/** A server survives failures of its log output: a full disk or a closed pipe. */
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { spawn, type ChildProcess } from 'node:child_process'
@@ -44,7 +44,7 @@ function start(t: ExecutionContext, command: string, port: number, stderr: numbe
   return child
 }
 
-/** What answers there, asked again after it has written some lines. */
+/** Waits for the process to report its final role. By then it has written some log lines. */
 function roleAt(port: number): Promise<string> {
   return eventually('it answers', async () => {
     try {

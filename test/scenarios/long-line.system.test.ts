@@ -1,4 +1,4 @@
-/** Lines whose round trip is longer than the limits for short lines: servers join, return, merge and ask the clock. */
+/** Links whose round trip exceeds the default timeouts: servers still join, rejoin, merge and reach the clock. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { Audience } from '../support/audience.js'
@@ -6,11 +6,11 @@ import { flood } from '../support/flood.js'
 import { LongLine } from '../support/long-line.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** Beyond what a new server waits before it founds a network when no other server answers. */
+/** Longer than a new server waits for an answer before it founds its own cluster. */
 const defaultLimitMs = 120_000
 
 for (const oneWayMs of [70, 200]) {
-  test(`${2 * oneWayMs} ms: a server joins, and founds nothing`, async (t) => {
+  test(`over a ${2 * oneWayMs} ms round trip, a server joins instead of founding its own cluster`, async (t) => {
     const network = new RealNetwork(t, { productTimeouts: true })
     await network.startClock()
     const a = await network.startServer('a')
@@ -30,7 +30,7 @@ for (const oneWayMs of [70, 200]) {
   })
 }
 
-test('400 ms: a server comes back on its disk', async (t) => {
+test('over a 400 ms round trip, a server rejoins after restarting from its disk', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const a = await network.startServer('a')
@@ -51,10 +51,10 @@ test('400 ms: a server comes back on its disk', async (t) => {
   )
 })
 
-test('400 ms: two trees become one after a partition', async (t) => {
+test('over a 400 ms round trip, two trees merge after a partition', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
-  // Each knows the other by the line between them only.
+  // Each server advertises only its relay's address.
   const [toA, toB] = [await network.portFor('a'), await network.portFor('b')]
   const lines = await Promise.all([LongLine.to(t, toA, 200), LongLine.to(t, toB, 200)])
   await network.startServer('a', undefined, ['--advertise', `localhost:${lines[0].port}`])
@@ -77,7 +77,7 @@ test('400 ms: two trees become one after a partition', async (t) => {
   t.is(logs[0]!.last, logs[1]!.last)
 })
 
-test('300 ms: a root that is alone has the time from its clock', async (t) => {
+test('over a 300 ms round trip, a lone root gets timestamps from its clock', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   const clock = await network.startClock()
   const line = await LongLine.to(t, clock.port, 150)

@@ -18,7 +18,7 @@ import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 interface Stage {
   readonly network: RealNetwork
   readonly clients: NamedClients
-  /** At the root. */
+  /** A client at the root that watches presence. */
   readonly observer: Connection
 }
 
@@ -34,7 +34,7 @@ async function setUp(t: ExecutionContext, flags: readonly string[] = []): Promis
   return { network, clients, observer }
 }
 
-/** Ann has 'before', and does not get 'meanwhile' any more. */
+/** Kills Ann's client after it has received 'before', but not 'meanwhile'. */
 async function dieWith(stage: Stage, alsoServer: boolean): Promise<void> {
   const { network, clients, observer } = stage
   const first = await clients.start('ann', 'b', observer)
@@ -47,7 +47,7 @@ async function dieWith(stage: Stage, alsoServer: boolean): Promise<void> {
   if (alsoServer) await network.server('b').ended
 }
 
-/** What she gets next time: at most the last moments before her death come twice. */
+/** Checks the messages at Ann's next login. Only the last one before the kill may be repeated. */
 function judge(t: ExecutionContext, next: JwpProcess, expected: readonly string[]): void {
   const texts = printedTexts(next)
   t.deepEqual(
@@ -58,7 +58,7 @@ function judge(t: ExecutionContext, next: JwpProcess, expected: readonly string[
 
 for (const alsoServer of [false, true]) {
   test.serial(
-    `M3: ${alsoServer ? 'a client and its server die' : 'a client dies'}, and it gets at its next login what it had not got`,
+    `M3: after ${alsoServer ? 'a client and its server die' : 'a client dies'}, the client gets its undelivered messages at its next login`,
     async (t) => {
       const stage = await setUp(t)
       const { clients, observer } = stage
@@ -70,7 +70,7 @@ for (const alsoServer of [false, true]) {
       await untilPrinted(next, 'now')
       judge(t, next, ['meanwhile', 'now'])
 
-      // What she has handled does not come again.
+      // Messages that Ann has handled are not redelivered.
       next.child.kill('SIGTERM')
       await next.ended
       await untilOnline(observer, 'ann', false)
@@ -86,7 +86,7 @@ for (const [policy, expected] of [
   ['all', ['meanwhile', 'after she had gone', 'now']],
   ['none', ['now']],
 ] as const) {
-  test.serial(`M3: --offline ${policy}`, async (t) => {
+  test.serial(`M3: a killed client's backlog follows --offline ${policy}`, async (t) => {
     const stage = await setUp(t, ['--offline', policy])
     const { clients, observer } = stage
     await dieWith(stage, false)
@@ -110,7 +110,7 @@ test.serial('M3: a plain client whose server dies gets the rest at another one',
   await untilOnline(observer, 'ann', true)
   await observer.send({ text: 'before' })
   t.is(textOf(await first.take('ACTIVITY_BROADCAST')), 'before')
-  // Its server passes on nothing any more; the log knows that later.
+  // The paused server delivers nothing, while the log still shows Ann as connected.
   network.server('b').child.kill('SIGSTOP')
   await observer.send({ text: 'meanwhile' })
   await network.kill('b')
@@ -126,7 +126,7 @@ test.serial('M3: a plain client whose server dies gets the rest at another one',
 })
 
 test.serial(
-  'the users of a server that dies are offline for all clients, and come back with a server that was only cut off',
+  "a dead server's users appear offline to all clients, and online again if it was only partitioned",
   async (t) => {
     const { network, clients, observer } = await setUp(t)
     await clients.register('bob', 'c')

@@ -1,6 +1,6 @@
 /**
- * M3 for clients of the public protocol, which do not say what they have read. Their system does: a process that is killed with
- * unread data is reset, one that has read everything is not. What was written in the last second comes again, or nothing does.
+ * M3 for plain clients, which do not confirm delivery. The server relies on TCP instead: killing a process resets its
+ * connection only if it had unread data. After a reset, the last second's messages are redelivered.
  */
 import type { Connection } from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
@@ -10,11 +10,11 @@ import { NamedClients, secretOf, untilOnline } from '../support/named-clients.js
 import { PlainProcess } from '../support/plain-process.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** What was written so long ago counts as delivered for sure, in milliseconds: a second, and what servers round it by. */
+/** A write this old certainly counts as delivered: one second, plus the servers' rounding. */
 const longAgoMs = 2_500
-/** What was written so recently does not. */
+/** A write younger than this does not count as delivered yet. */
 const recentMs = 1_000
-/** A machine that is busy may notice a death too late for it to count as recent: then it is tried again. */
+/** A busy machine may notice the kill too late for the writes to count as recent, so the test retries. */
 const attempts = 10
 
 interface Stage {
@@ -33,7 +33,7 @@ async function setUp(t: ExecutionContext): Promise<Stage> {
   return { network, observer }
 }
 
-/** What she gets at her next login, at another server, up to `last`. */
+/** Logs Ann in at another server, and returns the texts that she receives up to `last`. */
 async function nextLogin(t: ExecutionContext, { network, observer }: Stage, last: string): Promise<string[]> {
   const next = new LineClient(t, network.server('c').port)
   const login = { command: 'LOGIN', username: 'ann', secret: secretOf('ann') }
@@ -49,7 +49,7 @@ async function nextLogin(t: ExecutionContext, { network, observer }: Stage, last
   return texts
 }
 
-/** She reads 'long ago' and, when that counts as delivered, 'just now'. */
+/** Starts Ann's client, lets it read 'long ago', and waits until that counts as delivered. */
 async function readSome(t: ExecutionContext, { network, observer }: Stage, k: number): Promise<PlainProcess> {
   const ann = await PlainProcess.start(t, network.server('b').port, 'ann')
   await untilOnline(observer, 'ann', true)
@@ -61,7 +61,7 @@ async function readSome(t: ExecutionContext, { network, observer }: Stage, k: nu
 }
 
 test.serial(
-  'M3: a plain client is killed with unread data: the last second comes again, once, in order',
+  "M3: a plain client killed with unread data gets the last second's messages again, once and in order",
   async (t) => {
     const stage = await setUp(t)
     for (let k = 1; k <= attempts; k++) {
@@ -82,14 +82,14 @@ test.serial(
         t.deepEqual(texts, recent)
         return
       }
-      // Whatever took so long: nothing comes twice or in another order, and nothing of long ago.
+      // Even in a slow attempt, no message may be duplicated or reordered, and no old one redelivered.
       t.deepEqual(texts, recent.slice(recent.length - texts.length))
     }
     t.log('this machine was never quick enough to see the last second')
   },
 )
 
-test.serial('M3: a plain client is killed that has read everything: nothing comes again', async (t) => {
+test.serial('M3: a plain client killed after reading everything gets nothing again', async (t) => {
   const stage = await setUp(t)
   const ann = await readSome(t, stage, 1)
   await stage.observer.send({ text: 'just now' })

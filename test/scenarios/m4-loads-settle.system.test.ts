@@ -1,4 +1,6 @@
-/** M4: ten clients on two servers; a third joins: loads settle within two of each other. And the other way round. */
+/**
+ * M4: when a third server joins two with ten clients, or a server dies, client counts settle within two of each other.
+ */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { Audience } from '../support/audience.js'
@@ -40,7 +42,7 @@ test('M4: the clients of a server that is killed are spread over the others', as
   await audience.judge()
 })
 
-test('M4: clients of the old protocol are moved, too, and get all that their server had before', async (t) => {
+test('M4: plain clients are moved too, after receiving all that their server had for them', async (t) => {
   const network = new RealNetwork(t)
   await balanced(network)
   const { port } = network.server('a')

@@ -5,10 +5,10 @@ import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const mebibyte = 1_048_576
-/** Code that becomes hot, garbage that waits, and what is under way. A kilobyte for each topic would be as much. */
+/** Allows for compiled code, uncollected garbage and messages in flight. A leak of 1 KiB per topic would equal it. */
 const slackBytes = 200 * mebibyte
 
-test('200,000 topics cost no memory that lasts, and others do not notice', async (t) => {
+test('200,000 topics use no lasting memory, and other clients are unaffected', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const { port } = await network.startServer('a', undefined, ['--retention-bytes', '16MiB'])

@@ -135,9 +135,9 @@ test.serial(
     const answers = Promise.all(Array.from({ length: 10_000 }, (_, n) => answerTo(n)))
     await assertUnaffected()
     for (const answer of await answers) counts[answer] = (counts[answer] ?? 0) + 1
-    // The bystander has one place.
+    // The bystander uses one connection slot.
     t.is(counts[0], defaultConnectionsPerAddress - 1)
-    // While many refusals are pending, further connections are closed without one.
+    // While many refusals are pending, further connections are closed without a CONNACK.
     t.deepEqual(
       Object.keys(counts).filter((answer) => answer !== 'closed'),
       ['0', '3'],

@@ -118,7 +118,7 @@ test.serial('a bridge loses nothing at QoS 1 and has no echo while its server is
     await Promise.all(sent)
   }
   await Promise.all([centre.until('both/up 40'), site.until('both/down 40'), site.until('set 40')])
-  // Each crosses the bridge behind any echo.
+  // These end markers cross the bridge after any echo would.
   await site.publish('both/end', 'up')
   await centre.until('both/end up')
   await centre.publish('both/end', 'down')

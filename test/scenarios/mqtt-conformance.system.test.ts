@@ -455,7 +455,7 @@ check(
   0x8c,
 )
 
-// The differences. JWP's result comes first.
+// Cases in which the brokers differ. JWP's result comes first.
 
 check(
   'topic aliases towards the client (3.3.2-11)',

@@ -25,7 +25,7 @@ async function operate(network: RealNetwork, letter: string, ...argv: string[]):
   return command.printed()
 }
 
-/** What a new subscriber is sent at once. */
+/** The retained messages that a new subscriber receives. */
 async function retainedAt(t: ExecutionContext, server: JwpProcess, filter: string): Promise<string[]> {
   const client = await open(t, server)
   await client.subscribe(filter)
@@ -98,7 +98,7 @@ test.serial('expired retained messages free their space and leave the history', 
 })
 
 test.serial(
-  'statistics come at once and on change, also to a resumed session, and cannot be forged',
+  '$SYS statistics are sent on subscribe and on change, also to a resumed session, and cannot be forged',
   async (t) => {
     const network = new RealNetwork(t)
     const a = await network.startServer('a', undefined, ['--mqtt-sys-interval', '300ms'])
@@ -225,7 +225,7 @@ test.serial(
       const fields = { username, ...(password !== undefined && { password: Buffer.from(password) }) }
       return (await new RawMqtt(t, port, 4).connect(fields)).returnCode
     }
-    // More than the failed logins that an address may have.
+    // More logins than the address's limit on failed logins.
     const fleet = await Promise.all(Array.from({ length: 80 }, () => logIn(b, 'DVES_USER', 'DVES_PASS')))
     t.deepEqual([...new Set(fleet)], [0])
     t.deepEqual([await logIn(b, 'no-password'), await logIn(b, ' odd name ', 'x')], [0, 0])

@@ -49,7 +49,7 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
     await until(`${clientId} is connected`, () => client.connected)
     return client
   }
-  // Three of each, so that every server has some.
+  // Three clients of each kind, so that every server gets some.
   const versions = [4, 5, 4] as const
   const received = versions.map(() => new Map<string, number[]>())
   for (const [k, version] of versions.entries()) {

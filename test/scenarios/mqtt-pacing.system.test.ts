@@ -17,7 +17,7 @@ async function start(t: ExecutionContext, rate: number) {
   return { network, port, watcher }
 }
 
-test('Paho stays connected behind minutes of its own messages, and each PINGRESP answers a PINGREQ', async (t) => {
+test('Paho stays connected with minutes of its messages queued, and each PINGRESP answers a PINGREQ', async (t) => {
   const { network, port, watcher } = await start(t, 10)
   const clients = ['0', '1'].map((qos) =>
     network.startCommand(`paho-${qos}`, 0, ['/usr/bin/python3', '-u', pahoBurst, String(port), qos]),
@@ -82,7 +82,7 @@ async function burstAndLeave(t: ExecutionContext, port: number, watcher: RawMqtt
 }
 
 for (const end of ['closed', 'reset'])
-  test(`the next run of a client waits for the messages of its ${end} connection`, async (t) => {
+  test(`a reconnecting client waits until the messages of its ${end} connection are published`, async (t) => {
     const { port, watcher } = await start(t, 100)
     const { client, texts } = await burstAndLeave(t, port, watcher)
     if (end === 'reset') client.socket.destroy()

@@ -26,7 +26,7 @@ async function cluster(t: ExecutionContext) {
   await witness.subscribe('#')
   const pause = async (): Promise<void> => {
     network.server('b').child.kill('SIGSTOP')
-    // The length of the fault.
+    // This sleep is the duration of the fault under test.
     await sleep(2_000)
   }
   /** Wakes b, and returns all that was published until it has served a new client. */

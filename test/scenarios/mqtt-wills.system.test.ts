@@ -31,7 +31,7 @@ async function cluster(t: ExecutionContext, grace: string, graceAtC = grace) {
   return { network, clients, signal, willsAt }
 }
 
-test.serial('a root that is frozen for less than the grace period costs no will', async (t) => {
+test.serial('freezing the root for less than the grace period publishes no will', async (t) => {
   const { network, signal, willsAt } = await cluster(t, '60s')
   signal('a', 'SIGSTOP')
   await network.untilOneTree('b', 'c')
@@ -45,12 +45,12 @@ for (const [frozen, others] of [
   ['c', 'ab'],
 ] as const)
   test.serial(
-    `${frozen} is frozen for more than one grace and less than three, which costs no will`,
+    `freezing server ${frozen} for between one and three grace periods publishes no will`,
     async (t) => {
       const { network, signal, willsAt } = await cluster(t, '5s')
       signal(frozen, 'SIGSTOP')
       await network.untilOneTree(...others)
-      // The length of the fault.
+      // This sleep is the duration of the fault under test.
       await sleep(7_000)
       signal(frozen, 'SIGCONT')
       await network.untilOneTree('a', 'b', 'c')
@@ -59,7 +59,7 @@ for (const [frozen, others] of [
   )
 
 test.serial(
-  "a server that is frozen for longer costs only its own clients' wills, and disconnects them",
+  "freezing a server beyond its grace periods publishes only its own clients' wills, and disconnects them",
   async (t) => {
     const { network, clients, signal, willsAt } = await cluster(t, '2s')
     signal('c', 'SIGSTOP')
@@ -72,7 +72,7 @@ test.serial(
 )
 
 test.serial(
-  'the wills that a lone server has published are void once it has given way in the merge',
+  'wills that a partitioned server has published are discarded when it loses the merge',
   async (t) => {
     const { network, clients, signal, willsAt } = await cluster(t, '60s', '100ms')
     // To c, this is a partition.

@@ -5,18 +5,18 @@ import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('a name of 10 MB is refused before all of it has come, and costs others nothing', async (t) => {
+test('a 10 MB username is refused before it has fully arrived, without affecting other clients', async (t) => {
   const network = new RealNetwork(t)
   const a = await network.startServer('a')
   const witness = new LineClient(t, a.port)
   await witness.ask({ command: 'LOGIN', username: 'anonymous' })
   const huge = `{"command":"REGISTER","secret":"x","username":"${'x'.repeat(10_000_000)}"}\n`
-  // The second never comes to its end: it is refused before it is whole.
+  // The second line is never completed, so it must be refused early.
   for (const text of [huge, huge.slice(0, 2_000_000)]) {
     const socket = connect(a.port, '127.0.0.1')
     t.teardown(() => socket.destroy())
     let heard = ''
-    // The rest of a line that is refused has nowhere to go: that the connection breaks under it is the point.
+    // The server closes the connection in the middle of the line, so a write error is expected.
     socket.on('error', () => undefined)
     socket.on('data', (chunk: Buffer) => (heard += chunk.toString()))
     socket.write(text)
@@ -33,7 +33,7 @@ test('a name of 10 MB is refused before all of it has come, and costs others not
   t.like(await witness.take('ACTIVITY_BROADCAST'), { activity: { text: 'still here' } })
 })
 
-test('names and secrets that may not be registered are refused in words', async (t) => {
+test('invalid usernames and secrets are refused with an explanation', async (t) => {
   const network = new RealNetwork(t)
   const a = await network.startServer('a')
   const ask = async (command: object): Promise<string> => {

@@ -1,4 +1,4 @@
-/** Flags of two of the source designs: one secret for a whole network, given with -s alone. */
+/** One secret for a whole cluster, given with -s alone, as in two of the source designs. */
 import test from 'ava'
 import { eventually, freePort } from '@jwp/transport'
 import { join } from 'node:path'
@@ -26,7 +26,7 @@ test('servers with the same -s and no -ms become one tree, without a keyring in 
   const { servers } = JSON.parse(tree.printed()) as { servers: { port: number }[] }
   t.deepEqual(servers.map(({ port }) => port).sort(), [first, second].sort())
 
-  // The port is in use, and nothing listens at the one to join: the first is said, without waiting for the second.
+  // The listen port is in use and the parent is down: the port error must appear without waiting for the parent.
   const dead = await freePort()
   const third = start('c', first, ['-rp', String(dead)])
   t.not(await third.ended, 0)

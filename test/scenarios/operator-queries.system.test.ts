@@ -8,7 +8,7 @@ import { RawMqtt } from '../support/raw-mqtt.js'
 import { RealNetwork } from '../support/real-network.js'
 import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
 
-/** Only a has a token that the test knows. */
+/** Starts three servers. The test knows only the operator token of server a. */
 async function setUp(t: ExecutionContext, flags: string[] = []) {
   const network = new RealNetwork(t)
   await network.startClock()

@@ -1,4 +1,4 @@
-/** Somebody else knows who the users are: real servers ask a program, and take signed tokens. */
+/** External authentication at real servers: an account program and signed tokens. */
 import { generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RealNetwork } from '../support/real-network.js'
 
-/** Knows ann, and brief for a second at a time; hangs for slow, and talks nonsense of odd. */
+/** Accepts `ann`, and accepts `brief` for one second at a time. Hangs for `slow`, and prints garbage for `odd`. */
 const program = `
 while read -r question; do
   case "$question" in
@@ -21,7 +21,7 @@ while read -r question; do
 done
 `
 
-test('a program is asked who a user is; one that hangs or talks nonsense keeps nobody else out', async (t) => {
+test('an account program authenticates users, and a hang or malformed answer blocks no other login', async (t) => {
   const network = new RealNetwork(t)
   const file = join(network.folder, 'who.sh')
   writeFileSync(file, program)
@@ -47,7 +47,7 @@ test('a program is asked who a user is; one that hangs or talks nonsense keeps n
   await Promise.all([ann.close(), other.close()])
 })
 
-test('a login that ends is renewed by the library, and nothing is lost', async (t) => {
+test('the library renews an expiring login without losing messages', async (t) => {
   const network = new RealNetwork(t)
   const file = join(network.folder, 'who.sh')
   writeFileSync(file, program)
@@ -60,7 +60,7 @@ test('a login that ends is renewed by the library, and nothing is lost', async (
   t.pass()
 })
 
-test('a signed token is enough', async (t) => {
+test('a client can log in with only a signed token', async (t) => {
   const network = new RealNetwork(t)
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   const file = join(network.folder, 'issuer.pem')
@@ -102,7 +102,7 @@ async function users(network: RealNetwork, ...words: string[]): Promise<string> 
   return command.printed()
 }
 
-test('operators see, kick and ban users from outside, and nobody changes their accounts here', async (t) => {
+test('operators can list, kick and ban external users, but their accounts cannot be changed in the cluster', async (t) => {
   const network = new RealNetwork(t)
   await network.startServer('a', undefined, programFlags(network))
   const { port } = await network.startServer('b', 'a', programFlags(network))
@@ -122,7 +122,7 @@ test('operators see, kick and ban users from outside, and nobody changes their a
   await (await connect({ ...login, servers: [`localhost:${network.server('a').port}`] })).close()
 })
 
-test('a deleted name passes to its user from outside, who misses nothing and inherits nothing', async (t) => {
+test("a deleted username passes to its external user, who gets new messages but none of the old account's", async (t) => {
   const network = new RealNetwork(t)
   const a = await network.startServer('a', undefined, ['--level', 'newest'])
   const b = await network.startServer('b', 'a', programFlags(network))
@@ -131,7 +131,7 @@ test('a deleted name passes to its user from outside, who misses nothing and inh
   const writer = await connect({ servers: [`localhost:${b.port}`] })
   await writer.send({ text: 'for the old ann' }, { topic })
   await users(network, 'delete', 'ann')
-  // With its acknowledgement b has applied the deletion.
+  // Once this message is acknowledged, b has applied the deletion.
   await writer.send({})
   const login = { servers: [`localhost:${b.port}`], username: 'ann', secret: 'annann' }
   await (await connect(login)).close()
@@ -152,7 +152,7 @@ async function publish(port: number, authorization: string): Promise<string> {
   return `${answer.status} ${await answer.text()}`
 }
 
-test('over HTTP a key holds under another name and with a renewed token; SIGHUP brings new keys', async (t) => {
+test('an Idempotency-Key holds across a username alias and a renewed token, and SIGHUP reloads the JWT keys', async (t) => {
   const network = new RealNetwork(t)
   const file = join(network.folder, 'issuer.pem')
   const newKey = (): KeyObject => {

@@ -51,7 +51,7 @@ test.serial('no peer founds a cluster while another may have one', async (t) => 
   t.notRegex(emptied.printed(), /became root/)
   t.regex(await doctor(t, network, 'a'), new RegExp(`127.0.0.1:${network.server('c').port} is unreachable`))
 
-  // The way out when all data and one peer are gone.
+  // If all data and one peer are gone, recovery needs a shorter peer list.
   await network.kill('a', 'b')
   for (const letter of ['a', 'b']) await startPeer(network, letter, 'ab')
   t.is(await network.untilOneTree('a', 'b'), 'a')

@@ -1,4 +1,4 @@
-/** `npm run bench -- peers` measures a cell of a JWP network and of the reference beside it, and prints the row. */
+/** Smoke tests of `npm run bench -- peers`, which compares JWP with reference systems and prints a table. */
 import test from 'ava'
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
@@ -28,7 +28,7 @@ onLinux('the MQTT baseline delivers every command once, and reports CPU time by 
     t.regex(cell('ref-node-mqtt-data', column) ?? '', /^[1-9]/, stdout)
 })
 
-onLinux('the counts of a message include its payload, and one log entry', async (t) => {
+onLinux("the benchmark counts a message's payload bytes and one log entry", async (t) => {
   t.timeout(600_000)
   const { cell, stdout } = await measure('count-rooms', 'jwp-mqtt-counted')
   const count = (column: string): number => Number(cell('jwp-mqtt-counted', column)?.replaceAll(',', ''))
@@ -38,37 +38,40 @@ onLinux('the counts of a message include its payload, and one log entry', async 
     t.true(count(column) > 100, stdout)
 })
 
-onLinux('a tiny cell of JWP and of the reference loses nothing and is in the table', async (t) => {
-  t.timeout(600_000)
-  const { cell, stdout } = await measure('message', 'jwp,ref-node-ordered')
-  for (const system of ['jwp', 'ref-node-ordered']) {
-    t.is(cell(system, 'lost'), '0', stdout)
-    t.is(cell(system, 'out of order'), '0', stdout)
-    t.regex(cell(system, 'messages/s') ?? '', /^[1-9]/, stdout)
-    t.regex(cell(system, 'RSS MB per server') ?? '', /^[1-9]/, stdout)
-  }
-  t.regex(cell('jwp ÷ ref-node-ordered', 'messages/s') ?? '', /^\d/, stdout)
-})
+onLinux(
+  'a short benchmark of JWP and the reference loses no messages, and prints both results',
+  async (t) => {
+    t.timeout(600_000)
+    const { cell, stdout } = await measure('message', 'jwp,ref-node-ordered')
+    for (const system of ['jwp', 'ref-node-ordered']) {
+      t.is(cell(system, 'lost'), '0', stdout)
+      t.is(cell(system, 'out of order'), '0', stdout)
+      t.regex(cell(system, 'messages/s') ?? '', /^[1-9]/, stdout)
+      t.regex(cell(system, 'RSS MB per server') ?? '', /^[1-9]/, stdout)
+    }
+    t.regex(cell('jwp ÷ ref-node-ordered', 'messages/s') ?? '', /^\d/, stdout)
+  },
+)
 
-onLinux('a clock answers the questions that benches ask', async (t) => {
+onLinux('the clock benchmark gets timestamps from a clock', async (t) => {
   t.timeout(600_000)
   const argv = '--rows w4 --systems jwp-clock --runs 1 --seconds 0.5 --quiet 0'
   const { stdout } = await promisify(execFile)(process.execPath, [bench, ...argv.split(' ')])
   t.regex(stdout, /^\| jwp-clock +\| +[1-9]/m)
 })
 
-onLinux('a row or system that is not there is refused in words', async (t) => {
+onLinux('the benchmark refuses an unknown row or system with an explanation', async (t) => {
   for (const [flag, words] of [
     ['--rows', /no such row: nothing/],
     ['--systems', /no such system: nothing/],
   ] as const) {
-    // Peers are what is measured when nothing else is named.
+    // `peers` is the default benchmark.
     const refused = await t.throwsAsync(promisify(execFile)(process.execPath, [bench, flag, 'nothing']))
     t.regex((refused as Error & { stderr: string }).stderr, words)
   }
 })
 
-onLinux('all rows and systems are listed, with what is missing', async (t) => {
+onLinux('bench --list shows all rows and systems', async (t) => {
   const { stdout } = await promisify(execFile)(process.execPath, [bench, '--list'])
   for (const name of [
     'w1',
@@ -84,7 +87,7 @@ onLinux('all rows and systems are listed, with what is missing', async (t) => {
     t.regex(stdout, new RegExp(`^${name} `, 'm'))
 })
 
-test('a figure that is not there is refused, and nothing is measured', async (t) => {
+test('an unknown benchmark name is refused before anything is measured', async (t) => {
   const refused = await t.throwsAsync(promisify(execFile)(process.execPath, [bench, 'nothing']))
   const { code, stderr } = refused as Error & { code: number; stderr: string }
   t.is(code, 2)

@@ -7,14 +7,14 @@ import { LineClient, type Line } from '../support/line-client.js'
 import { NamedClients, secretOf, untilOnline } from '../support/named-clients.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** More than the library has under way at a time. */
+/** More messages than the library keeps in flight. */
 const inBulk = 2_000
 
 const numberOf = (line: Line): number => (line['activity'] as { n: number }).n
 const numbersOf = (client: LineClient): number[] =>
   client.lines.filter((line) => line['command'] === 'ACTIVITY_BROADCAST').map(numberOf)
 
-/** All numbers from the first of these to `last`, each once. */
+/** Whether the numbers are consecutive and end at `last`. */
 const isOneRun = (numbers: readonly number[], last: number): boolean =>
   numbers.at(-1) === last && numbers.every((n, i) => n === numbers[0]! + i)
 
@@ -44,7 +44,7 @@ test('after a blackout only users who came back are online, and no user has miss
   // Bob is connected while the second message comes into the log, and cannot have got it.
   c.child.kill('SIGSTOP')
   await publisher.send({ n: 2 })
-  // Of these some are acknowledged, some on their way, some not even sent when the lights go out.
+  // When all servers are killed, some of these messages are acknowledged, some in flight and some unsent.
   const sent = Array.from({ length: inBulk - 2 }, (_, i) => publisher.send({ n: i + 3 }))
   await sent[0]
   await network.killEverything()
@@ -64,7 +64,8 @@ test('after a blackout only users who came back are online, and no user has miss
   await untilOnline(publisher, 'bob', true)
   await publisher.send({ n: inBulk + 1 })
   await eventually('bob has the last one', () => numbersOf(next).at(-1) === inBulk + 1 || undefined)
-  // The first may come again, as it came in the last second. What was sent after bob had gone is not in the backlog.
+  // Message 1 may repeat, since it was delivered in the last second. Messages sent after Bob went offline are not in
+  // his backlog.
   const after = numbersOf(next).slice(0, -1)
   t.deepEqual(before, [1])
   t.true(after.includes(2) && after[0]! <= 2)
@@ -75,7 +76,7 @@ test('after a blackout only users who came back are online, and no user has miss
   t.is(heardByAnn.length, inBulk + 1)
 })
 
-test('a device that was away over a blackout has what came to its topics before it and after it', async (t) => {
+test('a device that was offline during a full outage gets its messages from before and after the outage', async (t) => {
   const network = new RealNetwork(t)
   await network.startOnDisk('a')
   await network.startOnDisk('b', 'a')

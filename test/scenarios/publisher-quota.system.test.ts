@@ -4,7 +4,7 @@ import { connect, MessageRefused, register, type Connection } from '@jwp/client'
 import test from 'ava'
 import { RealNetwork } from '../support/real-network.js'
 
-test('restarts give the heaviest publisher no more room, and its refusals are definite', async (t) => {
+test("restarts do not reset a user's publisher quota, and refusals are definite", async (t) => {
   const network = new RealNetwork(t)
   const start = (letter: string, parent?: string) =>
     network.startServer(letter, parent, [
@@ -54,7 +54,7 @@ test('restarts give the heaviest publisher no more room, and its refusals are de
   t.regex(await usage(), /% +2 +greedy 1\d\d/, 'the refusals of b count at a')
 
   for (const _restart of [1, 2]) {
-    // The first messages of the sessions leave the log.
+    // Push the sessions' first messages out of the log.
     await Promise.all(
       Array.from({ length: 3_000 }, (_, k) => modest.send({}, { topic: `t/${k % 2}`, retain: true })),
     )
@@ -67,7 +67,7 @@ test('restarts give the heaviest publisher no more room, and its refusals are de
   await t.notThrowsAsync((await open('modest', 'a')).send({}))
 })
 
-test('both entries of an Idempotency-Key count for its user, also where its server is not asked', async (t) => {
+test("both entries of an Idempotency-Key count towards its user's quota, also at other servers", async (t) => {
   const network = new RealNetwork(t)
   const flags = ['--quota-memory', '1MiB', '--level', 'keep', '--trusted-address', '127.0.0.1']
   const a = await network.startServer('a', undefined, flags)

@@ -1,10 +1,10 @@
-/** A user who is sent to another server has not gone: no client with presence hears of it. */
+/** Redirecting a user to another server causes no presence event. */
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** A plain client that goes where it is sent, for as long as it wants to. */
+/** A plain client that follows redirects while `isFollowing` is set. */
 class Follower {
   sent = 0
   isFollowing = true
@@ -25,7 +25,7 @@ class Follower {
     await this.client.take('LOGIN_SUCCESS')
   }
 
-  /** Wherever it was sent, it is there. */
+  /** Follows a pending redirect, if any. */
   async follow(): Promise<void> {
     const redirect = this.client?.lines.find(({ command }) => command === 'REDIRECT')
     if (redirect === undefined || !this.isFollowing) return
@@ -42,7 +42,7 @@ async function register(t: ExecutionContext, port: number, username: string): Pr
   await client.untilClosed()
 }
 
-test('no client is told that a user has gone who is sent on at the login, or by a server that leaves', async (t) => {
+test('a redirect at login or by a leaving server causes no offline event', async (t) => {
   const network = new RealNetwork(t)
   network.balance = true
   await network.startClock()
@@ -54,7 +54,7 @@ test('no client is told that a user has gone who is sent on at the login, or by 
 
   const observer = new LineClient(t, a)
   await observer.ask({ command: 'LOGIN', username: 'anonymous', features: ['presence'] })
-  // It is asked whether it is there, and says so unasked.
+  // The observer does not answer PING, so it sends its own to stay connected.
   const awake = setInterval(() => {
     observer.say({ command: 'PING' })
   }, 1_000)
@@ -95,7 +95,7 @@ test('no client is told that a user has gone who is sent on at the login, or by 
     return users.every((user) => user === lazy || user.port === a) ? true : undefined
   })
 
-  // What is told later is told after all of that.
+  // Zoe's presence event arrives after any event that the redirects could have caused.
   const zoe = new Follower(t, 'zoe')
   await zoe.logIn(a)
   await untilTold('zoe', true)
@@ -105,6 +105,6 @@ test('no client is told that a user has gone who is sent on at the login, or by 
 
   zoe.client!.say({ command: 'LOGOUT' })
   await untilTold('zoe', true, false)
-  // Who does not go where it was sent has gone, after a while.
+  // A user that ignores its redirect goes offline after a timeout.
   await untilTold(names[users.indexOf(lazy)]!, true, false)
 })

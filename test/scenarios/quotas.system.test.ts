@@ -1,4 +1,4 @@
-/** One user fills everything that it can, at real servers with a small heap. */
+/** One user exhausts every quota, at real servers with a small heap. */
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { GreedyUser } from '../support/greedy-user.js'

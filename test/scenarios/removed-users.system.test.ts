@@ -1,4 +1,4 @@
-/** What a ban and a deletion do to everything that a user leaves behind. */
+/** The effects of bans and deletions on a user's wills, sessions and other stored state. */
 import { connect, register } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -126,7 +126,7 @@ test('a deletion frees the sessions of the account, and names what stays', async
   await add('fleet')
   for (const id of ids) t.like((await device('fleet', id)).connack, { reasonCode: 0, sessionPresent: false })
 
-  // A new root leaves the sessions of the name's new account alone.
+  // A new root must not delete the sessions of the new account with the same name.
   await network.kill('a')
   await network.untilOneTree('b')
   t.true((await device('fleet', ids[0]!)).connack.sessionPresent)

@@ -99,39 +99,42 @@ test.serial('a read sees acknowledged writes at every server, and across a failo
   t.is((await held.retained('own'))?.activity.k, 79)
 })
 
-test.serial('a watcher hears of clears, expiries and purges, but only if it asks', async (t) => {
-  const { client, network, jwp, address } = await cluster(t, false)
-  const [writer, reader] = [await client('a'), await client('b')]
-  await writer.send({ a: 1 }, { topic: 'v/old', retain: true })
-  await reader.retained('v/old')
-  const [all, plain] = [await watch(reader, { removals: true }), await watch(reader, {})]
-  await writer.send({ a: 1 }, { topic: 'v/a' })
-  await writer.send({ a: 1 }, { topic: 'v/a', retain: true })
-  await writer.send({}, { topic: 'v/a', retain: true })
-  await writer.sendRaw('v/b', 'ON', { retain: true, expirySeconds: 1 })
-  await untilSeen(all, 'v/b expired')
-  t.is(jwp('purge v/old --yes').status, 0)
-  await untilSeen(all, 'v/old purged')
-  const messages = ['v/old set', 'v/a plain', 'v/a set', 'v/a cleared', 'v/b set']
-  t.deepEqual(plain, messages)
-  t.deepEqual(all, [...messages, 'v/b expired', 'v/old purged'])
+test.serial(
+  'a watcher is notified of clears, expiries and purges only if it requests removals',
+  async (t) => {
+    const { client, network, jwp, address } = await cluster(t, false)
+    const [writer, reader] = [await client('a'), await client('b')]
+    await writer.send({ a: 1 }, { topic: 'v/old', retain: true })
+    await reader.retained('v/old')
+    const [all, plain] = [await watch(reader, { removals: true }), await watch(reader, {})]
+    await writer.send({ a: 1 }, { topic: 'v/a' })
+    await writer.send({ a: 1 }, { topic: 'v/a', retain: true })
+    await writer.send({}, { topic: 'v/a', retain: true })
+    await writer.sendRaw('v/b', 'ON', { retain: true, expirySeconds: 1 })
+    await untilSeen(all, 'v/b expired')
+    t.is(jwp('purge v/old --yes').status, 0)
+    await untilSeen(all, 'v/old purged')
+    const messages = ['v/old set', 'v/a plain', 'v/a set', 'v/a cleared', 'v/b set']
+    t.deepEqual(plain, messages)
+    t.deepEqual(all, [...messages, 'v/b expired', 'v/old purged'])
 
-  await writer.send({ a: 1 }, { topic: 'v/c', retain: true, expirySeconds: 2 })
-  await untilSeen(all, 'v/c set')
-  await network.kill('b')
-  await eventually('the removal is reported after the failover', () => all.length === 9)
-  t.regex(all[8]!, /^v\/c (expired|unknown)$/)
+    await writer.send({ a: 1 }, { topic: 'v/c', retain: true, expirySeconds: 2 })
+    await untilSeen(all, 'v/c set')
+    await network.kill('b')
+    await eventually('the removal is reported after the failover', () => all.length === 9)
+    t.regex(all[8]!, /^v\/c (expired|unknown)$/)
 
-  await writer.send({ a: 1 }, { topic: 'v/d', retain: true, expirySeconds: 600 })
-  const device = await connectAsync(`mqtt://${address('a')}`, { protocolVersion: 5 })
-  t.teardown(() => device.end(true))
-  const left = await new Promise<number>((resolve) =>
-    device
-      .on('message', (_topic, _payload, packet) => resolve(packet.properties!.messageExpiryInterval!))
-      .subscribe('v/d'),
-  )
-  t.true(left > 500 && left <= 600)
-})
+    await writer.send({ a: 1 }, { topic: 'v/d', retain: true, expirySeconds: 600 })
+    const device = await connectAsync(`mqtt://${address('a')}`, { protocolVersion: 5 })
+    t.teardown(() => device.end(true))
+    const left = await new Promise<number>((resolve) =>
+      device
+        .on('message', (_topic, _payload, packet) => resolve(packet.properties!.messageExpiryInterval!))
+        .subscribe('v/d'),
+    )
+    t.true(left > 500 && left <= 600)
+  },
+)
 
 test.serial('a watcher catches up with the changes that an ACL has hidden from it', async (t) => {
   const { client, jwp } = await cluster(t, false)

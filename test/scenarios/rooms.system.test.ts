@@ -1,4 +1,4 @@
-/** Room presence on real processes: members survive their servers, and dead ones leave no ghosts. */
+/** Room presence on real processes: members survive the loss of their servers, and dead members are removed. */
 import { once } from 'node:events'
 import { connect, type Connection, type Room } from '@jwp/client'
 import { eventually } from '@jwp/transport'
@@ -48,31 +48,35 @@ const statesOf = ({ members }: Room<string>): string =>
     .sort()
     .join()
 
-test.serial('a drain, SIGTERM and SIGKILL show only the member that dies with its server', async (t) => {
-  const network = await startTree(t, 'abcde')
-  const mover = await open(t, network.server('a').port)
-  const watcher = await open(t, network.server('e').port)
-  const [own, seen] = [mover, watcher].map((each) => each.presence<string>('room')) as [
-    Room<string>,
-    Room<string>,
-  ]
-  await own.set('mover')
-  await eventually('the member is seen', () => seen.members.size === 1)
-  const events = [own, seen].map(record)
-  for (const how of ['drain', 'SIGTERM', 'SIGKILL'] as const) {
-    const { port } = mover.server!
-    if (how === 'SIGKILL') await rawMember(t, port, 'doomed')
-    if (how === 'SIGKILL') await eventually('both see both', () => events.every(({ length }) => length === 1))
-    if (how === 'drain') t.is(await network.start('jwp', 0, ['drain', '-rp', `${port}`]).ended, 0)
-    else [...network.servers.values()].find((each) => each.port === port)!.child.kill(how)
-    await eventually(`the member has moved after ${how}`, () => (mover.server?.port ?? port) !== port)
-  }
-  // By then, every grace period of the moves is over.
-  await eventually('the dead member has left', () => events.every(({ length }) => length >= 2))
-  await own.set('last')
-  await eventually('the last state is seen', () => statesOf(seen) === 'last')
-  t.deepEqual(events, Array(2).fill(['join doomed', 'leave doomed', 'update last']))
-})
+test.serial(
+  'a drain, SIGTERM and SIGKILL cause a leave event only for the member that dies with its server',
+  async (t) => {
+    const network = await startTree(t, 'abcde')
+    const mover = await open(t, network.server('a').port)
+    const watcher = await open(t, network.server('e').port)
+    const [own, seen] = [mover, watcher].map((each) => each.presence<string>('room')) as [
+      Room<string>,
+      Room<string>,
+    ]
+    await own.set('mover')
+    await eventually('the member is seen', () => seen.members.size === 1)
+    const events = [own, seen].map(record)
+    for (const how of ['drain', 'SIGTERM', 'SIGKILL'] as const) {
+      const { port } = mover.server!
+      if (how === 'SIGKILL') await rawMember(t, port, 'doomed')
+      if (how === 'SIGKILL')
+        await eventually('both see both', () => events.every(({ length }) => length === 1))
+      if (how === 'drain') t.is(await network.start('jwp', 0, ['drain', '-rp', `${port}`]).ended, 0)
+      else [...network.servers.values()].find((each) => each.port === port)!.child.kill(how)
+      await eventually(`the member has moved after ${how}`, () => (mover.server?.port ?? port) !== port)
+    }
+    // Once the dead member has left, the grace periods of all earlier moves are over too.
+    await eventually('the dead member has left', () => events.every(({ length }) => length >= 2))
+    await own.set('last')
+    await eventually('the last state is seen', () => statesOf(seen) === 'last')
+    t.deepEqual(events, Array(2).fill(['join doomed', 'leave doomed', 'update last']))
+  },
+)
 
 test.serial('a member whose process is killed leaves, and one that was only paused comes back', async (t) => {
   const network = new RealNetwork(t)
@@ -95,20 +99,23 @@ test.serial('a member whose process is killed leaves, and one that was only paus
   t.deepEqual(events, ['join member', 'leave member', 'join member', 'leave member'])
 })
 
-test.serial('after a blackout, the disks bring back no ghost and lose no living member', async (t) => {
-  const network = await startTree(t, 'ab')
-  const room = (await open(t, network.server('b').port)).presence<string>('room')
-  await room.set('living')
-  await rawMember(t, network.server('a').port, 'doomed')
-  await eventually('both are seen', () => room.members.size === 2)
-  const events = record(room)
-  await network.killEverything()
-  await network.startClock()
-  await Promise.all([network.startOnDisk('a'), network.startOnDisk('b', 'a')])
-  await eventually('the ghost has left', () => events.length > 0)
-  await room.set('still living')
-  t.deepEqual(events, ['leave doomed', 'update still living'])
-})
+test.serial(
+  'after a restart of all servers, dead room members are removed and live ones remain',
+  async (t) => {
+    const network = await startTree(t, 'ab')
+    const room = (await open(t, network.server('b').port)).presence<string>('room')
+    await room.set('living')
+    await rawMember(t, network.server('a').port, 'doomed')
+    await eventually('both are seen', () => room.members.size === 2)
+    const events = record(room)
+    await network.killEverything()
+    await network.startClock()
+    await Promise.all([network.startOnDisk('a'), network.startOnDisk('b', 'a')])
+    await eventually('the ghost has left', () => events.length > 0)
+    await room.set('still living')
+    t.deepEqual(events, ['leave doomed', 'update still living'])
+  },
+)
 
 test.serial('MQTT and SSE clients read the members, and cannot forge one', async (t) => {
   const network = new RealNetwork(t)

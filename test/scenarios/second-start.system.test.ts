@@ -1,4 +1,4 @@
-/** Networks that are started again in the runtime folder of an earlier one: what is said now counts. */
+/** Clusters that restart in an earlier cluster's runtime folder: the current flags override remembered contacts. */
 import test from 'ava'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -19,7 +19,7 @@ test('the six-server tree has its named parents at the second start, too, whiche
   t.is(await network.shape('a', 'b', 'c', 'd', 'e', 'f'), sixServers)
 })
 
-test('two servers without -rp, once in one network, stay two', async (t) => {
+test('two former members of one cluster stay separate when restarted without -rp', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   await network.startServer('a')
@@ -39,7 +39,7 @@ test('two servers without -rp, once in one network, stay two', async (t) => {
   t.is(await network.shape('a', 'b'), 'a b')
 })
 
-test('a root that is killed and started again by the same line, without a secret, comes home', async (t) => {
+test('a killed root rejoins its cluster when restarted with the same command, without a secret', async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const ports = { a: await freePort(), b: await freePort(), c: await freePort() }
@@ -62,7 +62,7 @@ test('a root that is killed and started again by the same line, without a secret
   await start('a')
   await network.untilOneTree('a', 'b', 'c')
 
-  // The same with an end in order: a server that leaves is known by its secret when it returns.
+  // Repeat with a graceful shutdown: the returning server is recognised by its secret.
   const root = await network.untilOneTree('a', 'b', 'c')
   const others = ['a', 'b', 'c'].filter((letter) => letter !== root)
   const { child, ended } = network.server(root)
@@ -86,7 +86,7 @@ test('a server whose parent is gone for good joins servers that it remembers, an
       : undefined,
   )
   await network.kill('a', 'b', 'c')
-  // It knows no server any more, and looks for none.
+  // Without -rp, b ignores its remembered contacts.
   await network.startServer('b')
   const c = await network.startServer('c', 'a')
   await network.untilOneTree('b', 'c')

@@ -1,4 +1,4 @@
-/** No secret leaves the processes that know it: not in logs, status, metrics, drawings or lists of processes. */
+/** Secrets never appear in logs, status, metrics, tree output or process lists. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
@@ -65,7 +65,7 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
       seen.set(`/${path} of ${letter}`, await (await fetch(`http://127.0.0.1:${port}/${path}`)).text())
     seen.set(`the list of processes, ${letter}`, commandLineOf(child.pid!))
   }
-  // What happens to those who lose their parent, and to the one that comes back, is told at length.
+  // Losing a parent and rejoining are logged in detail, so exercise both.
   await network.kill('a')
   await network.untilShape('b')
   const again = await start('a', b, { JWP_SECRET: secrets.a, JWP_PARENT_SECRET: secrets.b })

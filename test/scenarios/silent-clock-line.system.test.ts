@@ -1,11 +1,11 @@
-/** The line between a root and its only clock goes dead without a word: another one is opened. */
+/** A root reconnects when the connection to its only clock dies silently. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { HangingRelay } from '../support/hanging-relay.js'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-test('a connection to the clock that hangs is given up, and a new one serves', async (t) => {
+test('a root replaces a hanging connection to its clock', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   const clock = await network.startClock()
   const relay = await HangingRelay.before(t, clock.port)

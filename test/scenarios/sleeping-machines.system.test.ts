@@ -1,4 +1,7 @@
-/** The machine of a real process sleeps for an hour: time by the log follows the calendar forward, never back, and the log says so. */
+/**
+ * A real process's machine is suspended for an hour. Timestamps follow the wall clock forward but never back, and the
+ * jump is logged.
+ */
 import { unixMsOfTimestamp } from '@jwp/protocol'
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
@@ -7,10 +10,10 @@ import { RealNetwork, type JwpProcess } from '../support/real-network.js'
 import { SleepingMachine } from '../support/sleeping-machine.js'
 
 const hourMs = 3_600_000
-/** How long a busy machine may take between two looks of this test at its time. */
+/** Tolerance for delays between this test's clock readings on a busy machine. */
 const slackMs = 600_000
 
-/** Publishes at this server, and tells the timestamps that it gets, in Unix milliseconds. */
+/** Publishes at a server, and returns the messages' timestamps in Unix milliseconds. */
 class Stamps {
   readonly #client: LineClient
   #n = 0
@@ -42,11 +45,11 @@ class Stamps {
 const untilSaid = (process: JwpProcess, words: RegExp): Promise<true> =>
   eventually(`${process.letter} says ${words}`, () => words.test(process.printed()) || undefined)
 
-/** By our own calendar, which did not sleep. */
+/** Compares with the test process's wall clock, which has not jumped. */
 const aheadOfUs = (unixMs: number): number => unixMs - Date.now()
 const isAbout = (ms: number, wantedMs: number): boolean => Math.abs(ms - wantedMs) < slackMs
 
-test('a root without a clock: hybrid time goes on an hour later, and does not follow the calendar back', async (t) => {
+test('hybrid time jumps forward after a suspend, and does not follow the wall clock back', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   const machine = new SleepingMachine(network.folder, 'a')
   const a = await network.startServer('a', undefined, [], { environment: machine.environment })
@@ -66,7 +69,7 @@ test('a root without a clock: hybrid time goes on an hour later, and does not fo
   const back = aheadOfUs(await stamps.next())
   t.true(isAbout(back, hourMs), String(back))
 
-  // It is only behind what the log shows: nothing is counted twice.
+  // This jump only catches up with the log's time, so the hour must not be added twice.
   machine.sleep(a, hourMs)
   await eventually('it says so again', () =>
     [...a.printed().matchAll(/wall clock jumped forward by/g)].length === 2 ? true : undefined,
@@ -75,7 +78,7 @@ test('a root without a clock: hybrid time goes on an hour later, and does not fo
   t.true(isAbout(again, hourMs), String(again))
 })
 
-test('a process that is only stopped has no sleep to tell of', async (t) => {
+test('a paused process reports no wall clock jump', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   const a = await network.startServer('a')
   const stamps = await Stamps.at(t, a)
@@ -88,7 +91,7 @@ test('a process that is only stopped has no sleep to tell of', async (t) => {
   t.notRegex(a.printed(), /wall clock jumped/)
 })
 
-test('a child whose machine sleeps gets the time of the tree, and keeps its parent', async (t) => {
+test("a child whose machine was suspended keeps its parent and the cluster's time", async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   await network.startServer('a')
@@ -102,7 +105,7 @@ test('a child whose machine sleeps gets the time of the tree, and keeps its pare
   await network.untilShape('a b<a')
 })
 
-test('the clock: what it grants follows the calendar of its machine forward, and never goes back', async (t) => {
+test("a clock's timestamps follow its wall clock forward, and never go back", async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   const machine = new SleepingMachine(network.folder, 'clock')
   const clock = await network.startClock(machine.environment)

@@ -13,9 +13,9 @@ import { inRuns, PausableReader, run } from '../support/pausable-reader.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const mebibyte = 1_048_576
-/** Per client: the high-water mark of its socket, and the batch that passed it. */
+/** Per client: its socket's high-water mark, plus the batch that exceeded the mark. */
 const perClientBytes = 2 * mebibyte + 65_536
-/** What a process may grow by that is neither log nor socket: code that became hot, garbage that waits. */
+/** Allowed memory growth beyond the log and sockets: compiled code and uncollected garbage. */
 const slackBytes = 150 * mebibyte
 
 async function twoServers(t: ExecutionContext, ...more: string[]): Promise<RealNetwork> {
@@ -26,7 +26,7 @@ async function twoServers(t: ExecutionContext, ...more: string[]): Promise<RealN
   return network
 }
 
-/** Everything published so far has been delivered at b, as far as its readers read. */
+/** Waits until b has applied everything published so far. */
 async function untilApplied(network: RealNetwork, activities: number): Promise<void> {
   let seen: unknown
   await eventually(
@@ -89,7 +89,7 @@ test('clients that stop reading under load cost a bounded memory and get everyth
   t.deepEqual([stillBlocked, gaps], [0, 0])
 })
 
-test('beyond the retention each is told the exact number of what it missed', async (t) => {
+test('a reader that falls behind the retention learns the exact number of messages that it missed', async (t) => {
   const network = await twoServers(t, '--retention-bytes', '1MiB')
   const { port } = network.server('b')
   const plain = await PausableReader.login(t, port)
@@ -104,7 +104,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
   plain.stopReading()
   placed.stopReading()
   away.leave()
-  // Also what is no activity has its place in the log, and is not counted.
+  // Entries other than messages also take log indexes, but must not count as missed.
   const people = [0, 1, 2].map(() => new LineClient(t, port))
   let published = 0
   for (const [i, person] of people.entries()) {
@@ -123,7 +123,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
   await eventually('a client reads on behind the gap', () =>
     placed.got.at(-1) === published ? true : undefined,
   )
-  // The system's buffers may take some more meanwhile: then a second gap follows the first.
+  // The kernel's socket buffers may accept more data meanwhile, which causes a second gap.
   const told = placed.said.filter((line) => line['command'] === 'GAP')
   const kept: number[] = []
   let missedInAll = 0
@@ -142,7 +142,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
   const { command, info } = plain.said.at(-1)!
   const [, missedByPlain] = /^missed (\d+) activities$/.exec(String(info)) ?? []
   t.is(command, 'INVALID_MESSAGE')
-  // Where it is told is up to the system's buffers; that what follows was still kept is not.
+  // The gap's position depends on the kernel's buffers, but it must end before the messages that are still retained.
   t.true(Number(missedByPlain) > 0 && plain.got.length + Number(missedByPlain) < published, String(info))
 
   const { session, publisher, lineage } = away.welcome
@@ -153,7 +153,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
   await eventually('the client that was away reads on behind the gap', () =>
     back.got.at(-1) === published ? true : undefined,
   )
-  // That server may still be dropping what the retention does not keep: then a second gap follows the first.
+  // That server may still be dropping old entries, which causes a second gap.
   const missedByBack = back.said
     .filter((line) => line['command'] === 'GAP')
     .reduce((sum, line) => sum + Number(line['missed']), 0)
@@ -164,7 +164,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
     const { activity } = ((await iterator.next()) as { value: Broadcast }).value
     taken.push(Number(activity['k']))
   }
-  // Events come behind the turn in which what follows the gap was handed out.
+  // The gap event is emitted after the turn that delivered the messages following the gap.
   await eventually('the gap is told', () => (gaps.length > 0 ? true : undefined))
   t.is(
     gaps.reduce((sum, { missed }) => sum + missed, 0),
@@ -172,7 +172,7 @@ test('beyond the retention each is told the exact number of what it missed', asy
   )
 })
 
-/** `jwp client`, and the numbers of what it has printed. */
+/** Starts `jwp client`, and collects the numbers of the messages that it prints. */
 function startClientProcess(network: RealNetwork, port: number): { child: ChildProcess; got: number[] } {
   const { child } = network.start('client', port, ['client', '-rp', String(port), '--listen'])
   const got: number[] = []

@@ -69,7 +69,7 @@ async function threeOfEach(
   return { network, nodes, clients }
 }
 
-/** Each speaker numbers its messages. Stopping returns what each has said. */
+/** Makes each speaker send numbered messages. The returned function stops them, and returns what each has sent. */
 function chatter(t: ExecutionContext, speakers: readonly Client[]): () => string[][] {
   const said = speakers.map((): string[] => [])
   const timer = setInterval(() => {

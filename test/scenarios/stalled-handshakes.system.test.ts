@@ -15,7 +15,7 @@ test.after.always(() => {
 })
 const ca = readFileSync(authority.ca, 'utf8')
 
-/** What a TLS client says first, recorded from one that got no answer. */
+/** Records a real TLS ClientHello. */
 async function clientHello(): Promise<Buffer> {
   const listener = createServer().listen(0, '127.0.0.1')
   await once(listener, 'listening')
@@ -29,7 +29,7 @@ async function clientHello(): Promise<Buffer> {
   return hello
 }
 
-/** Returns how many of them are closed by now. */
+/** Opens connections that stall after `first`, and returns a function that counts the closed ones. */
 async function stall(t: ExecutionContext, port: number, count: number, first: Buffer): Promise<() => number> {
   let closed = 0
   for (let i = 0; i < count; i++) {
@@ -44,9 +44,7 @@ async function stall(t: ExecutionContext, port: number, count: number, first: Bu
   return () => closed
 }
 
-/**
- * Each connection that is closed is opened again, until this many have come in all. Returns how many there have been.
- */
+/** Keeps `atOnce` stalled connections open, replacing closed ones up to `inAll` in total. Returns live counters. */
 function keepStalling(
   t: ExecutionContext,
   port: number,
@@ -78,10 +76,7 @@ function keepStalling(
   return stalled
 }
 
-/**
- * How many files this process may have open, less what it needs itself. The servers are its children and have the same
- * limit.
- */
+/** Half of this process's open-file limit, after a reserve. The servers are its children and inherit the limit. */
 function mostSockets(): number {
   const told = /^Max open files\s+(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
   return Math.floor((Number(told ?? 1_024) - 200) / 2)
@@ -89,41 +84,44 @@ function mostSockets(): number {
 
 for (const [what, first, comingBack] of [
   ['a record that never becomes whole', () => Buffer.from('160301020001', 'hex'), 4],
-  // A peer that comes again at once competes for each place with all others from its address. The server cannot tell
-  // them apart, so it cannot prefer one.
+  // A peer that reconnects at once competes for each handshake slot with all others from its address. The server cannot
+  // tell them apart, so it cannot prefer one.
   ['a whole first flight, and silence', clientHello, 0],
 ] as const)
-  test.serial(`2,000 of them (${what}) while the root dies: one root, and logins work`, async (t) => {
-    const network = new RealNetwork(t)
-    network.authority = authority
-    await network.startClock()
-    await network.startServer('a')
-    const { port } = await network.startServer('b', 'a')
-    await network.startServer('c', 'a')
-    await network.startServer('d', 'b')
-    await network.untilShape('a b<a c<a d<b')
-    const atOnce = Math.min(2_000, mostSockets())
-    const stalled = keepStalling(t, port, { atOnce, inAll: (1 + comingBack) * atOnce }, await first())
-    await eventually('all of them are there', () => stalled.open >= atOnce || undefined)
-    const killedMs = performance.now()
-    const dies = network.kill('a')
-    const logIn = async (): Promise<void> => {
-      const startedMs = performance.now()
-      const client = new LineClient(t, port, ca)
-      t.is((await client.ask({ command: 'LOGIN', username: 'anonymous' }))['command'], 'LOGIN_SUCCESS')
-      t.log(`a login took ${Math.round(performance.now() - startedMs)} ms`)
-    }
-    const logins = Promise.all([logIn(), dies.then(logIn), dies.then(logIn)])
-    await dies
-    const root = await network.untilOneTree('b', 'c', 'd')
-    t.log(`one tree after ${Math.round(performance.now() - killedMs)} ms`)
-    await logins
-    const others = ['b', 'c', 'd'].filter((letter) => letter !== root)
-    t.true(['b', 'c'].includes(root), `an heir took over, not ${root}`)
-    for (const letter of others)
-      t.notRegex(network.server(letter).printed(), /became root|took over/, `${letter} founded nothing`)
-    t.log(`${stalled.come} have come`)
-  })
+  test.serial(
+    `with 2,000 stalled handshakes (${what}), a root failover ends with one root and logins work`,
+    async (t) => {
+      const network = new RealNetwork(t)
+      network.authority = authority
+      await network.startClock()
+      await network.startServer('a')
+      const { port } = await network.startServer('b', 'a')
+      await network.startServer('c', 'a')
+      await network.startServer('d', 'b')
+      await network.untilShape('a b<a c<a d<b')
+      const atOnce = Math.min(2_000, mostSockets())
+      const stalled = keepStalling(t, port, { atOnce, inAll: (1 + comingBack) * atOnce }, await first())
+      await eventually('all of them are there', () => stalled.open >= atOnce || undefined)
+      const killedMs = performance.now()
+      const dies = network.kill('a')
+      const logIn = async (): Promise<void> => {
+        const startedMs = performance.now()
+        const client = new LineClient(t, port, ca)
+        t.is((await client.ask({ command: 'LOGIN', username: 'anonymous' }))['command'], 'LOGIN_SUCCESS')
+        t.log(`a login took ${Math.round(performance.now() - startedMs)} ms`)
+      }
+      const logins = Promise.all([logIn(), dies.then(logIn), dies.then(logIn)])
+      await dies
+      const root = await network.untilOneTree('b', 'c', 'd')
+      t.log(`one tree after ${Math.round(performance.now() - killedMs)} ms`)
+      await logins
+      const others = ['b', 'c', 'd'].filter((letter) => letter !== root)
+      t.true(['b', 'c'].includes(root), `an heir took over, not ${root}`)
+      for (const letter of others)
+        t.notRegex(network.server(letter).printed(), /became root|took over/, `${letter} founded nothing`)
+      t.log(`${stalled.come} have come`)
+    },
+  )
 
 for (const [what, first, words] of [
   ['a record that never becomes whole', () => Buffer.from('160301020001', 'hex'), undefined],

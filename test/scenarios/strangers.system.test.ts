@@ -1,7 +1,4 @@
-/**
- * What unauthenticated peers send costs the tree nothing: neighbours stay together, and others are let in, whatever
- * comes to the port.
- */
+/** Floods from unauthenticated peers neither split the tree nor block other logins. */
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import test, { type ExecutionContext } from 'ava'
@@ -10,10 +7,10 @@ import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const anonymous = { command: 'LOGIN', username: 'anonymous' }
-/** May ask for PONGs, and confirm. */
+/** A login whose features allow PING and DELIVERED. */
 const resuming = { ...anonymous, features: ['ack', 'resume'] }
 
-/** Writes all of it, and reads what comes; resolves when `isDone` says so, or the other end has closed. */
+/** Writes the bytes and collects the response, until `isDone` returns true or the peer closes. */
 function pour(
   t: ExecutionContext,
   port: number,
@@ -34,7 +31,7 @@ function pour(
   })
 }
 
-/** Two servers that both know the other from the start; `during` runs a flood against the first, the parent. */
+/** Starts a parent and a child, runs `flood` against the parent, and checks that the tree and logins are unaffected. */
 async function floodTheParent(
   t: ExecutionContext,
   flood: (port: number) => Promise<unknown>,
@@ -49,8 +46,7 @@ async function floodTheParent(
       t.is((await new LineClient(t, port).ask(anonymous))['command'], 'LOGIN_SUCCESS')
   })()
   await Promise.all([flood(port), logins])
-  // On a machine that stops the child itself for so long, it cannot be told which side was silent. Then one tree must
-  // come back.
+  // If the machine stalled the child itself, either side may have been silent. Then only require that the tree heals.
   if (/process stalled/.test(network.server('b').printed())) {
     await network.untilOneTree('a', 'b')
     return network
@@ -74,7 +70,7 @@ for (const path of ['/healthz', '/status', '/metrics'])
     async (t) => {
       const count = 20_000
       await floodTheParent(t, async (port) => {
-        // The last one names a path of its own, so that its answer can be told from the others.
+        // The last request has a different path, so that its response can be recognised.
         const asked = `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`.repeat(
           path === '/healthz' ? count : count / 10,
         )
@@ -105,7 +101,7 @@ for (const line of ['{"command":"PING"}', '{"command":"DELIVERED","index":0}', '
     },
   )
 
-/** Logs in, and then writes all of it at once. */
+/** Logs in, and then writes all the bytes at once. */
 async function pourWithoutEnd(t: ExecutionContext, port: number, bytes: string): Promise<Socket> {
   const socket = connect(port, '127.0.0.1')
   socket.on('error', () => undefined)
@@ -118,7 +114,7 @@ async function pourWithoutEnd(t: ExecutionContext, port: number, bytes: string):
 }
 
 test.serial(
-  'few files, and more clients than fit: a link is kept a place for, healing too, and the log says that it is full',
+  'at its open-file limit a server logs a warning, and keeps slots for server links and failover',
   async (t) => {
     const network = new RealNetwork(t)
     await network.startClock()
@@ -139,7 +135,7 @@ test.serial(
       network.server('b').printed(),
       /the open-file limit is 128 \(ulimit -n\), of which \d+ are reserved for links/,
     )
-    // One that is new finds a place, too.
+    // A new server can still join.
     await network.startServer('d', 'b')
     await network.kill('a')
     await network.untilOneTree('b', 'c', 'd')

@@ -1,18 +1,18 @@
-/** A line that carries less than the log within any of the limits by which a server is taken for dead. */
+/** A link so slow that transferring the log takes longer than every liveness timeout. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { flood } from '../support/flood.js'
 import { RealNetwork } from '../support/real-network.js'
 import { SlowLine } from '../support/slow-line.js'
 
-test('a server joins over a line on which its log takes seconds, and no server is taken for dead', async (t) => {
+test('a server joins over a link on which the log takes seconds, and no server is declared dead', async (t) => {
   const network = new RealNetwork(t, { productTimeouts: true })
   await network.startClock()
   const a = await network.startServer('a')
   const count = 2_000
   await flood(a.port, { count, textBytes: 4_000 })
 
-  // One frame of the log takes four times as long as the answer to who joins may, and longer than the silence limit.
+  // One log frame takes four times the join timeout, and longer than the heartbeat timeout.
   const line = await SlowLine.to(t, a.port, { bytesPerSecond: 2_500_000, mostBytes: Infinity })
   const b = await network.startServer('b', 'a', [], { throughPort: line.port })
   t.is(await network.shape('a', 'b'), 'a b<a', 'at the first attempt')

@@ -1,6 +1,6 @@
 /**
- * A user who asks for TLS where there is none, or for none where there is, or gives the wrong CA or name, is told
- * which flag helps.
+ * Each TLS mistake (TLS to a plain port, plain to a TLS port, a wrong CA or host name) gets a hint naming the right
+ * flag.
  */
 import test, { type ExecutionContext } from 'ava'
 import { TestAuthority, type CertificateFiles } from '#certificates'
@@ -23,7 +23,7 @@ interface Ended {
   readonly printed: string
 }
 
-/** A command that ends by itself. */
+/** Runs a `jwp` command until it exits. */
 async function run(network: RealNetwork, line: string, input = ''): Promise<Ended> {
   const command = network.start('', 0, line.split(' '), { NO_COLOR: '1' })
   command.child.stdin!.end(input)
@@ -155,7 +155,7 @@ const cases: readonly Case[] = [
   },
 ]
 
-test('every mistake with TLS has a hint of its own, and what the hints say helps', async (t) => {
+test('each TLS mistake gets its own hint, and following the hints works', async (t) => {
   const { network, ports } = await start(t)
   for (const { name, line, at, exitCode, says, advises } of cases) {
     const ended = await run(network, line.replace('PORT', String(ports[at])))
@@ -168,7 +168,7 @@ test('every mistake with TLS has a hint of its own, and what the hints say helps
   const published = await run(network, `client -rp ${ports.tls} --tls-ca ${ours.ca}`, '{"text":"hello"}\n')
   t.is(published.exitCode, 0, published.printed)
   t.regex(published.printed, /"text":"hello"/)
-  // Between servers, and for who shows a certificate like one, the host's name does not count.
+  // Host names are not verified between servers, or by tools that present a server certificate.
   for (const port of [ports.tls, ports.named]) {
     const letters = port === ports.tls ? 'bbb' : 'ccc'
     const tree = await run(network, `tree localhost:${port} -s ${letters} ${flagsOf(good)}`)
@@ -176,7 +176,7 @@ test('every mistake with TLS has a hint of its own, and what the hints say helps
   }
 })
 
-test('a name that is taken, or cannot be, and a secret that is wrong: each has its own hint', async (t) => {
+test('a taken username, an invalid username and a wrong secret each get their own hint', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a')
   const client = (flags: string): Promise<Ended> => run(network, `client -rp ${port} ${flags}`)

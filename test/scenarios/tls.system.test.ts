@@ -1,4 +1,4 @@
-/** A network that speaks TLS and nothing else, and the peers that it does not let in. */
+/** A TLS-only cluster, and the peers that it refuses. */
 import { chmodSync, readFileSync } from 'node:fs'
 import { connect } from '@jwp/client'
 import { fromWire, toWire, type ServerMessage } from '@jwp/protocol'
@@ -19,7 +19,7 @@ test.after.always(() => {
 })
 const ca = readFileSync(authority.ca, 'utf8')
 
-test('servers, clock, clients and tools in TLS: they heal as ever', async (t) => {
+test('servers, clock, clients and tools work over TLS, including failover', async (t) => {
   const network = new RealNetwork(t)
   network.authority = authority
   await network.startClock()
@@ -57,7 +57,7 @@ test('servers, clock, clients and tools in TLS: they heal as ever', async (t) =>
   t.deepEqual(got, ['before', 'from a pipe', 'after the root', 'at another server'])
 })
 
-test('a server that is started because all are full speaks TLS, too', async (t) => {
+test('an autoscaled server also uses TLS', async (t) => {
   const network = new RealNetwork(t)
   network.authority = authority
   await network.startClock()
@@ -69,7 +69,7 @@ test('a server that is started because all are full speaks TLS, too', async (t) 
   t.is((await network.status('a'))!.clients, 1)
 })
 
-test('who speaks no TLS is told in words, in each protocol', async (t) => {
+test('a peer without TLS gets an explanation in its own protocol', async (t) => {
   const network = new RealNetwork(t)
   network.authority = authority
   const { port } = await network.startServer('a')
@@ -96,7 +96,7 @@ test('who speaks no TLS is told in words, in each protocol', async (t) => {
   t.regex(client.printed(), /speaks TLS only/)
 })
 
-test('a server that cannot prove to be of the network is refused, and learns nothing', async (t) => {
+test('a server without a valid cluster certificate is refused, and learns nothing', async (t) => {
   const network = new RealNetwork(t)
   network.authority = authority
   await network.startServer('a')
@@ -134,7 +134,7 @@ test('a server that cannot prove to be of the network is refused, and learns not
   t.is(after?.contacts, before.contacts, 'nothing of them was kept')
 })
 
-test('a client does not trust a server that it should not trust', async (t) => {
+test('a client rejects a server certificate from another CA or for another host', async (t) => {
   const network = new RealNetwork(t)
   network.authority = another
   const { port } = await network.startServer('a')
@@ -156,7 +156,7 @@ test('a client does not trust a server that it should not trust', async (t) => {
   await network.untilShape('b c<b')
 })
 
-test('certificates that are none, and keys that all users can read, are refused at the start', async (t) => {
+test('invalid certificates and world-readable keys are refused at start-up', async (t) => {
   const network = new RealNetwork(t)
   const { cert, key, ca: file } = authority.issue()
   const start = async (files: { cert: string; key: string; ca: string }): Promise<string> => {
@@ -171,7 +171,7 @@ test('certificates that are none, and keys that all users can read, are refused 
   t.regex(await start({ cert, key, ca: file }), /the key file .* is accessible to all users/)
 })
 
-/** All that a peer hears that shows the right secret and asks everything it can, until it is cut off. */
+/** Requests the status with the right secret, and returns all messages received until the link closes. */
 function learnedBy(port: number, tls: DialTls | undefined): Promise<ServerMessage[]> {
   const learned: ServerMessage[] = []
   return new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-/** What an operator sees of a network at work: `jwp top`, and `jwp trace` while a server dies. */
+/** `jwp top` and `jwp trace` on a busy cluster, also while a server dies. */
 import test from 'ava'
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
@@ -28,7 +28,7 @@ const linesOf = <Line>(command: JwpProcess): Line[] =>
     .split('\n')
     .flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as Line] : []))
 
-test('an operator sees who has to do what, and the way of messages, also while a server dies', async (t) => {
+test("jwp top shows each server's load and jwp trace each message's path, also while a server dies", async (t) => {
   const network = new RealNetwork(t)
   await network.startClock()
   const named = (name: string): string[] => ['--name', name]
@@ -58,7 +58,7 @@ test('an operator sees who has to do what, and the way of messages, also while a
   const trace = network.start('trace', 0, ['trace', 'team/#', '--json', '--rate', '20'])
   const told = (what: string, fits: (message: Message) => boolean): Promise<Message> =>
     eventually(what, () => linesOf<Message>(trace).findLast(fits))
-  // Each server begins to trace at its own time, and has not seen the arrival of a message that was there before.
+  // Servers start tracing at different times, so wait for a message whose arrival all of them have seen.
   const whole = await told(
     'a message is followed',
     ({ servers, missing }) =>

@@ -45,7 +45,7 @@ async function work(connection: Connection, count: number): Promise<number[]> {
   return done.sort((a, b) => a - b)
 }
 
-test('a group, a device and an MQTT session get what only a distant server has', async (t) => {
+test('a group, a device and an MQTT session get messages that only a distant server still has', async (t) => {
   const network = new RealNetwork(t)
   const small = [...shortLog, '--history-bytes', '256KiB', '--no-balance']
   await network.startClock()
@@ -226,7 +226,7 @@ test('a drain stops no server that alone has waiting jobs, until they have run',
   t.deepEqual(await drain('a', '--exit'), [0, 'has stopped'])
 })
 
-test('a drain with --force stops such a server, and warns', async (t) => {
+test('a drain with --force stops a server that has the only copy of jobs, and warns', async (t) => {
   const { network, drain, onlyCopy } = await drainOnlyCopy(t)
   t.deepEqual((await drain('a', '--exit', '--force')).sort(), [0, 'has stopped', onlyCopy])
   t.is(await network.server('a').ended, 0)

@@ -1,4 +1,4 @@
-/** A strict cluster reports a record that can be read but not written, before a failover or a drain needs to write it. */
+/** A strict cluster reports that its membership record is unwritable before a failover or a drain needs to write it. */
 import { mkdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
@@ -41,7 +41,7 @@ async function assertGuarded(
   await audience.judge()
 }
 
-test.serial('with etcd at NOSPACE, the trouble is reported and a drain is refused', async (t) => {
+test.serial('with etcd at NOSPACE, the unwritable record is reported and a drain is refused', async (t) => {
   const etcd = await EtcdProcess.start()
   t.teardown(() => etcd.end())
   const network = new RealNetwork(t)
@@ -67,7 +67,7 @@ test.serial('with etcd at NOSPACE, the trouble is reported and a drain is refuse
 })
 
 test.serial(
-  'with a clock that cannot create files, the trouble is reported and a drain is refused',
+  'with a clock that cannot create files, the unwritable record is reported and a drain is refused',
   async (t) => {
     const network = new RealNetwork(t)
     await network.startClock()

@@ -1,4 +1,4 @@
-/** `jwp up` passes all flags about the network on to its servers, and leaves no process behind. */
+/** `jwp up` passes all cluster-wide flags on to its servers, and leaves no process behind. */
 import { readFileSync } from 'node:fs'
 import { connect, register } from '@jwp/client'
 import type { ServerStatus } from '@jwp/protocol'
@@ -15,12 +15,12 @@ const hello = { command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } }
 interface Up {
   readonly network: RealNetwork
   readonly process: JwpProcess
-  /** Of the servers, the root's first. */
+  /** The servers' ports, starting with the root's. */
   readonly ports: readonly number[]
   readonly status: (port: number) => Promise<ServerStatus>
 }
 
-/** All of them are in one tree. */
+/** Runs `jwp up`, and waits until its servers form one tree. */
 async function startUp(t: ExecutionContext, count: number, flags: readonly string[]): Promise<Up> {
   const network = new RealNetwork(t)
   const clock = await freePortRange(count + 1)
@@ -42,7 +42,7 @@ async function startUp(t: ExecutionContext, count: number, flags: readonly strin
   return { network, process, ports, status }
 }
 
-test('TLS: clock, servers and the drawing of them', async (t) => {
+test('jwp up uses TLS for its clock, its servers and its tree display', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const { cert, key, ca } = authority.issue()
@@ -63,7 +63,7 @@ test('TLS: clock, servers and the drawing of them', async (t) => {
   t.is(await process.ended, 0)
 })
 
-test('TLS with a key of another certificate: refused before anything starts', async (t) => {
+test('jwp up refuses a key that does not match its certificate before starting anything', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const { cert, ca } = authority.issue()
@@ -74,7 +74,7 @@ test('TLS with a key of another certificate: refused before anything starts', as
   t.regex(process.printed(), /^error: invalid TLS files/)
 })
 
-test('retention: how much is kept, and what users who were away are given', async (t) => {
+test('jwp up passes the retention and offline flags to its servers', async (t) => {
   const flags = ['--retention-bytes', '200KiB', '--backlog-age', '1h', '--offline', 'all']
   const { ports, status } = await startUp(t, 2, flags)
   const [first, second] = ports.map((port) => `localhost:${port}`)
@@ -101,7 +101,7 @@ test('retention: how much is kept, and what users who were away are given', asyn
   }
 })
 
-test('limits and --no-balance: at every server', async (t) => {
+test('jwp up passes limits and --no-balance to every server', async (t) => {
   const { network, ports, status } = await startUp(t, 2, ['--no-balance', '--max-rate', '20'])
   const clients = ports.flatMap((port, at) => Array.from({ length: at * 4 }, () => new LineClient(t, port)))
   clients.push(new LineClient(t, ports[0]!))
@@ -112,7 +112,7 @@ test('limits and --no-balance: at every server', async (t) => {
   const got = (client: LineClient): number =>
     client.lines.filter(({ command }) => command === 'ACTIVITY_BROADCAST').length
   await eventually('all came', () => clients.every((client) => got(client) >= 80) || undefined)
-  // 20 at once, and 20 of each in the second after it: no busy machine makes that faster.
+  // Each client gets a burst of 20, and 20 more in the next second. A busy machine can only make that slower.
   t.true(performance.now() - startedMs > 900)
   t.is((await status(ports[1]!)).clients, 4, 'no client was sent to the other server, which has one')
   t.true(clients.every(({ lines }) => lines.every(({ command }) => command !== 'REDIRECT')))
@@ -122,7 +122,7 @@ test('limits and --no-balance: at every server', async (t) => {
   )
 })
 
-/** One server, one client there, and one at a server that was started for it, which is returned. */
+/** Runs `jwp up` with one full server, and triggers autoscaling. `started` is the new server. */
 async function grown(t: ExecutionContext): Promise<Up & { started: { port: number; pid: number } }> {
   const up = await startUp(t, 1, ['--max-clients', '1', '--autoscale', '--autoscale-max', '2'])
   const [port] = up.ports
@@ -137,7 +137,7 @@ async function grown(t: ExecutionContext): Promise<Up & { started: { port: numbe
   return { ...up, started }
 }
 
-test('growth: what was started ends in order with the others', async (t) => {
+test('autoscaled servers stop gracefully with jwp up', async (t) => {
   const { network, process, started, ports, status } = await grown(t)
   t.deepEqual(
     (await status(ports[0]!)).children.map(({ address }) => address.port),
@@ -147,7 +147,7 @@ test('growth: what was started ends in order with the others', async (t) => {
   t.regex(String((await refused.ask(login))['info']), /2 servers/, 'at most two were asked for')
   process.child.kill('SIGINT')
   t.is(await process.ended, 0)
-  // Only the system may still have to take note of it.
+  // The process has exited, but may not have been reaped yet.
   await eventually('it has ended', () => !isRunning(started.pid) || undefined)
   t.regex(
     readFileSync(`${network.folder}/started-${started.port}.log`, 'utf8'),
@@ -155,7 +155,7 @@ test('growth: what was started ends in order with the others', async (t) => {
   )
 })
 
-test('growth: what was started ends with a jwp up that is killed', async (t) => {
+test('autoscaled servers exit when jwp up is killed', async (t) => {
   const { process, started } = await grown(t)
   process.child.kill('SIGKILL')
   await eventually('it has ended', () => !isRunning(started.pid) || undefined)

@@ -1,14 +1,11 @@
-/**
- * Servers, tools and clocks of another version, as their wire shows them: refused in words, and no process tries in an
- * endless loop.
- */
+/** Servers, tools and clocks with an incompatible protocol version get a clear refusal, and never retry endlessly. */
 import { softwareVersion } from '@jwp/protocol'
 import { defaultAdmissionLimits, dialLink, eventually, freePort, type Link, SharedPort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { LineClient } from '../support/line-client.js'
 import { RealNetwork } from '../support/real-network.js'
 
-/** What a server says that knows nothing of versions, as before there were any. */
+/** The join request of a server that predates version negotiation. */
 const oldQuestion = {
   type: 'AUTHENTICATE',
   secret: 'aaa',
@@ -49,7 +46,7 @@ function answerTo(t: ExecutionContext, port: number, question: object): Promise<
   })
 }
 
-/** Something that answers links as `answer` says, and counts what it is asked. */
+/** Starts a fake peer that replies with `answer`, and records the requests. */
 async function pretend(
   t: ExecutionContext,
   answer: (message: { type: string; dry?: boolean }) => object,
@@ -76,7 +73,7 @@ async function pretend(
   return { port: listener.port, asked }
 }
 
-test('an old server, tool or root that asks a new one is refused in words', async (t) => {
+test('a new server refuses an old server, tool or root with an explanation', async (t) => {
   const network = new RealNetwork(t)
   const { port } = await network.startServer('a')
   for (const question of [
@@ -115,7 +112,7 @@ test('an old server, tool or root that asks a new one is refused in words', asyn
   })
 })
 
-test('a new server or tool that comes to an old one ends with words and exit code 4', async (t) => {
+test('a new server or tool that contacts an old server exits with code 4 and an explanation', async (t) => {
   const network = new RealNetwork(t)
   const old = await pretend(t, ({ type }) =>
     type === 'STATUS' ? { type: 'STATUS_RESULT', status: {} } : { type: 'REFUSE', why: 'rooted' },
@@ -130,7 +127,7 @@ test('a new server or tool that comes to an old one ends with words and exit cod
   t.regex(tree.printed(), /no protocol version in common: this jwp speaks versions 2 to 3, that server/)
 })
 
-test('a clock of another version: hybrid time, and the log says why', async (t) => {
+test('with an incompatible clock, the root uses hybrid time and logs why', async (t) => {
   const network = new RealNetwork(t)
   const old = await pretend(t, (message) => ({
     ...message,
@@ -150,7 +147,7 @@ test('a clock of another version: hybrid time, and the log says why', async (t) 
       /no protocol version in common: this server speaks versions 1 to 2, the clock/.test(server.printed()) ||
       undefined,
   )
-  // Answers are shared for a tenth of a second: one may be older than the line in the log.
+  // The status is cached for 100 ms, so it may be older than the log line.
   await eventually('the status says so', async () =>
     (await network.status('a'))?.clock.mode === 'hybrid' ? true : undefined,
   )

@@ -1,4 +1,4 @@
-/** `npm run site`: all pages lead somewhere, load nothing from elsewhere, and can be used by everybody. */
+/** `npm run site`: links resolve, pages load nothing from other origins, and they pass accessibility checks. */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer } from 'node:http'
@@ -21,7 +21,7 @@ test.after.always(() => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('every link leads to a file of the site, and to a place in it', (t) => {
+test('every link on the site points to an existing file and anchor', (t) => {
   const files = new Set(readdirSync(folder, { recursive: true, encoding: 'utf8' }))
   const pages = new Map(
     [...files]
@@ -43,14 +43,14 @@ test('every link leads to a file of the site, and to a place in it', (t) => {
   t.true(places.get('docs/build/topics.html')?.has('retained-messages'))
   for (const name of ['connect', 'Connection'])
     t.true([...files].some((file) => file.endsWith(`/${name}.html`)))
-  // A page of a folder that is not on the site is no page that somebody wrote for it.
+  // Guards against a build that silently leaves out most pages.
   t.true(pages.size > 60)
 })
 
 const matches = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map(([, found]) => found!)
 
-/** Below a path, as a site often is. */
+/** Serves the site under a sub-path, as static hosts often do. */
 async function serve(t: ExecutionContext): Promise<string> {
   const types: Readonly<Record<string, string>> = {
     html: 'text/html',
@@ -70,7 +70,7 @@ async function serve(t: ExecutionContext): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}/some/where/`
 }
 
-test('the search finds places by keyboard, and the playground runs', async (t) => {
+test('the site search works by keyboard, and the playground runs', async (t) => {
   const browser = await startChromium(t)
   for (const home of [pathToFileURL(`${folder}/`).href, await serve(t)]) {
     const faults: string[] = []
@@ -85,7 +85,7 @@ test('the search finds places by keyboard, and the playground runs', async (t) =
     await page.keyboard.press('Enter')
     await page.waitForURL(`${home}docs/build/topics.html#retained-messages`)
     const playground = page.getByRole('link', { name: 'Open the playground' })
-    // Browsers let no file start workers, and the page says so.
+    // Browsers do not let file: URLs start workers, so the page shows a notice instead of the link.
     if (home.startsWith('file:')) t.is(await playground.count(), 0)
     else {
       await playground.click()
@@ -96,14 +96,14 @@ test('the search finds places by keyboard, and the playground runs', async (t) =
   }
 })
 
-/** Among them: long tables, code, the reference, and a menu that opens. */
+/** Sample pages with long tables, code, the API reference and an expandable menu. */
 const looked = {
   light: ['index.html', 'reference/classes/Connection.html'],
   dark: ['deploy/compose.yaml.html', 'docs/build/topics.html'],
   phone: ['docs/reference/guarantees.html', 'docs/internals/decisions/index.html'],
 }
 
-test('axe finds nothing to complain about', async (t) => {
+test('the site passes the axe accessibility checks', async (t) => {
   const browser = await startChromium(t)
   const home = await serve(t)
   for (const [name, options] of Object.entries(views)) {

@@ -7,7 +7,7 @@ export interface HttpAnswer {
   readonly text: string
 }
 
-/** Undefined: no answer. */
+/** Sends a GET request. Resolves with undefined if there is no response. */
 export function ask(whom: { port: number; path: string; tls: boolean }): Promise<HttpAnswer | undefined> {
   const { port, path } = whom
   return new Promise((resolve) => {

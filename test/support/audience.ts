@@ -1,6 +1,6 @@
 /**
- * Clients of a real network that publish steadily, and the account of what each of them got. The account is kept apart
- * from the library's own bookkeeping: by what the activities themselves say.
+ * Clients of a real cluster that publish steadily and record what they receive. The checks use the messages' own
+ * content, independently of the library's bookkeeping.
  */
 import { connect, type AckLevel, type Broadcast, type Connection } from '@jwp/client'
 import type { ExecutionContext } from 'ava'
@@ -52,8 +52,8 @@ export class Audience {
   }
 
   /**
-   * Each client publishes from now on. Resolves when each has been acknowledged once.
-   * @param paddingBytes makes each message so much longer, e.g. to fill a disk
+   * Starts publishing from every client, and waits for the first acknowledgements.
+   * @param paddingBytes extra bytes per message, e.g. to fill a disk
    */
   async publishSteadily({ paddingBytes = 0 } = {}): Promise<void> {
     const padding = 'x'.repeat(paddingBytes)
@@ -64,7 +64,7 @@ export class Audience {
     await this.untilAcknowledged(this.members.length * 3)
   }
 
-  /** Some more messages are acknowledged: whatever happened before, the network works. */
+  /** Waits for `more` further acknowledgements, which shows that the cluster is working. */
   async untilAcknowledged(more: number): Promise<void> {
     const goal = this.acknowledged.size + more
     await eventually(`${more} more messages are acknowledged`, () =>
@@ -73,9 +73,9 @@ export class Audience {
   }
 
   /**
-   * Publishing ends, everything settles, and every member must have got every acknowledged message exactly once, all in
-   * one order with rising timestamps, each publisher's in the order of sending.
-   * @param wereApart servers founded trees of their own meanwhile: one order is not promised then, all else is
+   * Stops publishing, and asserts that every member received every acknowledged message exactly once, in one total
+   * order with increasing timestamps, and in each publisher's sending order.
+   * @param wereApart the cluster was partitioned, so every guarantee except the total order is checked
    */
   async judge({ wereApart = false } = {}): Promise<void> {
     const t = this.#t

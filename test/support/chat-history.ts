@@ -1,4 +1,4 @@
-/** Numbered chat messages in a real network: publishing them, and paging through them. */
+/** Publishes numbered chat messages in a real cluster, and pages through their history. */
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import type { RealNetwork } from './real-network.js'

@@ -7,11 +7,11 @@ const found = (): string =>
   process.env['JWP_CHROMIUM'] ??
   execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim()
 
-/** It asks nobody but the servers of the test. Ended after the test. */
+/** Starts Chromium without background network traffic, and closes it after the test. */
 export async function startChromium(t: ExecutionContext): Promise<Browser> {
   const browser = await chromium.launch({
     executablePath: found(),
-    // Hidden tabs are to be treated as users' browsers treat them.
+    // Keep the throttling of hidden tabs that users' browsers have.
     ignoreDefaultArgs: [
       '--disable-background-timer-throttling',
       '--disable-backgrounding-occluded-windows',

@@ -1,4 +1,4 @@
-/** Several clocks of one network as real processes, named c1, c2, …, over one etcd. */
+/** A cluster's replicated clocks as real processes, named c1, c2, …, over one etcd. */
 import type { JwpProcess, RealNetwork } from './real-network.js'
 import { eventually, freePort } from '@jwp/transport'
 
@@ -16,7 +16,7 @@ export class ClockGroup {
   readonly #etcdUrl: string
   readonly #processes = new Map<string, JwpProcess>()
 
-  /** All are started, and one leads; servers that are started from now on know all of them. */
+  /** Starts all clocks and waits for a leader. Servers started afterwards are configured with all of them. */
   static async start(network: RealNetwork, etcdUrl: string, count: number): Promise<ClockGroup> {
     const group = new ClockGroup(network, etcdUrl, count)
     for (const name of group.names) await group.start(name)
@@ -25,7 +25,7 @@ export class ClockGroup {
     return group
   }
 
-  /** None is started yet. */
+  /** Creates the group without starting any clock. */
   constructor(network: RealNetwork, etcdUrl: string, count: number) {
     this.#network = network
     this.#etcdUrl = etcdUrl
@@ -40,7 +40,7 @@ export class ClockGroup {
     return this.#processes.get(name)!
   }
 
-  /** A second call starts it again at the same place. */
+  /** Starts a clock. A second call restarts it on the same port. */
   async start(name: string, more: readonly string[] = []): Promise<void> {
     const port = this.#processes.get(name)?.port ?? (await freePort())
     const argv = ['clock', '-lp', String(port), '--peers', this.#etcdUrl, ...more]
@@ -58,7 +58,7 @@ export class ClockGroup {
     }
   }
 
-  /** The name of the one that leads, when exactly one says so. */
+  /** The leader's name, if exactly one clock claims to lead. */
   async leader(names: readonly string[] = this.names): Promise<string | undefined> {
     const statuses = await Promise.all(names.map((name) => this.status(name)))
     const leaders = names.filter((_, i) => statuses[i]?.isLeader === true)

@@ -1,4 +1,4 @@
-/** A program of `examples/`, as somebody runs it who types and reads. */
+/** Runs a program from `examples/`, with access to its input and output. */
 import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
 import type { JwpProcess, RealNetwork } from './real-network.js'
@@ -29,7 +29,7 @@ export class ExampleProgram {
     return eventually(`${this.#name} shows ${what}`, find)
   }
 
-  /** Its exit code, after Ctrl-D. */
+  /** Closes the program's input, like Ctrl-D, and resolves with its exit code. */
   endInput(): Promise<number | null> {
     this.#process.child.stdin!.end()
     return this.#process.ended

@@ -1,11 +1,11 @@
-/** As many messages as a socket takes, and certainty that all of them are in the log. */
+/** Publishes as fast as a socket allows, and waits until all messages are logged. */
 import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 
 const messagesPerWrite = 100
 /**
- * With `resume` a client that falls behind the retention is told of a gap. Without it the server closes the
- * connection, and what the client has just said is lost.
+ * With `resume`, a client that falls behind the retention gets a gap. Without it, the server would close the connection
+ * and lose the client's latest messages.
  */
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume', 'topics'] }
 

@@ -1,4 +1,4 @@
-/** The ways in which one user can grow what all share. Each goes on until it is refused, or up to a fixed amount. */
+/** The ways in which one user can consume shared resources. Each runs until it is refused or reaches a fixed amount. */
 import { once } from 'node:events'
 import { Agent, request } from 'node:http'
 import { connect, type Socket } from 'node:net'
@@ -6,7 +6,7 @@ import { generate, parser, type IConnectPacket, type Packet } from 'mqtt-packet'
 
 type Line = Readonly<Record<string, unknown>>
 
-/** Answers in the order of their arrival. Undefined: the connection has closed. */
+/** A queue of a connection's responses. Reading gives undefined once the connection has closed. */
 class Answers<Answer> {
   readonly #queue: Answer[] = []
   #wake: (() => void) | undefined
@@ -49,7 +49,7 @@ export class GreedyUser {
     private readonly secret?: string,
   ) {}
 
-  /** Ends all its connections. */
+  /** Resets all of the user's connections. */
   leave(): void {
     for (const socket of this.#sockets.splice(0)) socket.resetAndDestroy()
   }
@@ -120,7 +120,7 @@ export class GreedyUser {
     })
   }
 
-  /** Pipelined, each to a deep topic of its own. */
+  /** Publishes pipelined messages, by default each to its own deeply nested topic. */
   async messages(count: number, { bytes = 1, retain = false, topic = '' } = {}): Promise<string | undefined> {
     const { answers, send, refusal } = await this.#mqtt()
     const payload = Buffer.alloc(bytes, 'x')
@@ -359,7 +359,7 @@ export class GreedyUser {
   }
 }
 
-/** Or closed, or stalled for long: a server may stop reading from a client that does not read. */
+/** Waits until the socket drains, for at most 200 ms: a server may stop reading from a client that does not read. */
 const drained = (socket: Socket): Promise<unknown> =>
   socket.destroyed
     ? Promise.resolve()

@@ -1,4 +1,4 @@
-/** A wire whose connections can be made to hang for good, without a word to either side, while new ones work. */
+/** A TCP relay whose existing connections can be made to hang silently and permanently, while new ones work. */
 import type { ExecutionContext } from 'ava'
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
@@ -20,7 +20,7 @@ export class HangingRelay {
         relay.#live.add(socket)
         socket.on('error', () => undefined)
         socket.on('close', () => {
-          // Of one that hangs, the other end hears nothing either.
+          // A hanging connection does not forward the close either.
           if (relay.#live.delete(socket)) other.destroy()
         })
         socket.pipe(other)

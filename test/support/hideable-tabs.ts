@@ -1,6 +1,6 @@
 /**
- * Tabs that are really hidden when another one is in front: their timers are throttled, and the browser may freeze them.
- * Playwright tells each of its pages that it is seen, so these tabs are made past it.
+ * Tabs that are really hidden when another is in front: their timers are throttled, and the browser may freeze them.
+ * Playwright makes all its pages appear visible, so these tabs are created directly over CDP.
  */
 import type { Browser, CDPSession } from 'playwright-core'
 
@@ -31,7 +31,7 @@ export class HideableTabs {
     return new HideableTabs(session, browserContextId)
   }
 
-  /** In front of all others. */
+  /** Opens a tab in the foreground. */
   async open(url: string): Promise<HideableTab> {
     const { targetId } = await this.#session.send('Target.createTarget', {
       url,
@@ -73,7 +73,7 @@ export class HideableTab {
     return result?.result?.value
   }
 
-  /** What browsers do with a tab that was hidden for long. It wakes when it comes to the front. */
+  /** Freezes the tab, as browsers do after it has long been hidden. It wakes when brought to the front. */
   async freeze(): Promise<void> {
     await this.ask('Page.setWebLifecycleState', { state: 'frozen' })
   }

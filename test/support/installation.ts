@@ -35,7 +35,7 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
   const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env })
   t.like(JSON.parse(demo.stdout), { ok: true })
 
-  // What is not in the bundle: the libraries for the disk, its lock, tokens and metrics, and the files for browsers.
+  // Exercise the parts outside the bundle: the storage, lock, token and metrics libraries, and the browser files.
   const key = join(network.folder, 'issuer.pem')
   writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
   const flags = ['--data', join(network.folder, 'data'), '--auth-jwt-key', key]
@@ -69,7 +69,7 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
   t.is(await node('--input-type=commonjs', '--eval', commonJs), 'answer')
 }
 
-/** By name; of several versions the one that our packages get. */
+/** The locked version of each package, by name. If there are several, this is the top-level one. */
 export function versionsInUse(): Record<string, string> {
   const { packages } = JSON.parse(
     readFileSync(new URL('../../../package-lock.json', import.meta.url), 'utf8'),

@@ -1,4 +1,4 @@
-/** A client that speaks the plain protocol by hand, as those written by others do. */
+/** A raw JSON-lines client that does not use the library, like a third-party client. */
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
 import type { ExecutionContext } from 'ava'
@@ -11,7 +11,7 @@ export class LineClient {
   closed = false
   readonly #socket: Socket
 
-  /** @param ca with TLS, if the server's certificate is signed by this */
+  /** @param ca if given, connects with TLS and trusts this CA */
   constructor(t: ExecutionContext, port: number, ca?: string) {
     this.#socket = ca === undefined ? connect(port, '127.0.0.1') : connectTls({ host: '127.0.0.1', port, ca })
     this.#socket.on('error', () => undefined)
@@ -37,7 +37,7 @@ export class LineClient {
     })
   }
 
-  /** Says it, and takes the answer, whatever it is. */
+  /** Sends a command, and returns the next line received. */
   async ask(command: object): Promise<Line> {
     const before = this.lines.length
     this.say(command)

@@ -1,4 +1,4 @@
-/** A page in a browser that publishes, and notes what comes; and the same in Node, to compare with. */
+/** A browser page that publishes and records messages, and an equivalent client in Node for comparison. */
 import { fileURLToPath } from 'node:url'
 import { connect, type Connection } from '@jwp/client'
 import { eventually } from '@jwp/transport'
@@ -6,7 +6,7 @@ import type { ExecutionContext } from 'ava'
 import type { BrowserContext } from 'playwright-core'
 
 const file = fileURLToPath(new URL('../../support/listener-page.html', import.meta.url))
-/** For the servers that such pages come from. */
+/** Server flags that serve the listener page. */
 export const pageFlags = ['--page', file]
 export const addressOfPage = (port: number): string => `http://localhost:${port}/`
 
@@ -28,7 +28,7 @@ export class ListenerPage {
     return ListenerPage.in(page, options)
   }
 
-  /** In a tab that shows the page already. */
+  /** Connects from a tab that already shows the page. */
   static async in(tab: Tab, options = {}): Promise<ListenerPage> {
     await eventually('the page is there', async () =>
       (await tab.evaluate('window.join !== undefined')) === true ? true : undefined,
@@ -84,7 +84,7 @@ export class ListenerInNode {
   }
 }
 
-/** Nothing lost, nothing twice, and one order: all have the same, and so many. */
+/** Asserts that all listeners received the same `count` messages, once each and in the same order. */
 export async function allGot(
   t: ExecutionContext,
   count: number,

@@ -1,8 +1,8 @@
-/** How many clients each server of a real network has. */
+/** The distribution of clients over the servers of a real cluster. */
 import { eventually } from '@jwp/transport'
 import type { RealNetwork } from './real-network.js'
 
-/** Waits until these servers have so many clients together, none of them more than two more than another. */
+/** Waits until these servers have `clients` clients in total, and their counts differ by at most two. */
 export async function untilEven(
   network: RealNetwork,
   letters: readonly string[],

@@ -1,6 +1,6 @@
 /**
- * A line that is long: whatever is sent over it comes so much later, in its order; and it can be cut, as a cable can.
- * Only the kernel that takes a connection is near: that is known at once, and nothing else.
+ * A TCP relay that delays all data while keeping its order, and can simulate a partition. Only the TCP handshake is not
+ * delayed.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import type { ExecutionContext } from 'ava'
@@ -20,7 +20,7 @@ export class LongLine {
     this.#oneWayMs = oneWayMs
   }
 
-  /** @param port to be dialled instead of the target's */
+  /** @param port the relay's own port; by default a free one */
   static async to(
     t: ExecutionContext,
     targetPort: number,
@@ -40,12 +40,12 @@ export class LongLine {
     return line
   }
 
-  /** From now on nothing passes, and neither end is told. */
+  /** Starts a partition: no data passes, and neither end is notified. */
   part(): void {
     this.#isParted = true
   }
 
-  /** What was sent meanwhile arrives. */
+  /** Ends the partition, and delivers the data that was held back. */
   heal(): void {
     this.#isParted = false
     for (const pass of this.#waiting.splice(0)) pass()

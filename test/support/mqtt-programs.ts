@@ -27,7 +27,7 @@ export async function addUser(network: RealNetwork, letter: string): Promise<Acc
   return account
 }
 
-/** See `paho-client.py`. Resolves once it has subscribed. */
+/** Starts `paho-client.py`, and waits until it has subscribed. */
 export async function startPaho(
   network: RealNetwork,
   port: number,
@@ -51,7 +51,7 @@ export async function startPaho(
   return {
     publish: (topic: string, qos: number, n: number) =>
       void paho.child.stdin!.write(`${topic} ${qos} ${n}\n`),
-    /** The numbers that it has received under this topic. */
+    /** The numbers that Paho has received on this topic. */
     received: (topic: string) =>
       [...paho.printed().matchAll(new RegExp(`^${topic} (\\d+)\n`, 'gm'))].map(([, n]) => Number(n)),
   }

@@ -1,4 +1,4 @@
-/** Users of a real network whose programs are processes of their own (`jwp client`), so that they can be killed. */
+/** Named users whose clients are separate `jwp client` processes, so that they can be killed. */
 import { connect, register, type Connection } from '@jwp/client'
 import type { ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
@@ -27,7 +27,7 @@ export class NamedClients {
     return register({ servers: [this.#address(letter)], username, secret: secretOf(username) })
   }
 
-  /** `jwp client` in a pipe, logged in: its broadcasts are lines of what it prints. */
+  /** Starts `jwp client --listen`, which prints each broadcast as a line, and waits until the user is online. */
   async start(username: string, letter: string, observer: Connection): Promise<JwpProcess> {
     const { port } = this.#network.server(letter)
     const argv = ['client', '-rp', String(port), '-u', username, '-s', secretOf(username), '--listen']
@@ -42,7 +42,7 @@ export class NamedClients {
   }
 }
 
-/** SIGKILL: no last words, no socket closed in order. */
+/** Sends SIGKILL, so the client neither logs out nor closes its socket gracefully. */
 export async function kill({ child, ended }: JwpProcess): Promise<void> {
   child.kill('SIGKILL')
   await ended
@@ -54,7 +54,7 @@ export function untilOnline(observer: Connection, username: string, online: bool
   )
 }
 
-/** What a client's process has printed so far, by their texts. */
+/** The texts of the messages that the client process has printed so far. */
 export function printedTexts(client: JwpProcess): string[] {
   return client
     .printed()

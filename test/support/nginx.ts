@@ -13,7 +13,7 @@ export interface NginxOptions {
   readonly path?: string
 }
 
-/** Resolves with its port. It ends with the network. */
+/** Starts nginx, and resolves with its port. It is stopped with the cluster. */
 export async function startNginx(
   network: RealNetwork,
   { letters, certificate, path = '/' }: NginxOptions,

@@ -1,10 +1,10 @@
-/** What no page of ours may do, and what axe finds wrong with it. */
+/** Collects a page's runtime errors and accessibility violations. */
 import { createRequire } from 'node:module'
 import type { BrowserContext, Page } from 'playwright-core'
 
 const axe = createRequire(import.meta.url).resolve('axe-core')
 
-/** Loads from elsewhere, what is thrown, and what the browser refuses by the page's own policy, goes into `faults`. */
+/** Adds requests outside `home`, exceptions and console messages (such as CSP violations) to `faults`. */
 export function watchFaults(context: BrowserContext, home: string, faults: string[]): void {
   context.on('weberror', (error) => faults.push(String(error.error())))
   context.on('console', (message) => faults.push(message.text()))
@@ -14,7 +14,7 @@ export function watchFaults(context: BrowserContext, home: string, faults: strin
   })
 }
 
-/** The page's context must be made with `bypassCSP`: axe is not of the page. */
+/** Runs axe on the page. The context needs `bypassCSP`, because axe is an injected script. */
 export async function axeFaults(page: Page): Promise<string[]> {
   await page.addScriptTag({ path: axe })
   return page.evaluate<string[]>(

@@ -1,13 +1,13 @@
-/** A client by hand that can stop reading its socket. It keeps the numbers of what it got, not the content. */
+/** A raw protocol client that can stop reading its socket. It records only the numbers of the messages. */
 import { connect, type Socket } from 'node:net'
 import type { ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import type { Line } from './line-client.js'
 
 export class PausableReader {
-  /** `k` of each activity, as it came. */
+  /** The `k` field of each activity, in arrival order. */
   readonly got: number[] = []
-  /** Everything that is no broadcast, with how many broadcasts had come before it. */
+  /** All lines other than broadcasts, each with the number of broadcasts received before it. */
   readonly said: (Line & { readonly after: number })[] = []
   closed = false
   readonly #socket: Socket
@@ -25,7 +25,7 @@ export class PausableReader {
     t.teardown(() => this.#socket.destroy())
   }
 
-  /** Logged in; `features` and `resume` as in the protocol. */
+  /** Connects and logs in. `more` adds LOGIN fields such as `features` and `resume`. */
   static async login(t: ExecutionContext, port: number, more: object = {}): Promise<PausableReader> {
     const reader = new PausableReader(t, port)
     reader.#socket.write(`${JSON.stringify({ command: 'LOGIN', username: 'anonymous', ...more })}\n`)
@@ -61,7 +61,7 @@ export function run(from: number, to: number): number[] {
   return Array.from({ length: to - from + 1 }, (_, i) => from + i)
 }
 
-/** The numbers as the runs they are made of: `1-120 29000-30000`. What should be thousands in order reads well when it is not. */
+/** Formats numbers as ranges, such as `1-120 29000-30000`, so that a failed comparison is readable. */
 export function inRuns(numbers: readonly number[]): string {
   const runs: string[] = []
   for (let from = 0, to = 0; from < numbers.length; from = to) {

@@ -13,7 +13,7 @@ export class PlainProcess {
   readonly #ended: Promise<void>
   #printed = ''
 
-  /** Logged in under this name. */
+  /** Starts the process, and waits until it has logged in. */
   static async start(t: ExecutionContext, port: number, username: string): Promise<PlainProcess> {
     const started = new PlainProcess(t, [String(port), username, secretOf(username)])
     await started.untilPrinted('LOGIN_SUCCESS')
@@ -32,18 +32,17 @@ export class PlainProcess {
     return eventually(`a plain client prints ${line}`, () => (this.#has(line) ? true : undefined))
   }
 
-  /** It reads nothing any more; its system goes on taking in what comes. */
+  /** Pauses the process. The kernel keeps accepting data for its socket. */
   stop(): void {
     this.#child.kill('SIGSTOP')
   }
 
-  /** Something has come that it has not read. */
+  /** Waits until the process's socket has unread data. */
   untilUnread(): Promise<true> {
     const port = Number(/^port (\d+)$/m.exec(this.#printed)![1])
     return eventually('something is unread', () => (unreadBytes(port) > 0 ? true : undefined))
   }
 
-  /** SIGKILL. */
   async kill(): Promise<void> {
     this.#child.kill('SIGKILL')
     await this.#ended
@@ -54,7 +53,7 @@ export class PlainProcess {
   }
 }
 
-/** As the system's table has it, of the end of a connection with this port of this machine. */
+/** The size of the kernel's receive queue for the socket with this local port. */
 function unreadBytes(port: number): number {
   for (const row of readFileSync('/proc/net/tcp', 'utf8').split('\n')) {
     const [, local = '', , , queues = ''] = row.trim().split(/\s+/)

@@ -1,6 +1,6 @@
 /**
- * A program that speaks the plain protocol, to be run as a process of its own, so that it can be killed: what the system does with
- * its socket then is part of the story. Arguments: port, user, secret. It prints the port of its end, and the texts that it gets.
+ * A plain-protocol client that runs as its own process, so that tests can kill it and observe how the kernel closes its
+ * socket. Arguments: port, user, secret. It prints its local port and the texts that it receives.
  */
 import { connect, type AddressInfo } from 'node:net'
 import { createInterface } from 'node:readline'

@@ -18,7 +18,7 @@ type Of<Name> = Extract<Packet, { cmd: Name }>
 
 export class RawMqtt {
   readonly socket: Socket
-  /** Those that nobody has taken yet. */
+  /** Received packets that the test has not read yet. */
   readonly packets: Packet[] = []
   isClosed = false
   #lastId = 0
@@ -36,7 +36,7 @@ export class RawMqtt {
     t.teardown(() => void this.socket.destroy())
   }
 
-  /** In one write. A string is hexadecimal. */
+  /** Sends the packets in one write. A string is raw bytes in hexadecimal. */
   send(...packets: (Packet | string)[]): this {
     const encode = (packet: Packet | string) =>
       typeof packet === 'string'

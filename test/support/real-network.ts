@@ -1,4 +1,7 @@
-/** A network of real `jwp` processes for one test: named by letters, on free ports, gone at the end however it ends. */
+/**
+ * A cluster of real `jwp` processes for one test. Servers are named by letters and use free ports. All are killed when
+ * the test ends.
+ */
 import type { ChildProcess } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -18,22 +21,22 @@ export interface JwpProcess {
   readonly port: number
   readonly child: ChildProcess
   readonly argv: readonly string[]
-  /** What it has printed so far, both streams. */
+  /** The process's stdout and stderr so far. */
   printed(): string
-  /** Its exit code, when it has ended. */
+  /** Resolves with the exit code. */
   readonly ended: Promise<number | null>
 }
 
 export interface ProcessLimits {
-  /** No file of the process may grow beyond this: to it, a disk that is full. */
+  /** A file size limit, which simulates a full disk. */
   readonly fileLimitKib?: number
-  /** So many files, sockets among them, it may have open. */
+  /** The limit on open files, including sockets. */
   readonly openFiles?: number
-  /** It reaches its parent over this port of this machine. */
+  /** The local port of a relay through which the server reaches its parent. */
   readonly throughPort?: number
-  /** Beside what it inherits from us. */
+  /** Variables to add to the inherited environment. */
   readonly environment?: Readonly<Record<string, string>>
-  /** Another `jwp` than that of this checkout. */
+  /** A `jwp` script to run instead of this checkout's. */
   readonly program?: string
 }
 
@@ -56,14 +59,11 @@ export class RealNetwork {
   readonly folder = mkdtempSync(join(tmpdir(), 'jwp-scenario-'))
   readonly servers = new Map<string, JwpProcess>()
   clock: JwpProcess | undefined
-  /** What servers are told of the clock, as `--clock` takes it; undefined: where `clock` is. */
+  /** The servers' `--clock` value, or undefined for the address of `clock`. */
   clockPlaces: string | undefined
-  /**
-   * Servers move clients as they do by default. Most tests are about something else, and want their clients to stay
-   * where they put them.
-   */
+  /** Enables load balancing. It is off by default, because most tests need clients to stay at their server. */
   balance = false
-  /** With it all processes speak TLS, each with a certificate of its own. */
+  /** If set, all processes use TLS, each with its own certificate from this authority. */
   authority: { issue(): CertificateFiles } | undefined
   readonly #all: JwpProcess[] = []
   readonly #ports = new Map<string, number>()
@@ -78,7 +78,7 @@ export class RealNetwork {
     t.teardown(() => this.#end())
   }
 
-  /** `jwp clock`, answering. A second call restarts it on the same port and file. */
+  /** Starts `jwp clock`, and waits until it is healthy. A second call restarts it with the same port and file. */
   async startClock(environment: Readonly<Record<string, string>> = {}): Promise<JwpProcess> {
     const port = this.clock?.port ?? (await freePort())
     const argv = ['clock', '-lp', String(port), '--file', join(this.folder, 'clock.json'), ...this.tlsFlags()]
@@ -90,14 +90,14 @@ export class RealNetwork {
     return this.clock
   }
 
-  /** Where a server will listen that is not started yet. */
+  /** The port of a server, reserved in advance if the server has not started yet. */
   async portFor(letter: string): Promise<number> {
     const port = this.servers.get(letter)?.port ?? this.#ports.get(letter) ?? (await freePort())
     this.#ports.set(letter, port)
     return port
   }
 
-  /** `jwp server`: the secret is its letter three times; with a parent it names that one. */
+  /** Starts `jwp server`, and waits until it is in a tree. Its secret is its letter repeated three times. */
   async startServer(
     letter: string,
     parent?: string,
@@ -128,7 +128,7 @@ export class RealNetwork {
     return server
   }
 
-  /** The six-server tree: c's parent is a, d's is b, e's and f's is d. */
+  /** Starts a clock and the six-server tree: b and c below a, d below b, and e and f below d. */
   async startSix(more: readonly string[] = []): Promise<void> {
     await this.startClock()
     await this.startServer('a', undefined, more)
@@ -142,12 +142,12 @@ export class RealNetwork {
     return this.startServer(letter, parent, ['--data', join(this.folder, `data-${letter}`)])
   }
 
-  /** A new certificate as the commands take it; none without an authority. */
+  /** The TLS flags for a new certificate, or no flags without an authority. */
   tlsFlags(files = this.authority?.issue()): string[] {
     return files === undefined ? [] : ['--tls-cert', files.cert, '--tls-key', files.key, '--tls-ca', files.ca]
   }
 
-  /** Any `jwp` command that stays. */
+  /** Starts a `jwp` command without waiting for it. */
   start(
     letter: string,
     port: number,
@@ -156,14 +156,14 @@ export class RealNetwork {
     { fileLimitKib, openFiles, program = jwp }: ProcessLimits = {},
   ): JwpProcess {
     const command = [process.execPath, program, ...argv]
-    // The shell counts in half kilobytes.
+    // `ulimit -f` counts 512-byte blocks.
     if (fileLimitKib !== undefined)
       command.unshift('sh', '-c', `ulimit -f ${2 * fileLimitKib}; exec "$0" "$@"`)
     if (openFiles !== undefined) command.unshift('sh', '-c', `ulimit -n ${openFiles}; exec "$0" "$@"`)
     return this.startCommand(letter, port, command, environment, argv)
   }
 
-  /** Any command, with ours in it somewhere. */
+  /** Starts any program with the cluster's environment, and kills it after the test. */
   startCommand(
     letter: string,
     port: number,
@@ -188,7 +188,7 @@ export class RealNetwork {
     return server
   }
 
-  /** SIGKILL, and wait until the system has taken its sockets. */
+  /** Sends SIGKILL, and waits until the processes have exited and their sockets are closed. */
   async kill(...letters: string[]): Promise<void> {
     const victims = letters.map((letter) => this.server(letter))
     for (const { child } of victims) child.kill('SIGKILL')
@@ -207,14 +207,14 @@ export class RealNetwork {
     return answer && (JSON.parse(answer.text) as ServerStatus)
   }
 
-  /** What `/metrics` shows, by name; those with labels are left out. */
+  /** The values of all unlabelled metrics, by name. */
   async metrics(letter: string): Promise<Readonly<Record<string, number>>> {
     const answer = await this.#ask(this.server(letter).port, '/metrics')
     const lines = (answer?.text ?? '').matchAll(/^(\w+) ([-\d.e+]+)$/gm)
     return Object.fromEntries([...lines].map(([, name, value]) => [name!, Number(value)]))
   }
 
-  /** Who hangs from whom, as letters: `a`, `b<a`, … for the servers named. */
+  /** Describes these servers' positions: `a` is a root, `b<a` a child of a, `c~` an orphan and `d?` unreachable. */
   async shape(...letters: string[]): Promise<string> {
     const statuses = await Promise.all(letters.map((letter) => this.status(letter)))
     return statuses
@@ -252,7 +252,9 @@ export class RealNetwork {
     })
   }
 
-  /** Servers that our servers have started, as the keyring knows them; the dead ones may still be in it. */
+  /**
+   * Servers in the keyring that the test did not start itself, such as autoscaled ones. Dead ones may still be listed.
+   */
   started(): StartedServer[] {
     return readdirSync(this.folder)
       .filter((file) => /^server-\d+\.json$/.test(file))
@@ -260,7 +262,7 @@ export class RealNetwork {
         try {
           return [JSON.parse(readFileSync(join(this.folder, file), 'utf8')) as StartedServer]
         } catch {
-          // It has just ended.
+          // The server has just exited and removed its file.
           return []
         }
       })
@@ -271,7 +273,7 @@ export class RealNetwork {
     return this.#all.map((each) => `--- ${each.letter}\n${each.printed()}`).join('\n')
   }
 
-  /** They outlive their starters, and all starters are dead by now: no more will come. */
+  /** Kills autoscaled servers, which outlive their parents. The parents are already dead, so no more can appear. */
   async #endStarted(): Promise<void> {
     for (const { pid } of this.started()) {
       if (isRunning(pid)) process.kill(pid, 'SIGKILL')

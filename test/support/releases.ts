@@ -16,9 +16,9 @@ const cache = join(root, 'node_modules/.cache/jwp-releases')
 export const releases = ['fe26327', 'cc1a9ffd', '2d5258b8', '885565d1', '873154ce'] as const
 
 export interface Build {
-  /** The script of its `jwp` command. */
+  /** The path of the release's `jwp` script. */
   readonly jwp: string
-  /** The URL to import its client library from. */
+  /** The import URL of the release's client library. */
   readonly client: string
 }
 
@@ -65,7 +65,7 @@ async function build(commit: string, folder: string): Promise<void> {
   try {
     await run(root, 'git', 'archive', `--prefix=${commit}/`, '--output', `${source}.tar`, commit)
     await run(scratch, 'tar', '-xf', `${source}.tar`)
-    // It runs on its own dependencies, but borrows our build tools, and skips type checking, tests and pages.
+    // The release uses its own dependencies but this checkout's build tools. Type checks, tests and pages are skipped.
     await run(source, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund')
     symlinkSync(join(root, 'node_modules'), join(scratch, 'node_modules'))
     await run(source, '../node_modules/.bin/tsc', '--build', '--noCheck', 'packages/cli')

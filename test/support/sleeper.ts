@@ -1,6 +1,6 @@
 /**
- * Preloaded (`node --import`) into a process whose machine is to sleep: at SIGUSR2 its calendar has gone on by the milliseconds that
- * the file in TEST_SLEPT_MS says, and its watch has not. That is what a process sees of a suspended machine.
+ * Preloaded (`node --import`) to simulate a suspended machine. On SIGUSR2, the wall clock jumps by the milliseconds in
+ * the file named by TEST_SLEPT_MS, while the monotonic clock does not.
  */
 import { readFileSync } from 'node:fs'
 

@@ -1,4 +1,4 @@
-/** A machine that can sleep, and whose calendar can be set, as one JWP process sees it (`sleeper.ts`). */
+/** Simulates machine suspension and wall clock changes for one JWP process (see `sleeper.ts`). */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { JwpProcess } from './real-network.js'
@@ -12,12 +12,12 @@ export class SleepingMachine {
     this.#file = join(folder, `${name}-slept-ms`)
   }
 
-  /** For a process that is to run on it. */
+  /** The environment for a process that should run on this simulated machine. */
   get environment(): Readonly<Record<string, string>> {
     return { NODE_OPTIONS: `--import ${sleeper}`, TEST_SLEPT_MS: this.#file }
   }
 
-  /** The process stands still meanwhile. Below 0: the machine did not sleep, its calendar is set back. */
+  /** Pauses the process and moves its wall clock by `ms`. A negative value simulates setting the clock back. */
   sleep({ child }: JwpProcess, ms: number): void {
     writeFileSync(this.#file, String(ms))
     child.kill('SIGSTOP')

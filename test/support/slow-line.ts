@@ -1,6 +1,6 @@
 /**
- * A line between two servers that carries so many bytes a second towards the one that dials, and a limited number of
- * them in all, until it is told to hurry; and everything the other way.
+ * A TCP relay that limits the rate and the total of the bytes sent towards the dialling side, until the limits are
+ * lifted. The other direction is unlimited.
  */
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import type { ExecutionContext } from 'ava'
@@ -13,7 +13,7 @@ export interface SlowLineSpeed {
 }
 
 export class SlowLine {
-  /** To be dialled instead of the target's. */
+  /** The port to dial instead of the target's. */
   port = 0
   readonly #sockets = new Set<Socket>()
   readonly #portion: number
@@ -40,7 +40,7 @@ export class SlowLine {
     return line
   }
 
-  /** From now on it carries whatever comes. */
+  /** Lifts the limits on the current connections. */
   hurry(): void {
     for (const hurry of this.#slowed.splice(0)) hurry()
   }

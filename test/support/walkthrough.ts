@@ -28,7 +28,7 @@ export interface Step {
 
 export interface Terminal {
   printed(): string
-  /** To every process of the command, as a terminal sends Ctrl-C. */
+  /** Signals every process of the command, as a terminal does for Ctrl-C. */
   signal(signal: NodeJS.Signals): void
   readonly ended: Promise<number | null>
 }
@@ -74,7 +74,7 @@ export class Walkthrough {
     t.teardown(() => this.#end())
   }
 
-  /** The free port that stands in for one of the documentation. */
+  /** The free port that replaces a port in the documentation. */
   port(documented: number): number {
     return this.#base + documented - firstPort
   }
@@ -91,7 +91,7 @@ export class Walkthrough {
     }
   }
 
-  /** Returns when the command has succeeded or, if it stays running, is ready; and has printed what it should. */
+  /** Runs a step, and waits until it has succeeded (or is ready, if long-running) and printed the expected text. */
   async run({ command, expected }: Step): Promise<Terminal> {
     const terminal = this.open(withDefaultPorts(command))
     if (!staysRunning.test(command)) {
@@ -102,7 +102,7 @@ export class Walkthrough {
   }
 
   open(command: string): Terminal {
-    // From a file: a pattern of `pgrep -f` would match the arguments of `sh -c`.
+    // Run the command from a file, because a `pgrep -f` pattern would match the arguments of `sh -c`.
     const script = `step-${this.#terminals.length}.sh`
     this.save(script, `trap : INT\n${command}\n`)
     const child = spawn('sh', [script], {

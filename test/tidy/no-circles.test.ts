@@ -1,10 +1,10 @@
-/** No file imports one that leads back to it: each can be read, tested and moved with only what is below it. */
+/** Imports have no cycles, so each file can be read, tested and moved with only its dependencies. */
 import test from 'ava'
 import { circlesIn } from './support/import-circles.js'
 import { readPackages } from './support/source-files.js'
 
 for (const { folder, sources } of readPackages()) {
-  test(`no file of packages/${folder} imports one that leads back to it`, (t) => {
+  test(`packages/${folder} has no import cycles`, (t) => {
     t.deepEqual(circlesIn(sources), [])
   })
 }
@@ -14,7 +14,7 @@ const file = (name: string, text: string): { path: string; text: string } => ({
   text,
 })
 
-test('two files that import each other are a circle, also with types only, and over a corner', (t) => {
+test('direct, type-only and indirect import cycles are detected', (t) => {
   const found = circlesIn([
     file('a.ts', `import type { B } from './b.js'`),
     file('b.ts', `export { a } from './a.js'`),
@@ -31,7 +31,7 @@ test('two files that import each other are a circle, also with types only, and o
   ])
 })
 
-test('files that share what they import are none', (t) => {
+test('a shared dependency is not an import cycle', (t) => {
   const found = circlesIn([
     file('a.ts', `import './c.js'; import './b.js'`),
     file('b.ts', `import './c.js'`),

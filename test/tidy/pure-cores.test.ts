@@ -2,7 +2,7 @@ import test from 'ava'
 import { impuritiesIn } from './support/impurities.js'
 import { isPure, readPackages } from './support/source-files.js'
 
-test('cores use no source of time, of chance or of work outside themselves', (t) => {
+test('cores use no clocks, randomness, timers or I/O', (t) => {
   const cores = readPackages()
     .flatMap((pkg) => pkg.sources)
     .filter((file) => isPure(file.path))
@@ -28,7 +28,7 @@ const impure = [
 ]
 
 for (const text of impure) {
-  test(`a core may not say: ${text}`, (t) => {
+  test(`a core must not contain: ${text}`, (t) => {
     t.deepEqual(
       impuritiesIn({ path: 'core.ts', text: `\n${text}` }).map((place) => place.split(' ')[0]),
       ['core.ts:2'],
@@ -36,7 +36,7 @@ for (const text of impure) {
   })
 }
 
-test('comments, strings, and members are fine', (t) => {
+test('banned names are allowed in comments, strings and member names', (t) => {
   const text = `
     // process the input; no setTimeout here
     interface Machine { process(): void }

@@ -3,7 +3,7 @@ import test from 'ava'
 import { importsOf, readPackages, resolveRelative } from './support/source-files.js'
 
 const core = 'packages/server/src/core/'
-/** Lowest first. The files beside these folders stack them, and so stand above them. */
+/** The layers, lowest first. Files directly in core/ assemble the layers, and so rank above all of them. */
 const layers = ['flags', 'base', 'replication', 'broker', 'protocols']
 const brokerFolders = [
   ...['common', 'quotas', 'sessions', 'accounts', 'acl', 'retention', 'durable', 'presence', 'mqtt-sessions'],
@@ -62,7 +62,7 @@ test('the protocols see the broker only through services.ts and common/, and not
     ([from, to]) => from!.startsWith('protocols/') && /^(broker|replication)\//.test(to!),
   )
   t.true(reaching.length > 0)
-  // common/parts.ts would give them all of replication's services.
+  // common/parts.ts is excluded, because it would expose all of replication's services to the protocols.
   t.deepEqual(
     shown(reaching.filter(([, to]) => !/^broker\/(services\.ts$|common\/(?!parts\.ts))/.test(to!))),
     [],

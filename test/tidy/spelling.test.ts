@@ -10,17 +10,17 @@ const isKnown = startSpeller(words)
 const manual = 'packages/cli/dist/man/jwp.1'
 const isRight = 'what is right goes into test/tidy/words.txt, in its place'
 
-test('the words of the documentation are spelled as in Britain', (t) => {
+test('the documentation uses correct British spelling', (t) => {
   t.deepEqual(misspellings(readMarkdown(), isKnown), [], isRight)
 })
 
-test('so are those of --help', (t) => {
+test('the --help texts use correct British spelling', (t) => {
   const text = sentencesOfManual(readFileSync(path.join(root, manual), 'utf8'))
   t.true(text.includes('Start a local cluster'))
   t.deepEqual(misspellings([{ path: manual, text }], isKnown), [], isRight)
 })
 
-test("the project's own words are in order, and in no dictionary", (t) => {
+test("the project's word list is sorted, and has no word that the dictionary has", (t) => {
   t.deepEqual(words, [...new Set(words)].sort())
   const inDictionary = startSpeller([])
   t.deepEqual(

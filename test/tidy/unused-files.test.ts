@@ -2,7 +2,7 @@ import test from 'ava'
 import { readPackages, type Package } from './support/source-files.js'
 import { unusedFiles } from './support/unused-files.js'
 
-test('every source file of a package is reached from what the package offers', (t) => {
+test("every source file is reachable from its package's entry points", (t) => {
   const packages = readPackages()
   t.true(packages.length > 0)
   t.deepEqual(packages.flatMap(unusedFiles), [])
@@ -26,7 +26,7 @@ test('a file that no other imports is noticed, and so are two that import only e
   t.deepEqual(found, ['packages/cli/src/alone.ts', 'packages/cli/src/a.ts', 'packages/cli/src/b.ts'])
 })
 
-test('exports, commands, what a bin imports and workers started beside a file are used', (t) => {
+test('exports, commands, bin imports and worker scripts count as used', (t) => {
   const found = unusedFiles(
     example(
       ['index.ts', `export * from './a.js'`],

@@ -1,4 +1,4 @@
-/** Devices that stay away: the root names them once nothing is kept for them any more. */
+/** The root declares an offline device absent once its backlog has expired. */
 import test from 'ava'
 import {
   asPublisherId,

@@ -1,4 +1,4 @@
-/** Programs and services that know accounts: good ones, and such that hang, die, or talk nonsense. */
+/** External account programs and web services, including ones that hang, exit or answer malformed output. */
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { ServerInput } from '@jwp/server/core'
@@ -46,11 +46,11 @@ for (const [what, command, message] of [
   ['says too much', 'read -r q; printf "1\\n2\\n"; sleep 600', /more than one line/],
   ['never ends its line', 'read -r q; head -c 100000 /dev/zero; sleep 600', /longer than 65536 bytes/],
 ] as const)
-  test(`a program that ${what}`, async (t) => {
+  test(`a request fails if the account program ${what}`, async (t) => {
     await t.throwsAsync(programOf(t, command).ask('a', withinMs), { message })
   })
 
-test('a web service is asked by POST', async (t) => {
+test('an account web service is queried by POST', async (t) => {
   const service = createServer((request, response) => {
     let body = ''
     request.on('data', (chunk: Buffer) => (body += chunk.toString()))
@@ -95,7 +95,7 @@ test('a valid answer is parsed, and a malformed one counts as no answer', (t) =>
     t.throws(() => readAccount(answer, undefined), { message })
 })
 
-/** Who asks for accounts, with a source that the test speaks for. */
+/** Creates `ExternalAccounts` over a fake account source. */
 function asking(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
   const told: ServerInput[] = []
   const warnings: string[] = []

@@ -1,4 +1,4 @@
-/** Who may be a member of a consumer group. */
+/** ACLs for membership of consumer groups. */
 import test from 'ava'
 import type { SessionRule } from '@jwp/protocol'
 import { AclCore, publish, tokenOf, topicsIn, type Say } from './support/acl-core.js'
@@ -34,7 +34,7 @@ test('a reader of one room can neither create nor join the group of all rooms, n
   t.is(join(eve, 'room/x/#', 'own'), 'joined')
 })
 
-test('a deny rule that overlaps the filter refuses, and allow rules count together', (t) => {
+test('joining a group is refused if a deny rule overlaps its filter, and allowed if allow rules together cover it', (t) => {
   const open = new AclCore('open')
   open.rule('deny', 'subscribe', '+/secret', 'user:eve')
   t.deepEqual(

@@ -75,7 +75,7 @@ test('in a fleet with one wide subscription, every kind of rule reaches its read
   t.is(readersOf('dev/all').length, 40)
 })
 
-test("a login's rules have placeholders too, and a lookalike is reported once", (t) => {
+test("a login's rules support placeholders, and a mistaken placeholder such as %u is reported once", (t) => {
   const acl = new AclCore('closed')
   const rules = [
     { may: 'publish', filter: 'dev/{user}/{client}', verdict: 'allow' },
@@ -94,7 +94,7 @@ test("a login's rules have placeholders too, and a lookalike is reported once", 
   ])
 })
 
-test('a value that is no ordinary level widens no allow rule and escapes no deny rule', (t) => {
+test('a placeholder value with wildcards, slashes or $ widens no allow rule and escapes no deny rule', (t) => {
   const topics = [
     'dev/a/x',
     'dev/a/b/x',
@@ -120,14 +120,14 @@ test('a value that is no ordinary level widens no allow rule and escapes no deny
     }
 })
 
-test('a name is substituted once, and as an inbox has it', (t) => {
+test('a username is substituted only once, and is escaped as in its inbox topic', (t) => {
   const rules = new AccessRules([rowOf('allow', 'dev/{user}'), rowOf('allow', '$user/{user}/#')], false)
   t.false(rules.allows({ username: '{client}', clientId: 'bob' }, 'subscribe', 'dev/bob'))
   t.false(rules.allows('a%2Fb', 'subscribe', inboxOf('a/b')))
   t.true(rules.allows('a/b', 'subscribe', inboxOf('a/b')))
 })
 
-test('rules decide as their substituted filters do, and a filter is open or shut only if its topics are', (t) => {
+test("placeholder rules act like their substituted filters, and a filter's verdict agrees with its topics", (t) => {
   const name = (levels: string[], ends: string[]): fc.Arbitrary<string> =>
     fc
       .tuple(fc.array(fc.constantFrom(...levels), { maxLength: 2 }), fc.constantFrom(...levels, ...ends))
@@ -165,7 +165,7 @@ test('rules decide as their substituted filters do, and a filter is open or shut
   t.notThrows(() => fc.assert(property, { seed: 35, numRuns: 3_000 }))
 })
 
-test('lookalikes get a hint, unless they are meant literally', (t) => {
+test('mistaken placeholders get a hint, unless the rule is marked literal', (t) => {
   const hintFor = (filter: string, isLiteral = false): string | undefined =>
     whyNoRule({ who: 'users', may: 'publish', filter }, isLiteral)
   for (const level of ['%u', 'x-%u', '${username}', '{username}', 'x-{user}', '{User}', '{{user}}'])

@@ -5,7 +5,7 @@ import { AclCore, tokenOf, type Say } from './support/acl-core.js'
 const features = ['presence', 'renewal']
 const denied = { online: [], onlineMore: true, presenceDenied: true }
 
-/** What it hears when this user logs in. */
+/** Logs in `username`, and returns the usernames in the presence events that the observing client receives. */
 function heardOf(acl: AclCore, say: Say, username: string): unknown[] {
   acl.connect(username)
   acl.lone.pass(1_000)

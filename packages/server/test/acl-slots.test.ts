@@ -51,7 +51,7 @@ test('the table stays bounded while rules come and go, and a forgotten rule can 
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
 })
 
-test('below level 4 nothing is forgotten, and the table has a limit of its own', (t) => {
+test('below level 4, reset rules are never forgotten, and have a limit of their own', (t) => {
   const acl = startedWith(2 * maxAccessRules, 'default', 3)
   t.regex(acl.rule('deny', 'publish', 'new')!, /too many reset rules.*jwp level 4/)
   t.is(acl.rule('deny', 'publish', 't/0'), 'done')

@@ -1,4 +1,4 @@
-/** Topics and filters in the address of a request. */
+/** Parsing topics and filters from the query string of a URL. */
 import test from 'ava'
 import { valuesIn } from '#dist/core/protocols/http/address-query.js'
 
@@ -19,7 +19,7 @@ const cases: readonly (readonly [string, readonly string[] | undefined])[] = [
   ['/events?subscribe=%', undefined],
 ]
 for (const [address, values] of cases) {
-  test(`what ${address} asks for`, (t) => {
+  test(`parses the subscribe values of ${address}`, (t) => {
     t.deepEqual(valuesIn(address, 'subscribe'), values)
   })
 }

@@ -40,7 +40,7 @@ function root(contacts: readonly Address[] = []): CoreAtHand {
   return server
 }
 
-test('localhost means the machine of who says it', (t) => {
+test("localhost in a server message resolves to the sender's machine", (t) => {
   const near = at('b', 'localhost', 5)
   const far = { ...near, host: '10.0.0.2' }
   const ancestor = (place: Address): { id: ReturnType<typeof asServerId>; address: Address } => ({
@@ -63,7 +63,7 @@ test('localhost means the machine of who says it', (t) => {
   t.deepEqual(asSeenFrom('10.0.0.2', redirect(near)), redirect(far))
 })
 
-test('a root on another machine that calls itself localhost is dialled there, not here', (t) => {
+test('a remote root that probes as localhost is dialled at its remote address', (t) => {
   const server = root()
   const probe = (length: number): ServerMessage => ({
     type: 'PROBE',
@@ -81,7 +81,7 @@ test('a root on another machine that calls itself localhost is dialled there, no
   )
 })
 
-test('so is one that asks to merge though its tree is the senior one', (t) => {
+test('a senior remote root that requests a merge as localhost is dialled at its remote address', (t) => {
   const server = root()
   accept(
     server,
@@ -103,13 +103,13 @@ test('a child is told under which address it is known', (t) => {
   t.deepEqual(remembered(server), [at('b', '10.0.0.2', 5)])
 })
 
-test('a server that comes back elsewhere, or with another secret, is remembered by that', (t) => {
+test('a server that returns with a new address or secret has its contact updated', (t) => {
   const server = root([at('b', 'b', 5, 'old')])
   accept(server, accepted, 'b', authenticate(at('b', 'b', 6, 'new'), { dry: true }))
   t.deepEqual(remembered(server), [at('b', 'b', 6, 'new')])
 })
 
-test('somebody else who uses a name that lives here changes nothing', (t) => {
+test('a server that claims the name of an attached server is refused, and changes no contact', (t) => {
   const server = root()
   accept(server, accepted, 'b', authenticate(at('b', 'b', 5)))
   accept(server, asLinkId(4), 'x', authenticate(at('b', 'x', 9)))
@@ -120,7 +120,7 @@ test('somebody else who uses a name that lives here changes nothing', (t) => {
   t.is(remembered(server), undefined)
 })
 
-test('a secret that a probe found wrong is renewed by who knows better', (t) => {
+test('a secret that a probe found wrong is replaced by the secret that a child reports', (t) => {
   const server = root([at('b', 'b', 5, 'old')])
   server.pass(10_000)
   server.turn({ type: 'tick' })
@@ -131,7 +131,7 @@ test('a secret that a probe found wrong is renewed by who knows better', (t) => 
     { type: 'link-opened', link: probe!.link },
     { type: 'link-message', link: probe!.link, message: { type: 'AUTHENTICATION_FAIL', info } },
   )
-  // Somebody who joins has met it under its new secret.
+  // The joining server c knows b's new secret.
   accept(server, accepted, 'c', authenticate(address('c')))
   const members = [address('c')]
   const strangers = [at('b', 'b', 5, 'new')]
@@ -140,7 +140,7 @@ test('a secret that a probe found wrong is renewed by who knows better', (t) => 
   t.is(remembered(server)?.find(({ name }) => name === asServerName('b'))?.secret, 'new')
 })
 
-test('a name whose owner has just died is asked for again before it counts as taken', (t) => {
+test("a server whose name is taken retries before it exits, in case the name's owner has just died", (t) => {
   const remote = address('a')
   const server = new CoreAtHand({ remote })
   server.turn({ type: 'start' })

@@ -26,7 +26,7 @@ class Bench extends Ground {
   }
 }
 
-test('a root that founded its tree in the certainty to be alone may commit at once', (t) => {
+test('a root that was certain to be alone when it founded its tree may commit at once', (t) => {
   const bench = new Bench()
   t.false(bench.alone.mayCommitAlone())
   bench.alone.becameRoot({ isCertainlyAlone: true })
@@ -35,7 +35,7 @@ test('a root that founded its tree in the certainty to be alone may commit at on
   t.false(bench.alone.mayCommitAlone(), 'not any more')
 })
 
-test('without certainty it may when the grace is over', (t) => {
+test('a root that is not certain to be alone may commit after the grace period', (t) => {
   const bench = new Bench()
   t.is(bench.alone.certainAtMs(), graceMs)
   bench.time.nowMs = graceMs - 1
@@ -44,7 +44,7 @@ test('without certainty it may when the grace is over', (t) => {
   t.true(bench.alone.mayCommitAlone())
 })
 
-test('a root that loses its last child asks all servers that it knows; when each refuses it is alone', (t) => {
+test('a root that loses its last child probes all known servers, and is alone if all refuse the connection', (t) => {
   const bench = new Bench(['x', 'y'])
   bench.time.nowMs = 10_000
   bench.alone.childLost()
@@ -57,7 +57,7 @@ test('a root that loses its last child asks all servers that it knows; when each
   t.true(bench.alone.mayCommitAlone())
 })
 
-test('one that cannot be reached may live: nothing is proved, and the other probes end', (t) => {
+test('an unreachable server may be alive, so the root is not proved alone and cancels its other probes', (t) => {
   const bench = new Bench(['x', 'y'])
   bench.alone.childLost()
   const [x, y] = bench.probes()
@@ -70,7 +70,7 @@ test('one that cannot be reached may live: nothing is proved, and the other prob
   t.false(bench.alone.mayCommitAlone())
 })
 
-test('one that takes the connection lives', (t) => {
+test('a root is not alone if a probed server accepts the connection', (t) => {
   const bench = new Bench(['x', 'y'])
   bench.alone.childLost()
   const [x, y] = bench.probes()
@@ -79,13 +79,13 @@ test('one that takes the connection lives', (t) => {
   t.false(bench.alone.mayCommitAlone())
 })
 
-test('who knows nobody else is alone with the loss of the last child', (t) => {
+test('a root that knows no other server is alone as soon as it loses its last child', (t) => {
   const bench = new Bench()
   bench.alone.childLost()
   t.true(bench.alone.mayCommitAlone())
 })
 
-test('nobody is asked while children are left, or by a server that is no root', (t) => {
+test('only a root without children sends probes', (t) => {
   const bench = new Bench(['x'])
   bench.addChild('left')
   bench.take()
@@ -102,7 +102,7 @@ for (const [what, change] of [
   ['a child that joins', (alone: AloneCheck) => alone.childJoined()],
   ['a parent', (alone: AloneCheck) => alone.parentFound()],
 ] as const)
-  test(`${what} ends the probes, and what they would have said counts no more`, (t) => {
+  test(`${what} cancels the probes, and their late results are ignored`, (t) => {
     const bench = new Bench(['x'])
     bench.alone.childLost()
     const [x] = bench.probes()

@@ -1,4 +1,4 @@
-/** Attachment alone: taking a parent, hearing of changes above it, and losing it. */
+/** Unit tests of `Attachment`: attaching to a parent, changes in the path to the root, and losing the parent. */
 import test from 'ava'
 import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
 import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
@@ -24,7 +24,7 @@ const success = (over: Partial<Success> = {}): Success => ({
 })
 
 class Bench extends Ground {
-  /** What the neighbours of this piece were told, in order. */
+  /** Calls to the mocked collaborators, in order. */
   readonly told: string[] = []
   readonly found: ParentFound[] = []
   readonly clocks = new ClockChoice(clock)
@@ -58,7 +58,7 @@ class Bench extends Ground {
     }),
   )
 
-  /** A parent has taken us. */
+  /** Simulates a parent accepting this server. */
   attach(over: Partial<Success> = {}): LinkId {
     const link = this.openLink('parent', 'inquiry')
     this.attachment.accepted(link, success(over))
@@ -83,7 +83,7 @@ const path = (over: Partial<ServerMessageOf<'PATH'>> = {}): ServerMessageOf<'PAT
   ...over,
 })
 
-test('the server that takes us is the parent: the role, the link, the term, the clock and our address follow', (t) => {
+test('attaching to a parent updates the role, link, term, clock and own address', (t) => {
   const bench = new Bench()
   const standby = { host: 'other', port: 9 }
   const link = bench.attach({ clock: standby, you: { ...address('me'), host: '10.0.0.7' } })
@@ -96,7 +96,7 @@ test('the server that takes us is the parent: the role, the link, the term, the 
   t.deepEqual(bench.events(), [{ event: 'became-child', parent: idOf('parent') }])
 })
 
-test('what both logs have in common is counted against the log of the root: the parent may merely lag', (t) => {
+test("the common log prefix is computed against the root's log, because the parent may only be lagging", (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a'])
   bench.attach({
@@ -111,7 +111,7 @@ test('what both logs have in common is counted against the log of the root: the 
   )
 })
 
-test('a path that has ourselves in it closes a ring: no parent, not for a moment', (t) => {
+test('a parent whose path to the root contains this server is rejected as a cycle', (t) => {
   const bench = new Bench()
   const link = bench.attach({ path: [ancestor('parent'), { ...ancestor('me'), id: bench.self.id }] })
   t.true(bench.role.isOrphan)
@@ -123,13 +123,13 @@ test('a path that has ourselves in it closes a ring: no parent, not for a moment
   t.is(bench.terms.highest, 0)
 })
 
-test('an earlier run of ourselves in the path is another server', (t) => {
+test('an earlier process of this server in the path does not count as a cycle', (t) => {
   const bench = new Bench()
   bench.attach({ path: [ancestor('parent'), { id: idOf('me#0'), address: address('me') }] })
   t.is(bench.role.now.name, 'child')
 })
 
-test('an answer on a link that is gone counts for nothing', (t) => {
+test('an acceptance on a closed link is ignored', (t) => {
   const bench = new Bench()
   const link = bench.openLink('parent', 'inquiry')
   bench.links.close(link)
@@ -138,7 +138,7 @@ test('an answer on a link that is gone counts for nothing', (t) => {
   t.deepEqual(bench.told, [])
 })
 
-test('a change above us is kept for the day the parent dies, and passed on below', (t) => {
+test('a changed path to the root is stored for failover and forwarded to the children', (t) => {
   const bench = new Bench()
   bench.attach()
   bench.takeTold()
@@ -150,7 +150,7 @@ test('a change above us is kept for the day the parent dies, and passed on below
   t.deepEqual(bench.takeTold(), ['stamp 4', 'announce to the children'])
 })
 
-test('a path that comes to have ourselves in it ends the parenthood, and we sit out a while before we search', (t) => {
+test('a server that appears in its own path to the root detaches, and backs off before it searches', (t) => {
   const bench = new Bench()
   const link = bench.attach()
   bench.takeTold()
@@ -164,7 +164,7 @@ test('a path that comes to have ourselves in it ends the parenthood, and we sit 
   t.deepEqual(bench.deadpool.path, [], 'a wrong path is not kept')
 })
 
-test('who loses its parent tells the listeners, searches, and lets nobody wait who asked through it', (t) => {
+test('a server that loses its parent notifies listeners, starts a search and answers pending join requests', (t) => {
   const bench = new Bench()
   bench.time.nowMs = 1_000
   bench.attach()
@@ -176,7 +176,7 @@ test('who loses its parent tells the listeners, searches, and lets nobody wait w
   t.deepEqual(bench.events(), [{ event: 'orphaned', parent: idOf('parent'), why: 'silent for too long' }])
 })
 
-test('a parent that leaves in order is not asked again, and its short stay is not held against others', (t) => {
+test('a parent that leaves gracefully is excluded from the search, and a short attachment to it causes no backoff', (t) => {
   const bench = new Bench()
   const link = bench.attach()
   bench.deadpool.pathChanged([ancestor('parent'), ancestor('root')], [])

@@ -7,7 +7,7 @@ import { offlinePolicies } from '#dist/core/flags/policies.js'
 
 const length = 40
 
-/** Windows as logins and logouts make them: rising, apart, the last one perhaps open. */
+/** Online intervals as logins and logouts produce them: ascending and disjoint. The last may be open. */
 const windows: fc.Arbitrary<PresenceRow['windows']> = fc
   .tuple(fc.uniqueArray(fc.integer({ min: 1, max: length }), { maxLength: 12 }), fc.boolean())
   .map(([places, isOpen]) => {
@@ -27,7 +27,7 @@ const delivers = ({ after, skippedRanges }: Backlog, place: number): boolean =>
 test('an entry is in the backlog if it was published while the user was connected and not yet delivered', (t) => {
   fc.assert(
     fc.property(windows, fc.nat(length), (all, from) => {
-      // He logs in now, so his last window is open.
+      // The user is logging in, so the last interval is open.
       const now = length
       const row = { windows: all.at(-1)?.[1] === openEnd ? all : [...all, [now, openEnd] as const] }
       const backlog = backlogAfter(row, from, now, 'missed')

@@ -1,4 +1,4 @@
-/** A backup's file: whole or refused, and a folder that it is restored into is empty or left alone. */
+/** Backup files: a damaged file is refused, and a restore never touches a non-empty folder. */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -14,7 +14,7 @@ function folderFor(t: ExecutionContext): string {
   return folder
 }
 
-/** Of a server that has just founded its network. */
+/** Writes a backup of a server that has just founded its cluster, and returns the path. */
 async function backupIn(folder: string, over: object = {}): Promise<string> {
   const core = makeCore()
   core.handle({ type: 'start' }, 1_000)
@@ -30,7 +30,7 @@ async function backupIn(folder: string, over: object = {}): Promise<string> {
   return path
 }
 
-test('what is in a file can be told, and a server begins with it under any name', async (t) => {
+test("a backup's contents can be inspected, and a server of any name can start from it", async (t) => {
   const folder = folderFor(t)
   const path = await backupIn(folder)
   const { about, entries } = await checkBackup(path)
@@ -80,7 +80,7 @@ test('a file that is cut short or changed anywhere is refused, and no folder is 
   t.deepEqual(readdirSync(folder), ['file'])
 })
 
-test('another file, and one of a newer version, are refused in words', async (t) => {
+test('a file that is not a backup, or comes from a newer version, is refused with an explanation', async (t) => {
   const folder = folderFor(t)
   const other = join(folder, 'other')
   for (const text of ['', 'hello\n', 'JWP backup of mine\n'.repeat(9)]) {
@@ -92,7 +92,7 @@ test('another file, and one of a newer version, are refused in words', async (t)
   await t.throwsAsync(checkBackup(path), { message: /written by a newer version of JWP \(99.0.0\)/ })
 })
 
-test('a folder that holds anything is left as it is', async (t) => {
+test('a restore into a non-empty folder fails and changes nothing', async (t) => {
   const folder = folderFor(t)
   const path = await backupIn(folder)
   await t.throwsAsync(restoreBackup(path, folder), { message: /is not empty \(it contains file\)/ })

@@ -1,4 +1,4 @@
-/** History in a backup: as of one moment, and with its damage. */
+/** A backup holds a point-in-time copy of the history, in which damaged chunks stay marked as damaged. */
 import { readFileSync, truncateSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -12,7 +12,7 @@ import { adding, chunkAt, conditionOf, newFolder, segmentFiles, until } from './
 import { CoreAtHand } from './support/core-at-hand.js'
 import { makeCore } from './support/make-core.js'
 
-test('a backup restores the history of its moment, whatever is written meanwhile', async (t) => {
+test('a backup restores the history as of its start, despite concurrent writes', async (t) => {
   const path = newFolder(t)
   const { store, close } = await openHistory({ path, sync: false, segmentBytes: 1_000 })
   t.is(store.copy(), undefined)

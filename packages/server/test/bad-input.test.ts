@@ -1,4 +1,4 @@
-/** Whatever anybody sends: a clear answer for him, nothing for anybody else, and bounded memory. */
+/** Malformed input gets a clear error, affects no other client and uses bounded memory. */
 import test, { type ExecutionContext } from 'ava'
 import { serverProtocolVersions, toWire } from '@jwp/protocol'
 import { dialLink, eventually, type Link } from '@jwp/transport'
@@ -7,7 +7,7 @@ import { authenticate } from './support/authenticate.js'
 import { address } from './support/make-core.js'
 import { serve, serveBelow, Talker } from './support/server-under-test.js'
 
-/** A client that must not notice any of it. */
+/** Connects a bystander client, and returns a check that it can still publish and receive. */
 async function witness(t: ExecutionContext, server: RunningServer): Promise<() => Promise<void>> {
   const client = await new Talker(t, server).loginAnonymously()
   let n = 0
@@ -56,7 +56,7 @@ const badLines: readonly (readonly [string, string | Buffer, RegExp])[] = [
 ]
 
 for (const [story, bytes, words] of badLines) {
-  test(`a client sends ${story}`, async (t) => {
+  test(`a client that sends ${story} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const unharmed = await witness(t, server)
     const client = new Talker(t, server)
@@ -69,7 +69,7 @@ for (const [story, bytes, words] of badLines) {
   })
 }
 
-test('logged in, activities that are none are refused', async (t) => {
+test("a logged-in client's activity is refused unless it is a JSON object", async (t) => {
   const server = await serve(t)
   const unharmed = await witness(t, server)
   for (const activity of [undefined, null, 'text', 7, ['list']]) {
@@ -88,7 +88,7 @@ test('logged in, activities that are none are refused', async (t) => {
   await unharmed()
 })
 
-test('a connection that breaks off in the middle of a line costs nothing', async (t) => {
+test('a connection that is reset in the middle of a line is cleaned up', async (t) => {
   const server = await serve(t)
   const unharmed = await witness(t, server)
   const client = new Talker(t, server)
@@ -98,7 +98,7 @@ test('a connection that breaks off in the middle of a line costs nothing', async
   await unharmed()
 })
 
-test('ids behind a gap that is never filled stop nobody, and go with their session', async (t) => {
+test('messages after an unfilled id gap block no other client, and are freed with their session', async (t) => {
   const server = await serve(t)
   const unharmed = await witness(t, server)
   for (let k = 0; k < 20; k++) {
@@ -175,7 +175,7 @@ const probe = {
   sinceMs: 0,
 }
 
-test('a server with a wrong secret learns nothing but that', async (t) => {
+test('a server with a wrong secret receives only an authentication failure', async (t) => {
   const server = await serve(t, { secret: 'right' })
   const unharmed = await witness(t, server)
   for (const message of [
@@ -193,7 +193,7 @@ test('a server with a wrong secret learns nothing but that', async (t) => {
   await unharmed()
 })
 
-test('the first message must be one that may come first; nonsense closes only its own link', async (t) => {
+test('an invalid first message on a server link closes only that link', async (t) => {
   const server = await serve(t, { secret: 'right' })
   const unharmed = await witness(t, server)
   for (const message of [
@@ -219,13 +219,13 @@ test('the first message must be one that may come first; nonsense closes only it
   await unharmed()
 })
 
-test('a server that asks for a place under itself is refused', async (t) => {
+test('a server that asks to attach below its own descendant is refused', async (t) => {
   const root = await serve(t, { secret: 'right' })
   const child = await serveBelow(t, root)
   const { id } = root.status()
   const asked = authenticate(address('elsewhere'), { secret: child.address.secret, mysecret: 'right', id })
   const { link, messages } = await dial(t, child)
-  // The root is asked. On a busy machine it may be too late: then whoever asks hears nothing, and asks again.
+  // The child consults the root. On a busy machine that may time out without a reply, so repeat the request.
   const answer = await eventually('an answer', () => {
     link.send(toWire(asked))
     link.flush()

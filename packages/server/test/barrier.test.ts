@@ -1,4 +1,4 @@
-/** A storm of logins under names that nobody knows, at a server that waits for its network. */
+/** A storm of logins with unknown usernames, each of which waits for a barrier entry to pass through the log. */
 import test from 'ava'
 import { asClientId, asSessionToken } from '@jwp/protocol'
 import { defaultTiming, type ServerEffect, type ServerInput } from '@jwp/server/core'
@@ -12,7 +12,7 @@ class Root {
   #asked: Extract<ServerEffect, { type: 'ask-clock' }> | undefined
   readonly answers: string[] = []
 
-  /** These inputs as one turn, and the turns that the core asks for at once. */
+  /** Handles the inputs in one turn, then runs any turns that are due immediately. */
   turn(...inputs: ServerInput[]): void {
     this.#oneTurn(...inputs)
     for (let more = 0; more < 100 && (this.core.nextDeadlineMs() ?? Infinity) <= this.nowMs; more++)
@@ -48,7 +48,7 @@ class Root {
   }
 }
 
-test('however many ask, two questions at most are in the way of the log, and each is answered after its own', (t) => {
+test('concurrent logins share at most two barrier entries, and each waits for one queued after it arrived', (t) => {
   const root = new Root()
   root.turn({ type: 'start' })
   root.logIn('first')
@@ -62,7 +62,7 @@ test('however many ask, two questions at most are in the way of the log, and eac
   t.is(root.core.figures().queueEntries, 0)
 })
 
-test('who has given up costs nothing, and a question without an answer bars nobody', (t) => {
+test('timed-out logins are freed, and an uncommitted barrier does not block later logins', (t) => {
   const root = new Root()
   root.turn({ type: 'start' })
   for (let round = 0; round < 5; round++) {

@@ -1,11 +1,11 @@
-/** Receipts alone: when a child is told that its batches are kept, and by what. */
+/** Unit tests of `BatchReceipts`: when, and in which message, a child learns that its batches are stored. */
 import test from 'ava'
 import { pendingRuns, type LinkId } from '@jwp/protocol'
 import { BatchReceipts, receiptDelayMs } from '#dist/core/replication/log/batch-receipts.js'
 import { effectsOf, Ground, pending } from './support/pieces.js'
 
 class Bench extends Ground {
-  /** What waits for the disk. */
+  /** Callbacks that wait for the disk write. */
   readonly unstored: (() => void)[] = []
   readonly receipts = new BatchReceipts({
     ...{ time: this.time, links: this.links },
@@ -32,7 +32,7 @@ class Bench extends Ground {
     for (const then of this.unstored.splice(0)) then()
   }
 
-  /** Ends a turn. @returns the batches that were told by themselves */
+  /** Ends a turn. @returns the batch numbers confirmed in separate HELD messages */
   flush(): number[] {
     this.receipts.flush()
     return effectsOf(this.take(), 'send').map(({ message }) =>

@@ -1,9 +1,9 @@
-/** What was published reaches everybody as the bytes that were written, over real sockets. */
+/** Subscribers receive the exact bytes of a published body, over real sockets. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { serve, Talker } from './support/server-under-test.js'
 
-/** One line to a reader, as text. */
+/** Returns a function that reads the client's next line as unparsed text. */
 function rawLines(talker: Talker): () => Promise<string> {
   let text = ''
   talker.socket.removeAllListeners('data')
@@ -41,7 +41,7 @@ for (const writeUtf of [false, true]) {
   })
 }
 
-test('writeUTF: line ends between tokens are spaces, and half characters stay', async (t) => {
+test('writeUTF: line breaks between tokens become spaces, and lone surrogates are preserved', async (t) => {
   const server = await serve(t)
   const ann = await new Talker(t, server, { writeUtf: true }).loginAnonymously()
   const line = rawLines(ann)
@@ -57,12 +57,12 @@ test('writeUTF: line ends between tokens are spaces, and half characters stay', 
   )
 })
 
-test('a byte order mark before a line is nothing; one line that would grow too long is refused', async (t) => {
+test('a byte order mark is ignored, and a message that escaping would make too long is refused', async (t) => {
   const server = await serve(t)
   const ann = new Talker(t, server)
   ann.raw('\ufeff{"command":"LOGIN","username":"anonymous"}\n\ufeff\n')
   t.is((await ann.next())['command'], 'LOGIN_SUCCESS')
-  // 0.9 MB, of which each reader would get 2.7.
+  // 0.9 MB, which escaping would expand to 2.7 MB for each subscriber.
   ann.raw(`{"command":"ACTIVITY_MESSAGE","activity":{"a":"${'\u0085'.repeat(450_000)}"}}\n`)
   const refusal = await ann.next()
   t.is(refusal['command'], 'INVALID_MESSAGE')

@@ -1,4 +1,4 @@
-/** A server that takes a few clients only: who gets in, who waits, what those are told who find no place. */
+/** A server with a client limit: which logins are admitted, queued or refused. */
 import test from 'ava'
 import { asClientId, asSessionToken, type Address, type ClientId, type LinkId } from '@jwp/protocol'
 import {
@@ -26,7 +26,7 @@ class Root {
     this.pass(1_000)
   }
 
-  /** These inputs as one turn, and the turns that the core asks for at once. */
+  /** Handles the inputs in one turn, then runs any turns that are due immediately. */
   turn(...inputs: ServerInput[]): void {
     this.#oneTurn(inputs)
     for (let link = this.#dialled.shift(); link !== undefined; link = this.#dialled.shift())
@@ -41,13 +41,13 @@ class Root {
     for (const input of [...inputs, { type: 'turn-ended' } as const]) {
       for (const effect of this.core.handle(input, this.nowMs)) {
         this.effects.push(effect)
-        // There is nobody else in this world.
+        // No other server exists, so `turn` fails every dial.
         if (effect.type === 'dial') this.#dialled.push(effect.link)
       }
     }
   }
 
-  /** Time passes as it does for a real one: each deadline is met when it comes. */
+  /** Advances time, running a turn at each of the core's deadlines. */
   pass(ms: number): void {
     const untilMs = this.nowMs + ms
     for (;;) {
@@ -76,7 +76,7 @@ class Root {
     return client
   }
 
-  /** All that a client was told, in words. */
+  /** All commands sent to the client, as text. */
   told(client: ClientId): string[] {
     return this.effects.flatMap((effect) => {
       if (effect.type !== 'send-to-client' || effect.client !== client) return []
@@ -96,7 +96,7 @@ class Root {
 
 const welcome = ['LOGIN_SUCCESS: logged in as user anonymous']
 
-test('without --autoscale who finds no place is told so, and whoever is in stays in', (t) => {
+test('without --autoscale, a full server refuses new logins and keeps its clients', (t) => {
   const root = new Root({ maxClients: 2 })
   const [first, second, third] = [1, 2, 3].map((number) => root.logIn(number)) as [
     ClientId,
@@ -112,7 +112,7 @@ test('without --autoscale who finds no place is told so, and whoever is in stays
   t.deepEqual(root.told(root.logIn(4)), welcome, 'a place that is free again')
 })
 
-test('connections that are not logged in take no place, a second LOGIN takes no second one', (t) => {
+test('a connection uses no client slot before its login, and no second slot for a second LOGIN', (t) => {
   const root = new Root({ maxClients: 1 })
   for (let number = 10; number < 20; number++) root.open(number)
   const client = root.logIn(1)
@@ -120,7 +120,7 @@ test('connections that are not logged in take no place, a second LOGIN takes no 
   t.deepEqual(root.told(client), [...welcome, ...welcome])
 })
 
-test('a session that goes on over another connection takes its old place', (t) => {
+test('a session that resumes on a new connection reuses its client slot', (t) => {
   const root = new Root({ maxClients: 1 })
   const features = { features: ['ack', 'resume'] }
   const before = root.logIn(1, features)
@@ -132,7 +132,7 @@ test('a session that goes on over another connection takes its old place', (t) =
   t.is(root.core.inspect().places.taken, 1)
 })
 
-test('all who come meanwhile wait for the same start; a place that becomes free is as good', (t) => {
+test('logins at a full server share one autoscale start, and take any slot that becomes free', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 4 })
   const first = root.logIn(1)
   const waiting = [2, 3, 4].map((number) => root.logIn(number))
@@ -147,7 +147,7 @@ test('all who come meanwhile wait for the same start; a place that becomes free 
   t.deepEqual(root.core.inspect().places, { taken: 1, waiting: 1 })
 })
 
-test('a start that fails is told to all who wait, and to those who come soon after, in words', (t) => {
+test('a failed autoscale start is reported to waiting logins and to those that arrive soon after', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 4 })
   root.logIn(1)
   const waiting = [2, 3].map((number) => root.logIn(number))
@@ -167,7 +167,7 @@ test('a start that fails is told to all who wait, and to those who come soon aft
   t.is(root.core.inspect().places.waiting, 1, 'what is heard of an earlier one is of no interest')
 })
 
-test('nobody waits longer than for any login, and a start that never ends is given up', (t) => {
+test('waiting for autoscaling ends at the login timeout, and a start that hangs is abandoned', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 4 })
   root.logIn(1)
   const waits = root.logIn(2)
@@ -183,7 +183,7 @@ test('nobody waits longer than for any login, and a start that never ends is giv
   t.regex(root.told(root.logIn(3))[0]!, /starting another failed \(it did not join within 30000 ms\)/)
 })
 
-test('at the most nobody is started', (t) => {
+test('no server is started at the autoscaling limit', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 1 })
   root.logIn(1)
   t.deepEqual(root.told(root.logIn(2)), [
@@ -192,7 +192,7 @@ test('at the most nobody is started', (t) => {
   t.deepEqual(root.starts(), [])
 })
 
-test('whoever waits when the server leaves is told', (t) => {
+test('logins that wait for a slot are refused when the server shuts down', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 4 })
   root.logIn(1)
   const waits = root.logIn(2)
@@ -200,7 +200,7 @@ test('whoever waits when the server leaves is told', (t) => {
   t.deepEqual(root.told(waits), ['LOGIN_FAILED: not decided: this server is shutting down, try another one'])
 })
 
-test('a first message without LOGIN waits for a place, and is not lost without a word', (t) => {
+test('an implicit login by first message needs a slot, and gets an error if the server is full', (t) => {
   const root = new Root({ maxClients: 1 })
   const client = root.open(2)
   root.say(client, { command: 'REGISTER', username: 'ann', secret: 's' })
@@ -216,7 +216,7 @@ test('a first message without LOGIN waits for a place, and is not lost without a
   t.true(root.isClosed(client))
 })
 
-test('a server that never found the one that had started it ends, and whoever leaves gives up what it has started', (t) => {
+test('an autoscaled server that never reaches its parent exits, and a leaving server abandons its pending start', (t) => {
   const stray = new Root({ maxClients: 1, endWhenIdleMs: 1_000 }, address('gone'))
   stray.pass(60_000)
   t.true(stray.effects.some(({ type }) => type === 'stop'))
@@ -228,7 +228,7 @@ test('a server that never found the one that had started it ends, and whoever le
   t.true(root.effects.some(({ type }) => type === 'abandon-start'))
 })
 
-test('the last server of a network does not end for being idle', (t) => {
+test('the last server of a cluster does not exit when idle', (t) => {
   const root = new Root({ maxClients: 1, endWhenIdleMs: 1_000 })
   root.pass(60_000)
   t.false(root.effects.some(({ type }) => type === 'stop'))

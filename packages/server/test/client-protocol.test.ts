@@ -106,7 +106,7 @@ test('an anonymous client may register, and stays anonymous until its next LOGIN
 })
 
 for (const secret of [7, true, { a: 1 }, ['x'], 'x'.repeat(5_000)]) {
-  test(`anonymous has no secret: ${JSON.stringify(secret).slice(0, 20)} is ignored`, async (t) => {
+  test(`the secret ${JSON.stringify(secret).slice(0, 20)} is ignored for an anonymous client`, async (t) => {
     const server = await serve(t)
     const client = new Talker(t, server)
     const command = { command: 'LOGIN', username: 'anonymous', secret }
@@ -117,7 +117,7 @@ for (const secret of [7, true, { a: 1 }, ['x'], 'x'.repeat(5_000)]) {
   })
 }
 
-test('the pair that was just registered logs in with the first activity', async (t) => {
+test('a first activity with newly registered credentials logs the client in', async (t) => {
   const server = await serve(t)
   const client = new Talker(t, server)
   await client.ask({ command: 'REGISTER', username: 'eve', secret: 's' })
@@ -372,7 +372,7 @@ test('versions: sent to a client that asks for features; a client with none in c
   })
 })
 
-/** Two servers that spread their clients, and have heard of each other's. */
+/** Starts two servers with load balancing, and waits until they know each other's load. */
 async function twoThatBalance(t: ExecutionContext): Promise<[RunningServer, RunningServer]> {
   const root = await serve(t, { balance: true })
   const child = await serveBelow(t, root, { balance: true })
@@ -399,7 +399,7 @@ for (const first of ['REGISTER', 'LOGIN'] as const) {
       before.socket.end()
       const again = new Talker(t, root)
       t.like(await again.ask({ command: 'LOGIN', username, secret }), { command: 'LOGIN_SUCCESS' })
-      // A redirect would come instead of what is sent.
+      // A redirected client would receive REDIRECT instead of its own message.
       again.say({ command: 'ACTIVITY_MESSAGE', activity: { k } })
       t.is((await again.next())['command'], 'ACTIVITY_BROADCAST')
       again.say({ command: 'LOGOUT' })

@@ -221,7 +221,7 @@ test('clients: the late end of an older connection does not hide the last discon
   ])
 })
 
-test('clients: why names the nearest filter, the denying rule and a refused subscription', (t) => {
+test('clients: the "why" query names the nearest filter, the denying rule and a refused subscription', (t) => {
   const { s } = scene()
   s.setReadRule('deny', 'secret/#')
   s.setReadRule('deny', 'dev/{client}/key')
@@ -249,7 +249,7 @@ test('clients: why names the nearest filter, the denying rule and a refused subs
   t.is(why('secret/plans').short, 'no no-filter')
 })
 
-test('clients: why tells what is kept for an offline session', (t) => {
+test('clients: the "why" query reports which topics are kept for an offline session', (t) => {
   const { s } = scene()
   connect(s, {}, subscribe(1), subscribe(0, { filter: 'live' })).send(disconnect)
   connect(s, { clientId: 'clean', sessionExpirySeconds: 0 }, subscribe(1)).close()

@@ -1,4 +1,4 @@
-/** A client on another machine is never sent to `localhost`: there that is its own machine. */
+/** A remote client is never redirected to `localhost`, which would be its own machine. */
 import test from 'ava'
 import { asClientId, asLinkId, asSessionToken, type ClientId, type LinkId } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
@@ -51,7 +51,7 @@ const warnings = (effects: readonly ServerEffect[]): string[] =>
     effect.type === 'report' && effect.event.event === 'warning' ? [effect.event.info] : [],
   )
 
-test('the list of servers and a redirect name the address by which the client has come', (t) => {
+test('server lists and redirects replace localhost with the address that the client connected to', (t) => {
   const server = root()
   t.like(told(logIn(server, near, '127.0.0.1', '127.0.0.1'), near, 'LOGIN_SUCCESS')[0], {
     servers: [{ hostname: 'localhost', port: 2 }],
@@ -69,7 +69,7 @@ test('the list of servers and a redirect name the address by which the client ha
   t.like(told(effects, far, 'REDIRECT')[0], { hostname: '192.0.2.1', port: 2 })
 })
 
-test('the log warns once that a loopback name is of no use to clients from elsewhere', (t) => {
+test('the server warns once that remote clients cannot use its loopback host name', (t) => {
   const server = root()
   t.deepEqual(warnings(logIn(server, near, '::1', '::1')), [])
   t.regex(warnings(logIn(server, far, '192.0.2.7', '192.0.2.1'))[0]!, /-lh/)

@@ -72,7 +72,7 @@ test('$sys/clients: a rule for one user opens it to no other, and a wildcard doe
   )
 })
 
-test('$sys/clients: a restart repeats no event, and reports the clients that it has cost', (t) => {
+test('$sys/clients: a restart repeats no event, and reports the clients that it disconnected', (t) => {
   const s = new HistoryCore()
   s.setReadRule('allow', filter)
   connect(s, { clientId: 'back-end' }, subscribe(1, { filter })).send(disconnect)

@@ -1,11 +1,11 @@
-/** Which of several clocks a root asks, and that it is never kept busy by those that do not serve. */
+/** How a root chooses among several clock servers, without looping over unavailable ones. */
 import test from 'ava'
 import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
 
 const at = (host: string, port = 1): { host: string; port: number } => ({ host, port })
 const three = { ...at('a'), standbys: [at('b'), at('c')] }
 
-test('the only clock is asked again and again, and never at once', (t) => {
+test('a single clock is retried indefinitely, but never without a pause', (t) => {
   const choice = new ClockChoice(at('a'))
   for (let k = 0; k < 3; k++) {
     t.false(choice.pass())
@@ -13,7 +13,7 @@ test('the only clock is asked again and again, and never at once', (t) => {
   }
 })
 
-test('each of the others is tried once, in turn; then it begins again', (t) => {
+test('each clock is tried once per round, in turn', (t) => {
   const choice = new ClockChoice(three)
   const asked = [choice.current.host]
   while (choice.pass()) asked.push(choice.current.host)
@@ -23,7 +23,7 @@ test('each of the others is tried once, in turn; then it begins again', (t) => {
   t.deepEqual(again, ['a', 'b', 'c'])
 })
 
-test('what a standby says comes first', (t) => {
+test('the clock that a standby redirects to is tried next', (t) => {
   const choice = new ClockChoice(three)
   t.true(choice.pass(at('c')))
   t.deepEqual(choice.current, at('c'))
@@ -32,7 +32,7 @@ test('what a standby says comes first', (t) => {
   t.deepEqual(choice.current, at('d'))
 })
 
-test('but not one that was asked in vain just now', (t) => {
+test('a redirect to a clock that has just failed is not followed immediately', (t) => {
   const choice = new ClockChoice(three)
   choice.pass()
   t.true(choice.pass(at('a')))
@@ -41,20 +41,20 @@ test('but not one that was asked in vain just now', (t) => {
   t.deepEqual(choice.current, at('a'), 'it is the next after a break')
 })
 
-test('clocks that lead us on and on come to an end', (t) => {
+test('an endless chain of clock redirects is abandoned', (t) => {
   const choice = new ClockChoice(three)
   let tries = 0
   while (choice.pass(at('trap', ++tries))) t.true(tries < 20)
   t.true(tries <= 6)
 })
 
-test('localhost, said by a clock on another machine, is that machine', (t) => {
+test("a remote clock's redirect to localhost resolves to that clock's machine", (t) => {
   const choice = new ClockChoice({ ...at('10.0.0.1'), standbys: [at('10.0.0.2')] })
   choice.pass(at('localhost', 9))
   t.deepEqual(choice.current, at('10.0.0.1', 9))
 })
 
-test('a parent that says the same again changes nothing; another list begins anew', (t) => {
+test('an unchanged clock list from the parent keeps the current choice, and a new list resets it', (t) => {
   const choice = new ClockChoice(three)
   choice.pass()
   choice.learn(structuredClone(three))
@@ -64,14 +64,14 @@ test('a parent that says the same again changes nothing; another list begins ane
   t.deepEqual(choice.known, { ...at('x'), standbys: [at('y')] })
 })
 
-test('a clock that has answered is as far as it was measured, not as the other servers are', (t) => {
+test('once a clock has answered, its timeout follows its own round trip rather than those of the servers', (t) => {
   const choice = new ClockChoice(at('a'))
   t.is(choice.timeoutMs(100, 2_000), 2_000)
   choice.served(3)
   t.is(choice.timeoutMs(100, 2_000), 100)
 })
 
-test('a clock that does not answer in time gets twice as long the next time, bounded, until it serves', (t) => {
+test("a clock's timeout doubles after each expiry, up to a limit, until the clock answers", (t) => {
   const choice = new ClockChoice({ host: 'a', port: 1 })
   const limits = Array.from({ length: 8 }, () => {
     const limitMs = choice.timeoutMs(100)

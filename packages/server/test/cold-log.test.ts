@@ -33,7 +33,7 @@ const steps = fc.array(fc.tuple(fc.constantFrom(...kinds), fc.integer({ min: 1, 
   size: 'large',
 })
 
-test('it behaves like a log in memory, although its store holds truncated entries', (t) => {
+test('a disk-backed log behaves like an in-memory log, although its store holds truncated entries', (t) => {
   let reads = 0
   const property = fc.property(steps, (all) => {
     const store = new WatchedStore()
@@ -67,7 +67,7 @@ test('it behaves like a log in memory, although its store holds truncated entrie
   t.true(reads > 100)
 })
 
-test('it keeps its tail and its latest cold blocks in memory, and nothing else', (t) => {
+test('a disk-backed log caches only its tail and the most recently read blocks', (t) => {
   const store = new WatchedStore()
   const log = new Log(platform, store, logCache)
   const runs = Array.from({ length: 100 }, (_, k) => {

@@ -1,4 +1,4 @@
-/** Commitment alone: the commit index, with children in sync that say how far they are, and with none. */
+/** Unit tests of `Commit`: the commit index with and without in-sync children. */
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { asLinkId } from '@jwp/protocol'
@@ -9,9 +9,9 @@ import { Ground } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
 class Bench extends Ground {
-  /** What the children in sync have acknowledged; undefined: none is in sync. */
+  /** Lowest index acknowledged by the in-sync children, or undefined if there are none. */
   slowest: number | undefined
-  /** What the most advanced child has acknowledged. */
+  /** Highest index acknowledged by any child. */
   fastest = 0
   stored = Infinity
   isAlone = false
@@ -62,7 +62,7 @@ test('commit is the lowest acknowledged index of the children in sync', (t) => {
   t.is(bench.advanceTo(), 5)
 })
 
-test('with children of which none is in sync nothing is committed', (t) => {
+test('a root commits nothing while it has children but none is in sync', (t) => {
   const bench = rootWith(2)
   bench.isAlone = true
   t.is(bench.advanceTo(), 0, 'who has children is not alone')
@@ -76,7 +76,7 @@ test('commit never goes back when a slower child comes in sync', (t) => {
   t.is(bench.advanceTo(), 4)
 })
 
-test('what our own disk has not stored is not committed, whatever the children have', (t) => {
+test('a root commits no entry before its own disk has stored it', (t) => {
   const bench = rootWith(1)
   bench.slowest = 5
   bench.stored = 2
@@ -85,7 +85,7 @@ test('what our own disk has not stored is not committed, whatever the children h
   t.is(bench.advanceTo(), 4)
 })
 
-test('a root without children commits only when it is certain to be alone, and what it has stored', (t) => {
+test('a childless root commits only stored entries, and only when it is certain to be alone', (t) => {
   const bench = rootWith(0)
   t.is(bench.advanceTo(), 0)
   bench.isAlone = true
@@ -93,7 +93,7 @@ test('a root without children commits only when it is certain to be alone, and w
   t.is(bench.advanceTo(), 3)
 })
 
-test('a lone root goes on committing until its first child is near, and then waits for it', (t) => {
+test('a lone root keeps committing until its first child has nearly caught up, and then waits for it', (t) => {
   const bench = rootWith(0, 20)
   bench.isAlone = true
   t.is(bench.advanceTo(), 20)
@@ -110,7 +110,7 @@ test('a lone root goes on committing until its first child is near, and then wai
   t.is(bench.advanceTo(), 21, 'the loss of that child does not make it alone again')
 })
 
-test('a child commits nothing by itself: it learns the index, as far as its log goes', (t) => {
+test('a child takes the commit index from its parent, capped at the end of its own log', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   bench.write(['a', 'a', 'a'])
@@ -138,7 +138,7 @@ test('only a root counts acknowledgements, and only of entries that it has', (t)
   t.deepEqual(root.heard, [[asLinkId(4), 5, 0]])
 })
 
-test('what is committed is applied in runs of bounded length', (t) => {
+test('committed entries are applied in batches of bounded length', (t) => {
   const bench = rootWith(1)
   bench.slowest = 5
   bench.advanceTo()
@@ -147,7 +147,7 @@ test('what is committed is applied in runs of bounded length', (t) => {
   t.is(bench.commit.advanceApplied(10), 5, 'never beyond what is committed')
 })
 
-test('a cut takes commit and what is applied back, a snapshot sets both', (t) => {
+test('a truncation lowers the commit and applied indexes, and a snapshot sets both', (t) => {
   const bench = rootWith(1)
   bench.slowest = 5
   bench.advanceTo()
@@ -160,7 +160,7 @@ test('a cut takes commit and what is applied back, a snapshot sets both', (t) =>
   t.deepEqual([bench.commit.index, bench.commit.applied], [9, 9])
 })
 
-test('a root wakes for laggards, or for the end of the grace while something is uncommitted; a child never', (t) => {
+test('only a root sets commit deadlines: for lagging children, or for the grace period if entries are uncommitted', (t) => {
   t.is(rootWith(1).commit.nextDeadlineMs(), 77)
   const alone = rootWith(0)
   t.is(alone.commit.nextDeadlineMs(), 2_000)
@@ -174,7 +174,7 @@ test('a root wakes for laggards, or for the end of the grace while something is 
   t.is(child.commit.nextDeadlineMs(), undefined)
 })
 
-test('an acknowledgement is traffic when it commits something, and news when it brings a child in sync', (t) => {
+test('an acknowledgement counts as traffic if it commits entries, and as a state change if it brings a child in sync', (t) => {
   const bench = rootWith(2)
   bench.slowest = 0
   bench.commit.acknowledged(asLinkId(4), 3)

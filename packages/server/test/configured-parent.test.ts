@@ -1,4 +1,4 @@
-/** A server that was told whom to join founds nothing while somebody is there. */
+/** A server with a configured parent does not found its own cluster while that parent appears to be alive. */
 import test from 'ava'
 import { asServerId, type LinkId } from '@jwp/protocol'
 import type { ServerEffect, ServerEvent, ServerInput } from '@jwp/server/core'
@@ -16,7 +16,7 @@ class Newcomer extends CoreAtHand {
     this.note(this.turn({ type: 'start' }))
   }
 
-  /** Time passes; whatever link it dials meets with this. */
+  /** Advances time, and calls `meet` for each link that the server dials. */
   passes(ms: number, meet: (link: LinkId) => void): void {
     for (let passed = 0; passed < ms; passed += 50) {
       this.pass(50)
@@ -32,7 +32,7 @@ class Newcomer extends CoreAtHand {
     }
   }
 
-  /** It hears this, and does what it wants. */
+  /** Runs a turn with these inputs, and records the events and dials. */
   hear(...inputs: ServerInput[]): void {
     this.note(this.turn(...inputs))
   }
@@ -42,7 +42,7 @@ class Newcomer extends CoreAtHand {
   }
 }
 
-test('that address takes connections and says nothing: nothing is founded for a minute, and then it is said', (t) => {
+test('if the configured parent accepts connections but stays silent, a server waits a minute, warns and becomes root', (t) => {
   const server = new Newcomer()
   const take = (link: LinkId): void => {
     server.hear({ type: 'link-connected', link })
@@ -55,7 +55,7 @@ test('that address takes connections and says nothing: nothing is founded for a 
   t.is(said.length, 1)
 })
 
-test('it answers, and has nobody above it: the better placed one founds', (t) => {
+test('if the configured parent is an orphan too, the better-ranked server becomes root', (t) => {
   const server = new Newcomer()
   server.passes(20_000, (link) => {
     server.hear({ type: 'link-opened', link, roundTripMs: 1 })
@@ -65,7 +65,7 @@ test('it answers, and has nobody above it: the better placed one founds', (t) =>
   t.is(server.role, 'root')
 })
 
-test('it is busy: it is waited for', (t) => {
+test('a server keeps waiting for a configured parent that is busy', (t) => {
   const server = new Newcomer()
   server.passes(2 * minuteMs, (link) => {
     server.hear({ type: 'link-opened', link, roundTripMs: 1 })
@@ -74,7 +74,7 @@ test('it is busy: it is waited for', (t) => {
   t.is(server.role, 'orphan')
 })
 
-test('nobody listens there: a network is founded after a while, as ever', (t) => {
+test('if the configured parent refuses connections, a server eventually founds a cluster', (t) => {
   const server = new Newcomer()
   server.passes(20_000, (link) => {
     server.hear({ type: 'link-failed', link, why: 'refused', info: 'nobody listens' })
@@ -82,7 +82,7 @@ test('nobody listens there: a network is founded after a while, as ever', (t) =>
   t.is(server.role, 'root')
 })
 
-test('a link that opens after four seconds only is waited for, sooner or later', (t) => {
+test('the dial timeout eventually allows for a link that takes four seconds to open', (t) => {
   const server = new Newcomer()
   const dialledMs = new Map<LinkId, number>()
   let isOpen = false

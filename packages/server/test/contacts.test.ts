@@ -1,4 +1,4 @@
-/** Servers move, change their secrets, and are remembered wrongly by others: who is believed about what. */
+/** How `Contacts` weighs first-hand against second-hand reports when servers change their address or secret. */
 import test from 'ava'
 import { asServerName, maxContacts, type Address } from '@jwp/protocol'
 import { Contacts } from '#dist/core/replication/tree/contacts.js'
@@ -11,14 +11,14 @@ const at = (name: string, host = name, port = 1, secret = 's'): Address => ({
 })
 const contacts = (...remembered: Address[]): Contacts => new Contacts(remembered, undefined)
 
-test('a server that speaks from another place is known there only, and comes first', (t) => {
+test('a server met at a new address loses its old address and moves to the front of the contacts', (t) => {
   const known = contacts(at('a'), at('b'))
   t.true(known.met(at('b', 'elsewhere', 7)))
   t.deepEqual(known.all(), [at('b', 'elsewhere', 7), at('a')])
   t.false(known.met(at('b', 'elsewhere', 7)), 'nothing new')
 })
 
-test('what others remember of it does not bring the old place back alone', (t) => {
+test('a second-hand address is kept beside the known address until the server is met again', (t) => {
   const known = contacts(at('b', 'new'))
   t.true(known.heardOf(at('b', 'old')))
   t.deepEqual(known.all(), [at('b', 'old'), at('b', 'new')], 'nobody knows which is older: both are asked')
@@ -26,7 +26,7 @@ test('what others remember of it does not bring the old place back alone', (t) =
   t.deepEqual(known.all(), [at('b', 'new')])
 })
 
-test('another server at the same place takes it over', (t) => {
+test('a new server at a known address replaces the old contact', (t) => {
   const known = contacts(at('a', 'h', 5), at('c'))
   t.true(known.met(at('b', 'h', 5)))
   t.deepEqual(known.all(), [at('b', 'h', 5), at('c')])
@@ -55,19 +55,19 @@ test('when every secret was refused, each is tried again in turn', (t) => {
   t.deepEqual(tried, ['one', 'two', 'one', 'two'])
 })
 
-test('what an operator says is newer than what was remembered', (t) => {
+test('a configured address overrides the remembered contact at that address', (t) => {
   const told = at('told', 'h', 5, 'new')
   t.deepEqual(new Contacts([at('a', 'h', 5, 'old'), at('b')], told).all(), [at('b')])
 })
 
-test('one who speaks from outside the tree renews what is known, and adds nobody', (t) => {
+test('a server outside the tree can update its existing contact, but is not added as a new one', (t) => {
   const known = contacts(at('a'))
   t.false(known.renewed(at('b')))
   t.true(known.renewed(at('a', 'elsewhere')))
   t.deepEqual(known.all(), [at('a', 'elsewhere')])
 })
 
-test('seen from here and from another machine: both are kept, and do not push each other out', (t) => {
+test("a server's loopback and external addresses are both kept", (t) => {
   const known = contacts()
   const [near, far] = [at('a', 'localhost', 5), at('a', '10.0.0.2', 5)]
   known.met(near)
@@ -79,7 +79,7 @@ test('seen from here and from another machine: both are kept, and do not push ea
   t.deepEqual(known.all(), [at('a', '10.0.0.3', 6)], 'it has moved: neither is right any more')
 })
 
-test('bounded, the newest stay', (t) => {
+test('the contact list is bounded and keeps the newest contacts', (t) => {
   const known = contacts(...Array.from({ length: 2 * maxContacts }, (_, k) => at(`old${k}`)))
   for (let k = 0; k < 10; k++) known.met(at(`new${k}`))
   t.is(known.all().length, maxContacts)

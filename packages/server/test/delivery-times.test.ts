@@ -1,4 +1,4 @@
-/** When what was written to a client that does not confirm counts as delivered. */
+/** When a message counts as delivered ("settled") to a client that does not confirm delivery. */
 import test from 'ava'
 import { DeliveryTimes } from '#dist/core/broker/delivery/delivery-times.js'
 

@@ -29,7 +29,7 @@ async function publisherAt(
   }
 }
 
-/** Texts up to this one; all of them are confirmed. */
+/** Reads and confirms messages up to the text `last`, and returns their texts. */
 async function readUpTo(talker: Talker, last: string): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== last) {

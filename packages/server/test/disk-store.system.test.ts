@@ -1,4 +1,4 @@
-/** The data folder: what was stored comes back, whatever happens to the process; and nothing but that. */
+/** The data folder restores exactly the stored state, however the process ends. */
 import { spawn } from 'node:child_process'
 import {
   cpSync,
@@ -57,7 +57,7 @@ function newFolder(t: ExecutionContext): string {
   return join(folder, 'data')
 }
 
-/** What this process has written itself need not be read by another one first. */
+/** Skips the integrity check in a child process, since this process wrote the files itself. */
 const goodEnough = (_folder: string): Promise<void> => Promise.resolve()
 
 async function openAndBegin(
@@ -76,7 +76,7 @@ async function restoredFrom(path: string, check = goodEnough): Promise<StoredSta
   return restored ?? nothingStored
 }
 
-test('what was stored comes back: all changes added up, after any number of starts', async (t) => {
+test('the restored state is the sum of all stored changes, after any number of restarts', async (t) => {
   await fc.assert(
     fc.asyncProperty(turns, fc.nat(40), async (all, reopenAfter) => {
       const path = join(mkdtempSync(join(tmpdir(), 'jwp-disk-test-')), 'data')
@@ -125,7 +125,7 @@ test('a process that is killed while it writes leaves a prefix of its changes, w
   }
 })
 
-test('what only the journal has when a process ends is there at the next start, as often as that happens', async (t) => {
+test('changes that are only in the journal survive repeated crashes', async (t) => {
   await fc.assert(
     fc.asyncProperty(turns, fc.integer({ min: 1, max: 9 }), async (all, changesPerLife) => {
       const path = join(mkdtempSync(join(tmpdir(), 'jwp-disk-test-')), 'data')
@@ -149,7 +149,7 @@ test('what only the journal has when a process ends is there at the next start, 
   )
 })
 
-/** A process that stores the same changes as fast as it can, killed once it has reported this many. */
+/** Spawns a process that stores the sample changes at full speed, and kills it after it reports `killAfter` of them. */
 function writeAndBeKilled(path: string, killAfter: number): Promise<number> {
   const writer = fileURLToPath(new URL('support/write-changes.js', import.meta.url))
   const child = spawn(process.execPath, [writer, path], { stdio: ['ignore', 'pipe', 'inherit'] })
@@ -181,7 +181,7 @@ async function written(path: string): Promise<void> {
   await store.close()
 }
 
-test('two may not use one folder at a time', async (t) => {
+test('two servers cannot use one data folder at the same time', async (t) => {
   const path = newFolder(t)
   const store = await openAndBegin(path)
   await refusal(t, path, /process \d+ uses .*: stop it, or give this server another --data/)
@@ -193,7 +193,7 @@ test('two may not use one folder at a time', async (t) => {
 test('the lock of a process that is gone does not count', async (t) => {
   const path = newFolder(t)
   await written(path)
-  // A number that no process has.
+  // A pid above Linux's maximum.
   writeFileSync(join(path, 'server.lock'), '4194305 12345@elsewhere')
   await (await openAndBegin(path)).close()
   t.pass()
@@ -227,7 +227,7 @@ test("a file that is not LMDB's is refused, and stays as it is", async (t) => {
   t.is(readFileSync(join(path, 'data.mdb'), 'utf8'), nonsense)
 })
 
-test('bodies that are not what was written are found by their checksum', async (t) => {
+test('corrupt message bodies are detected by their checksum', async (t) => {
   const path = newFolder(t)
   const store = await openAndBegin(path)
   const body = new Uint8Array(3_000).fill(0x5a)
@@ -265,7 +265,7 @@ for (const name of ['alpha.lan', 'tmp.Xq3 b', '.hidden', 'a.b/', 'data.mdb', 'li
     t.deepEqual(readdirSync(parent).sort(), [...new Set(['mount.1', 'link.d', name.replace('/', '')])].sort())
   })
 
-test('a folder of another format is refused in words, and stays as it is', async (t) => {
+test('a folder with an unsupported format is refused with an explanation, and left unchanged', async (t) => {
   const path = newFolder(t)
   await written(path)
   const tables = await openTables(path, { sync: false })
@@ -279,7 +279,7 @@ test('a folder of another format is refused in words, and stays as it is', async
   t.true(readFileSync(join(path, 'data.mdb')).equals(before))
 })
 
-test('what older software cannot read is not given to it: the format rises before such an entry is anywhere', async (t) => {
+test("the folder's format is raised before writing an entry that older software cannot read", async (t) => {
   const path = newFolder(t)
   const formatThere = async (): Promise<unknown> => {
     const tables = await openTables(path, { sync: false })
@@ -300,13 +300,13 @@ test('what older software cannot read is not given to it: the format rises befor
       })
       store.store({ number: 1, queued: [EntryRun.of({ publisher: asPublisherId('me'), n, kind, body })] })
     })
-    // As if it were killed: what only the journal has is read under the format that the tables name.
+    // Simulate a kill: the next start reads the journal under the format recorded in the tables.
     await store.abandon()
     t.is(await formatThere(), format)
   }
 })
 
-test('a file that lost its end is an error in words, or nothing that counts was lost', async (t) => {
+test('a truncated data file is either reported as damaged or has lost no data', async (t) => {
   const path = newFolder(t)
   await written(path)
   const full = canonical(await restoredFrom(path))
@@ -327,11 +327,10 @@ for (const [story, restartAfter] of [
   ['takes no more', []],
   ['is full in the middle of a snapshot', ['10']],
 ] as const) {
-  test(`a disk that ${story} is told in words, and what it had taken before stays good`, async (t) => {
+  test(`a disk that ${story} causes a clear error, and earlier writes stay intact`, async (t) => {
     const path = newFolder(t)
     const writer = fileURLToPath(new URL('support/write-until-full.js', import.meta.url))
-    // Half-kilobyte blocks: no file of this process and its child may grow beyond ten megabytes. Those of the journal
-    // have eight from the beginning.
+    // The unit is 512 bytes, so no file of the writer or its child may exceed 10 MB. Journal files start at 8 MB.
     const child = spawn('sh', [
       '-c',
       `ulimit -f 20480; exec "$0" "$@"`,
@@ -402,7 +401,7 @@ test('entries that were dropped before they were written leave no hole', async (
   )
 })
 
-test('a log that is no log is refused in words, by a server that has not begun', async (t) => {
+test('a server with an inconsistent stored log refuses to start, and says why', async (t) => {
   const path = newFolder(t)
   const store = await DiskStore.open({ path, sync: false })
   const name = asServerName('me')
@@ -433,19 +432,19 @@ test('a log that is no log is refused in words, by a server that has not begun',
   }
 })
 
-/** With another seed no frame is one. */
+/** Corrupts the journal's checksum seed, which invalidates every frame. */
 function spoilSeed(file: string): void {
   const bytes = readFileSync(file)
   bytes[13]! ^= 1
   writeFileSync(file, bytes)
 }
 
-test('data that is gone is an error, not a new server', async (t) => {
+test('missing data files cause an error rather than a start with empty state', async (t) => {
   for (const [lost, left, words] of [
     ['missing', ['folder.json', 'lock.mdb'], /is damaged \(data\.mdb is missing\).*--set-aside/],
     ['empty', ['folder.json', 'lock.mdb'], /is damaged \(data\.mdb is empty\)/],
     ['missing', ['folder.json'], /is damaged \(data\.mdb is missing\)/],
-    // As versions before the file of stages leave it.
+    // As left by versions that wrote no folder.json.
     ['missing', ['lock.mdb'], /is damaged \(data\.mdb is missing\)/],
     ['empty', ['lock.mdb'], /is damaged \(data\.mdb is empty\)/],
   ] as const) {
@@ -461,7 +460,7 @@ test('data that is gone is an error, not a new server', async (t) => {
     [(file: string) => rmSync(file), /is damaged \(journal-2 is missing\)/],
     [(file: string) => truncateSync(file, 0), /is damaged \(journal-2 is empty\)/],
     [(file: string) => truncateSync(file, 13), /is damaged \(journal-2 is not a journal\)/],
-    // What is left is a whole journal, and a shorter one.
+    // The remainder looks like a valid, shorter journal.
     [(file: string) => truncateSync(file, 4_096), /is damaged \(the end of journal-2 is missing\)/],
     [spoilSeed, /is damaged \(the header of journal-2 is corrupt\)/],
   ] as const) {
@@ -470,7 +469,7 @@ test('data that is gone is an error, not a new server', async (t) => {
     spoil(join(path, 'journal-2'))
     for (let attempt = 0; attempt < 2; attempt++) await refusal(t, path, words)
   }
-  // A database that is whole, and another one.
+  // An intact database from a different folder.
   const path = newFolder(t)
   const other = newFolder(t)
   await written(path)
@@ -489,17 +488,17 @@ test('a server that was killed before it had written anything begins again', asy
   t.true(countOf((await restoredFrom(path)).runs) > 0)
 })
 
-test('a byte that is wrong is an error in words or does no harm, and ends nobody without a word', async (t) => {
+test('corrupt bytes in the data file are reported or harmless, and never crash the server', async (t) => {
   const path = newFolder(t)
   await written(path)
   const full = JSON.stringify(canonical(await restoredFrom(path)))
   const file = readFileSync(join(path, 'data.mdb'))
   const whys: string[] = []
   const pages = file.length / 4_096
-  // The newest ones lie at the end.
+  // The newest pages are at the end of the file.
   for (let page = pages - 14; page < pages; page++) {
     const flipped = Buffer.from(file)
-    // Where LMDB says how its page is divided.
+    // Offsets within LMDB's page header.
     for (const offset of [8, 13, 17]) flipped[page * 4_096 + offset]! ^= 0xff
     writeFileSync(join(path, 'data.mdb'), flipped)
     try {
@@ -510,11 +509,11 @@ test('a byte that is wrong is an error in words or does no harm, and ends nobody
     }
   }
   t.log(whys)
-  // These would crash LMDB.
+  // Without the check, these corrupt pages would crash LMDB.
   t.true(whys.some((why) => /^data\.mdb: page \d+ is corrupt$/.test(why)))
 })
 
-test('--set-aside moves aside what is damaged, and nothing else', async (t) => {
+test("--set-aside moves a folder's data aside only if it is damaged", async (t) => {
   const path = newFolder(t)
   const start = async (): Promise<void> => {
     const server = await startServer({

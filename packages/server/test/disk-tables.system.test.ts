@@ -1,4 +1,4 @@
-/** What the rows' own checksums do not cover, and what becomes of the bytes of dropped entries. */
+/** Corruption that row checksums do not cover, and erasure of dropped entries from the files. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test from 'ava'
@@ -85,7 +85,7 @@ for (const [what, text, offset] of [
     await t.throwsAsync(open(path), { instanceOf: DamagedFolder, message: /the table \w+ in data\.mdb/ })
   })
 
-test('what an older release has written raises no alarm', async (t) => {
+test('tables modified by an older release are not reported as damaged', async (t) => {
   for (const raised of ['starts', 'journal'] as const) {
     const path = newFolder(t)
     await (await running(path, [{ highestEpochNumber: 3 }])).close()
@@ -122,7 +122,7 @@ test('a flipped bit in the last record of the journal is not taken for a torn wr
   await t.throwsAsync(open(path), { instanceOf: DamagedFolder, message: /journal record 2 is corrupt/ })
 })
 
-test('dropped entries leave every file, also from a block that stays', async (t) => {
+test('dropped entries are erased from every file, even from a block that is partly kept', async (t) => {
   const path = newFolder(t)
   const entries = Array.from({ length: 400 }, (_, k) =>
     entry(k + 1, (k < 390 ? 'secret' : 'public').repeat(k % 7 === 0 ? 3_000 : 1)),

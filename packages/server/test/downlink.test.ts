@@ -1,4 +1,4 @@
-/** The downlink alone: how far each child gets the log, in what portions, and how it starts over or learns of a cut. */
+/** Unit tests of `Downlink`: sending the log to children in batches, snapshots and truncations. */
 import test from 'ava'
 import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
@@ -8,13 +8,13 @@ import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly commit = { index: 0 }
-  /** Children that owe the root an acknowledgement, as it was noted. */
+  /** Children recorded as having an acknowledgement outstanding. */
   readonly owing: LinkId[] = []
   users: SnapshotRows['users'] = []
-  /** What every server has applied, and up to where a client waits for that. */
+  /** The stable index. `demand` is the index that clients are waiting to become stable. */
   readonly stable = { index: 0 }
   readonly demand = { upTo: 0 }
-  /** Of the batches of any child. */
+  /** The pending batch receipt, returned for any child. */
   receipt: number | undefined
   readonly liveTraffic = { isRecent: true }
   wakes = 0
@@ -48,14 +48,14 @@ class Bench extends Ground {
     this.onChildLost = (child) => this.downlink.childLost(child)
   }
 
-  /** A child joins that has the log up to here. */
+  /** Attaches a child whose log matches up to index `common`. */
   join(name: string, { common = 0, needsSnapshot = false } = {}): LinkId {
     const link = this.addChild(name)
     this.downlink.childJoined({ child: this.children.get(link)!, common, needsSnapshot })
     return link
   }
 
-  /** Ends a turn: what left in it, LOG as [from, up to, commit]. */
+  /** Ends a turn and returns the messages sent, with each LOG as [first index, last index, commit index]. */
   flush(): Sent[] {
     this.downlink.flush()
     return effectsOf(this.take(), 'send').map(({ link, message }) => {
@@ -85,7 +85,7 @@ function rootWith(entries: number, options: GroundOptions = {}): Bench {
   return bench
 }
 
-test('a root sends all that it has, asks for acknowledgements, and says what is committed', (t) => {
+test('a root sends its whole log with the commit index, and requests acknowledgements', (t) => {
   const bench = rootWith(3)
   bench.commit.index = 1
   const child = bench.join('child')
@@ -95,7 +95,7 @@ test('a root sends all that it has, asks for acknowledgements, and says what is 
   t.deepEqual(bench.flush(), [], 'it has all of it')
 })
 
-test('any other server sends only what is committed, and asks for nothing', (t) => {
+test('a non-root server sends only committed entries, and requests no acknowledgements', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   bench.write(['a', 'a', 'a'])
@@ -108,7 +108,7 @@ test('any other server sends only what is committed, and asks for nothing', (t) 
   t.deepEqual(bench.flush(), [{ link: child, log: [3, 3, 3], ack: false }])
 })
 
-test('each child goes on after what it has in common with us', (t) => {
+test('each child is sent the entries after its common log prefix', (t) => {
   const bench = rootWith(3)
   const [first, second] = [bench.join('first', { common: 2 }), bench.join('second')]
   t.is(bench.downlink.sentToAll(), 0)
@@ -119,7 +119,7 @@ test('each child goes on after what it has in common with us', (t) => {
   t.is(bench.downlink.sentToAll(), 3)
 })
 
-test('an index that is committed is told to each child, once, though nothing else is new', (t) => {
+test('a new commit index is sent to each child once, even without new entries', (t) => {
   const bench = rootWith(2)
   const child = bench.join('child')
   bench.flush()
@@ -130,7 +130,7 @@ test('an index that is committed is told to each child, once, though nothing els
   t.deepEqual(bench.flush(), [])
 })
 
-test('a child far behind gets some batches per turn; none commits beyond what the child has got', (t) => {
+test('a lagging child gets a few batches per turn, each with the commit index capped at its last entry', (t) => {
   const bench = rootWith(10, { limits: { batchEntries: 2 } })
   bench.commit.index = 9
   const child = bench.join('child')
@@ -158,7 +158,7 @@ function joiningBelowChild() {
   return { bench, child, flushAll }
 }
 
-test('a child that joins gets a window beyond what its disk has, from any parent', (t) => {
+test('any parent sends a joining child at most one window of entries beyond its stored index', (t) => {
   const { bench, child, flushAll } = joiningBelowChild()
   t.true(flushAll().every((sent) => 'ack' in sent && sent.ack))
   t.is(bench.downlink.sentTo(child), 128)
@@ -201,7 +201,7 @@ test('a batch ends with the entry that makes it too long', (t) => {
   )
 })
 
-test('a child whose line is full gets nothing, keeps nobody else waiting, and wants no turn', (t) => {
+test('a child with a blocked link is sent nothing, delays no other child and schedules no turn', (t) => {
   const bench = rootWith(1)
   const [slow, quick] = [bench.join('slow'), bench.join('quick')]
   bench.links.get(slow)!.blockedSinceMs = 0
@@ -212,7 +212,7 @@ test('a child whose line is full gets nothing, keeps nobody else waiting, and wa
   t.deepEqual(bench.flush(), [{ link: slow, log: [1, 1, 0], ack: true }])
 })
 
-test('a child that has more than our log after a cut is told so, though nothing is new', (t) => {
+test('a child that holds truncated entries is notified, even without new entries', (t) => {
   const bench = rootWith(3)
   const [ahead, behind] = [bench.join('ahead'), bench.join('behind')]
   bench.links.get(behind)!.blockedSinceMs = 0
@@ -228,7 +228,7 @@ test('a child that has more than our log after a cut is told so, though nothing 
   t.deepEqual(bench.flush(), [], 'it is told once')
 })
 
-test('after a cut new entries alone say it', (t) => {
+test('after a truncation, replacement entries are sent without a separate truncation flag', (t) => {
   const bench = rootWith(3)
   const child = bench.join('child')
   bench.flush()
@@ -239,7 +239,7 @@ test('after a cut new entries alone say it', (t) => {
   t.deepEqual(bench.flush(), [])
 })
 
-test('a committed index beyond a cut counts as not told', (t) => {
+test('a truncation lowers the commit index recorded as sent to each child', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   bench.write(['a', 'a'])
@@ -251,7 +251,7 @@ test('a committed index beyond a cut counts as not told', (t) => {
   t.false(bench.downlink.committedAtAll(2))
 })
 
-test('a child that comes too late for our log gets a snapshot, one part per turn, and then the log', (t) => {
+test('a child that needs dropped entries gets a snapshot, one part per turn, and then the log', (t) => {
   const bench = rootWith(4, { limits: { snapshotRows: 2 } })
   bench.log.dropTo(2)
   bench.users = ['u', 'v', 'w'].map((username) => ({ username, salt: '', verifier: '', index: 1 }))
@@ -266,7 +266,7 @@ test('a child that comes too late for our log gets a snapshot, one part per turn
   t.false(bench.downlink.hasMore)
 })
 
-test('the tables of a snapshot are those of its beginning, and children that come together share them', (t) => {
+test('a snapshot holds the tables as of its start, and is shared by children that join together', (t) => {
   const bench = rootWith(2, { limits: { snapshotRows: 1 } })
   bench.log.dropTo(1)
   const user = (username: string) => ({ username, salt: '', verifier: '', index: 1 })
@@ -284,7 +284,7 @@ test('the tables of a snapshot are those of its beginning, and children that com
   t.deepEqual(users, ['u', 'u'])
 })
 
-test('a child that is lost keeps nothing back', (t) => {
+test('a lost child no longer limits the indexes sent to all children', (t) => {
   const bench = rootWith(1)
   const child = bench.join('child')
   bench.children.drop(bench.children.get(child)!, 'dead')
@@ -294,7 +294,7 @@ test('a child that is lost keeps nothing back', (t) => {
   t.deepEqual(bench.flush(), [])
 })
 
-test('a receipt for batches of the child goes with the log', (t) => {
+test("a child's batch receipt is piggybacked on a LOG message", (t) => {
   const bench = rootWith(1)
   bench.join('child')
   bench.receipt = 3
@@ -305,7 +305,7 @@ test('a receipt for batches of the child goes with the log', (t) => {
   t.deepEqual(bench.take(), [], 'for a receipt alone no LOG is made')
 })
 
-test('the log tells how far every server has come, and up to where reports are to come soon', (t) => {
+test('LOG carries the stable index, and requests prompt reports only while a client waits', (t) => {
   const bench = rootWith(4)
   bench.stable.index = 2
   bench.demand.upTo = 3
@@ -356,7 +356,7 @@ test('beside light traffic, a child that is far behind gets a small step every 2
   t.is(bench.downlink.nextDeadlineMs(), undefined)
 })
 
-test('it is not paced without traffic, under load, or while uncommitted entries pile up', (t) => {
+test('catch-up is not paced without traffic, under load, or while uncommitted entries pile up', (t) => {
   const idle = catchingUp()
   idle.bench.liveTraffic.isRecent = false
   t.is(idle.sentAfterTurn(), 2 + fullTurn)

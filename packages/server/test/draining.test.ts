@@ -1,4 +1,4 @@
-/** A server that is being drained: what it says to whom, and when it may be stopped. */
+/** Draining a server: what its neighbours and clients are sent, and when it may be stopped. */
 import test from 'ava'
 import type { ServerEffect } from '@jwp/server/core'
 import { CoreAtHand } from './support/core-at-hand.js'
@@ -10,7 +10,7 @@ const drain = { type: 'drain', request: 7, isOn: true } as const
 const reported = (effects: readonly ServerEffect[]): string[] =>
   effectsOf(effects, 'report').map(({ event }) => event.event)
 
-test('its parent hears of it before its children are sent there, and its clients go where there is room', (t) => {
+test('a draining server notifies its parent before redirecting its children, and moves clients to a server with capacity', (t) => {
   const hop = new Hop()
   const child = hop.addChild()
   const client = hop.logIn('anonymous', '')
@@ -22,7 +22,7 @@ test('its parent hears of it before its children are sent there, and its clients
   t.is(hop.sentTo(child, 'LEAVE')[0]?.to?.host, 'p')
   t.true(hop.hasClosed(child))
   t.like(hop.core.drainProgress, { isOn: true, isDone: false, clients: 1, children: 0 })
-  // Who was asked at first has said nothing.
+  // The first server that was asked to take the client has not answered.
   hop.pass(300)
   const asked = effectsOf(hop.effects, 'dial').filter(({ link }) => link !== hop.parent)
   const refuge = asked.findLast(({ address }) => address.name === 'p')!.link
@@ -39,7 +39,7 @@ test('its parent hears of it before its children are sent there, and its clients
   t.like(hop.core.drainProgress, { isOn: false, isDone: false })
 })
 
-test('where nobody has room the client stays, and the operator hears why', (t) => {
+test('a draining server keeps a client if no other server has capacity, and reports why', (t) => {
   const hop = new Hop()
   hop.logIn('anonymous', '')
   hop.turn(drain)
@@ -54,7 +54,7 @@ test('where nobody has room the client stays, and the operator hears why', (t) =
   t.is(hop.core.status().clients, 1)
 })
 
-test('the only server of a network is not drained', (t) => {
+test('the only server of a cluster cannot be drained', (t) => {
   const root = new CoreAtHand({ disk: undefined })
   root.turn({ type: 'start' })
   t.regex(effectsOf(root.turn(drain), 'answer-operator')[0]?.info ?? '', /the only server/)

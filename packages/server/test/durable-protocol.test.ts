@@ -18,7 +18,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, more: object): 
   return [talker, answer]
 }
 
-/** The next line with this command; what comes before it is passed over. */
+/** Sends `asked`, and returns the next line with this command, skipping all others. */
 async function answerOf(talker: Talker, asked: object, command: string): Promise<Line> {
   talker.say(asked)
   for (;;) {
@@ -99,7 +99,7 @@ test('a device has at most 256 durable filters, and the reply lists the refused 
   t.deepEqual([again['filters'], again['denied']], [['room/0'], ['one more']])
 })
 
-/** Says something in a room, and waits until the log has it. */
+/** Returns a function that publishes a message and waits for its acknowledgement. */
 async function publisherAt(
   t: ExecutionContext,
   server: RunningServer,
@@ -113,7 +113,7 @@ async function publisherAt(
   }
 }
 
-/** Texts up to this one. */
+/** Reads messages up to the text `last`, and returns their texts. */
 async function readUpTo(talker: Talker, last: string, { confirms = true } = {}): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== last) {
@@ -200,7 +200,7 @@ test('malformed cursors are rejected, and one beyond what was sent skips nothing
 
 interface HeldBacklog {
   readonly server: RunningServer
-  /** A connection without `cursors`, which its window has stopped after the message "held 1". */
+  /** A connection without the `cursors` feature, stopped by its receive window after the message "held 1". */
   readonly phone: Talker
   readonly welcome: Line
   /** The position of "held 1". */
@@ -211,7 +211,10 @@ interface HeldBacklog {
 
 const annsPhone = { ...ann, device: 'phone' }
 
-/** A first run confirms the filter `read` and holds `held` back. A second run begins to fetch that backlog. */
+/**
+ * A first connection confirms the filter `read` but not the filter `held`. A second connection then starts to fetch the
+ * unconfirmed ("held") backlog.
+ */
 async function duringHeldBacklog(t: ExecutionContext, retain?: true): Promise<HeldBacklog> {
   const server = await serve(t)
   await annAt(t, server)
@@ -261,7 +264,7 @@ async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBack
   return next
 }
 
-test("a durable filter that is created during a held backlog starts at the device's cursor", async (t) => {
+test("a durable filter created while an unconfirmed backlog is redelivered starts at the device's cursor", async (t) => {
   const { phone, position, confirmed } = await duringHeldBacklog(t)
   const answer = await subscribe(phone, '#')
   t.deepEqual(await restOf(phone), ['held 2', 'other', 'last'])
@@ -270,7 +273,7 @@ test("a durable filter that is created during a held backlog starts at the devic
 })
 
 for (const session of ['new', 'resumed'])
-  test(`a filter that a ${session} session creates during a held backlog repeats nothing in the next run`, async (t) => {
+  test(`a filter that a ${session} session creates during backlog redelivery causes no duplicates at the next login`, async (t) => {
     const backlog = await duringHeldBacklog(t)
     const phone = session === 'new' ? backlog.phone : await resumed(t, backlog)
     await subscribe(phone, '#')
@@ -279,13 +282,13 @@ for (const session of ['new', 'resumed'])
     t.deepEqual(await readUpTo(next, 'last'), ['held 1', 'held 2', 'other', 'last'])
   })
 
-test('a filter that is created during a held backlog gets its retained messages in log order', async (t) => {
+test('a filter created during backlog redelivery gets its retained messages in log order', async (t) => {
   const { phone } = await duringHeldBacklog(t, true)
   await subscribe(phone, '#')
   t.deepEqual(await restOf(phone), ['held 2', 'state', 'other', 'last'])
 })
 
-test('a request that is repeated after a reconnection during a held backlog gets its retained messages', async (t) => {
+test('a SUBSCRIBE repeated after reconnecting during backlog redelivery gets its retained messages', async (t) => {
   const backlog = await duringHeldBacklog(t, true)
   await subscribe(backlog.phone, 'state')
   const phone = await resumed(t, backlog)
@@ -293,7 +296,7 @@ test('a request that is repeated after a reconnection during a held backlog gets
   t.true((await restOf(phone)).includes('state'))
 })
 
-test('a durable filter that asks for history during a held backlog gets it without a gap', async (t) => {
+test('a durable filter that requests history during backlog redelivery gets it without a gap', async (t) => {
   const { phone, position } = await duringHeldBacklog(t)
   const request = { command: 'SUBSCRIBE', filters: ['state'], durable: true, from: position }
   t.false('startsAfter' in (await answerOf(phone, request, 'SUBSCRIBED')))

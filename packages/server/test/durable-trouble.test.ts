@@ -19,7 +19,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, device: string)
   return [talker, answer]
 }
 
-/** The next line with this command; what comes before it is passed over. */
+/** Returns the next line with this command, skipping all others. */
 async function nextOf(talker: Talker, command: string): Promise<Line> {
   for (;;) {
     const line = await talker.next()
@@ -45,7 +45,7 @@ async function publisherAt(
   }
 }
 
-/** Texts up to this one; all of them are confirmed. */
+/** Reads and confirms messages up to the text `last`, and returns their texts. */
 async function readUpTo(talker: Talker, last: string): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== last) {
@@ -73,7 +73,7 @@ function changeRule(server: RunningServer, verdict: string, filter: string): Pro
   })
 }
 
-test('a connection does not confirm the messages of a filter that another one created before it subscribed', async (t) => {
+test('a connection does not confirm earlier messages of a filter that another connection of its device created', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
   const publish = await publisherAt(t, server)
@@ -91,7 +91,7 @@ test('a connection does not confirm the messages of a filter that another one cr
   t.deepEqual(await readUpTo(next, 'last'), ['earlier', 'later', 'last'])
 })
 
-test('of 10,000 durable filters a device has 256, each line is answered, and others are served meanwhile', async (t) => {
+test('a device that requests 10,000 durable filters gets 256 and a reply to each request, while others are served', async (t) => {
   const root = await serve(t)
   const below = await serveBelow(t, root)
   await annAt(t, root)
@@ -208,7 +208,7 @@ test('a device that never returns is forgotten, and stops holding back log compa
   await leave(soon, server)
   await say('two', 'a')
   await eventually('nothing is kept for it', async () => {
-    // The age of what is kept is seen when something new comes.
+    // Expiry is noticed only when a new entry is appended.
     await say('tick', 'elsewhere')
     return server.status().log.first > kept + 10 || undefined
   })

@@ -1,4 +1,4 @@
-/** What an orphan makes of a poll, as a table of cases; and who is better placed. */
+/** An orphan's verdict on an election poll, as a table of cases, and the ranking of candidates. */
 import test from 'ava'
 import { asLinkId, asServerId, asServerName, notAnHeir, type Address, type Position } from '@jwp/protocol'
 import { judgePoll, type ElectionFacts } from '#dist/core/replication/tree/election.js'
@@ -29,7 +29,7 @@ function candidate(name: string, answer: PollAnswer): Candidate {
   }
 }
 
-/** A core child of the dead root r, whose other heirs are h and i; c is a contact. */
+/** Election facts for an heir of the dead root r. The other heirs are h and i, and c is only a contact. */
 function facts(answers: Record<string, PollAnswer>, more: Partial<ElectionFacts> = {}): ElectionFacts {
   return {
     candidates: Object.entries(answers).map(([name, answer]) => candidate(name, answer)),
@@ -98,7 +98,7 @@ for (const [story, given, expected] of table) {
   })
 }
 
-test('only when everybody is dead is a new root certain to be alone', (t) => {
+test('a new root is certain to be alone only if all other servers are dead', (t) => {
   const certain = (answers: Record<string, PollAnswer>): boolean => {
     const verdict = judgePoll(facts(answers))
     return verdict.is === 'take-over' && verdict.allGone
@@ -108,7 +108,7 @@ test('only when everybody is dead is a new root certain to be alone', (t) => {
   t.false(certain({ r: silent, h: gone, i: gone }))
 })
 
-test('the picture of a core orphan leaves out contacts, so that a flapping one does not hold up the election', (t) => {
+test('an heir ignores mere contacts when it compares polls, so a flapping contact does not delay the election', (t) => {
   const picture = (c: PollAnswer): string | undefined => {
     const verdict = judgePoll(facts({ r: gone, h: gone, i: gone, c }))
     return verdict.is === 'take-over' ? verdict.picture : undefined
@@ -116,7 +116,7 @@ test('the picture of a core orphan leaves out contacts, so that a flapping one d
   t.is(picture(gone), picture({ is: 'unreachable' }))
 })
 
-test('newer term, then longer log, then earlier heir, then lower id', (t) => {
+test('candidates rank by newer term, then longer log, then earlier heir, then lower id', (t) => {
   const falling = [
     position(4, 1, notAnHeir, 'z#1'),
     position(3, 101, notAnHeir, 'z#1'),

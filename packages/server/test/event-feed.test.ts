@@ -1,4 +1,4 @@
-/** Events for operators: a bounded memory, and readers that are slower than what happens. */
+/** The operator event feed: its bounded buffer, and readers that cannot keep up. */
 import { EventEmitter } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import test from 'ava'

@@ -60,7 +60,7 @@ test('an expired retained message frees its space, and one that has replaced it 
 })
 
 for (const limits of [{ messages: 3 }, { ageMs: 30_000 }])
-  test(`what ${JSON.stringify(limits)} hides leaves its chunk, and stays gone under a wider policy`, (t) => {
+  test(`messages hidden by ${JSON.stringify(limits)} are erased from their chunk, and stay gone under a wider policy`, (t) => {
     const s = new HistoryCore()
     s.setPolicy('n/#', limits)
     s.publish('n/a', 7, 'SECRET')
@@ -74,7 +74,7 @@ for (const limits of [{ messages: 3 }, { ageMs: 30_000 }])
     t.deepEqual(s.losses, {})
   })
 
-test('a backlog keeps its part of a chunk beyond the count of a policy', (t) => {
+test('messages in a backlog are kept beyond the count limit of a policy', (t) => {
   const s = new HistoryCore()
   s.setPolicy('n/#', { messages: 3 })
   const jobs = s.idleGroup('n/#')
@@ -84,7 +84,7 @@ test('a backlog keeps its part of a chunk beyond the count of a policy', (t) => 
   t.deepEqual(jobs(), all)
 })
 
-test('a session that expires at --backlog-age, and a purge of waiting jobs, are in the ledger', (t) => {
+test('the loss ledger records a session that expires at --backlog-age, and a purge of waiting jobs', (t) => {
   const s = new HistoryCore({ backlogMs: 20_000 })
   const resume = s.offlineSession('dev/#')
   s.idleGroup('jobs/#')
@@ -100,7 +100,7 @@ test('a session that expires at --backlog-age, and a purge of waiting jobs, are 
   t.false(resume().isPresent)
 })
 
-test('the ledger survives a restart', (t) => {
+test('the loss ledger survives a restart', (t) => {
   const s = new HistoryCore({ backlogBytes: 20_000 })
   s.idleGroup('jobs/#')
   for (const _ of range(0, 3)) s.publish('jobs/a', 60)
@@ -111,7 +111,7 @@ test('the ledger survives a restart', (t) => {
   t.deepEqual(next.losses, s.losses)
 })
 
-test('a later timestamp, as a merge gives it, does not renew a message', (t) => {
+test("a later timestamp from a merge does not extend a message's expiry", (t) => {
   const [receivedMs, meta] = [1_800_000_000_000, { ttl: 3, received: 1_800_000_000 }]
   t.deepEqual(
     [-500, 17_000].map((laterMs) => expiryUnixMsOf(meta, timestampAtUnixMs(receivedMs + laterMs))),

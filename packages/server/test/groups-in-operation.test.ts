@@ -1,4 +1,7 @@
-/** Members that resume, suspect jobs, expired requests, dead letters and missed jobs, at one core. */
+/**
+ * Consumer groups on one server core: resuming members, jobs suspected of crashing workers, expired requests, dead
+ * letters and missed jobs.
+ */
 import { hash } from 'node:crypto'
 import test from 'ava'
 import { asClientId, maxFinishedLineBytes, maxPlaceBytes } from '@jwp/protocol'
@@ -98,7 +101,7 @@ test('a worker that has died loses its jobs within 2 s, and no other session can
   t.like(batches(other()), [{ attempt: 2 }])
 })
 
-test('a member that was moved and does not return costs no attempt', (t) => {
+test('a job keeps its attempt count if its member was moved and does not return', (t) => {
   const { lone, connect, publish } = setUp()
   const [first, other] = [connect(), connect()]
   first(consume({ consumer: 1, maxAttempts: 1 }))
@@ -109,7 +112,7 @@ test('a member that was moved and does not return costs no attempt', (t) => {
   t.like(batches(other()), [{ attempt: 1 }])
 })
 
-/** Ten jobs whose worker was killed so many times. */
+/** Sets up ten jobs whose worker has been killed `deploys` times. */
 function afterDeploys(deploys: number, maxAttempts: number) {
   const all = setUp()
   const join = () => {
@@ -133,7 +136,7 @@ test('jobs that two deploys have cut short run together, beside new ones', (t) =
   t.deepEqual(names(say()), many('new', 10))
 })
 
-test('suspects that run one at a time leave the other capacity to new jobs', (t) => {
+test('jobs suspected of crashing workers run one at a time, leaving the remaining capacity to new jobs', (t) => {
   const { got, say, publish } = afterDeploys(3, 5)
   t.deepEqual(got, ['old0'])
   publish(...many('new', 30))
@@ -149,7 +152,7 @@ test('last attempts run alone, and take turns with new jobs', (t) => {
 })
 
 for (const maxAttempts of [2, 3, 5, 8])
-  test(`a message that kills its workers becomes the only dead letter, of ${maxAttempts} attempts`, (t) => {
+  test(`with ${maxAttempts} attempts, a message that kills its workers becomes the only dead letter`, (t) => {
     const { lone, connect, publish, dead, report } = setUp()
     connect()(consume({ maxAttempts, backoffMs: 0 }), { command: 'UNCONSUME', id: 1 })
     publish(...many('a', 5), 'poison', ...many('b', 100))

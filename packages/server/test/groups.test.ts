@@ -1,4 +1,4 @@
-/** The rules of consumer groups, at one core. */
+/** Basic behaviour of consumer groups on one server core. */
 import test from 'ava'
 import { maxGroups } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
@@ -26,7 +26,7 @@ const settle = (outcomes: object) => ({ command: 'SETTLE', id: 1, ...outcomes })
 const names = (lines: Line[]) =>
   lines.flatMap(({ activity }) => (activity as Line | undefined)?.['name'] ?? [])
 
-test('bad requests are refused singly, with a code', (t) => {
+test('each invalid CONSUME request is refused with an error code', (t) => {
   const { connect, deny } = setUp()
   const say = connect()
   deny('secret/#')
@@ -82,7 +82,7 @@ test('a renewed lease stays; a silent member loses its job, which is retried aft
   t.like(other(), [{ command: 'JOBS', attempt: 2 }, { activity: { name: 'x' } }])
 })
 
-test('leaving returns jobs at once, without an attempt', (t) => {
+test('a leaving member returns its jobs at once, without using up an attempt', (t) => {
   const { connect, publish } = setUp()
   const [first, second] = [connect(), connect()]
   first(consume({ concurrency: 2 }))
@@ -105,7 +105,7 @@ test('a deny rule within the filter ends the membership, and the jobs wait', (t)
   t.deepEqual(names(say(consume({ concurrency: 2 }))), ['hidden', 'open'])
 })
 
-test('a job that is denied just after its assignment waits, without an attempt', (t) => {
+test('a job that is denied just after its assignment waits, without using up an attempt', (t) => {
   const change = { who: 'anonymous', may: 'subscribe', filter: 'jobs/a', verdict: 'deny' } as const
   const changes: ServerInput[] = []
   // The job is delivered to a subscriber in the turn that assigns it.

@@ -61,7 +61,7 @@ function createNetwork() {
         },
       },
     } as never)
-    /** In batches of ten messages, whose timestamps equal their indexes. */
+    /** Archives the index range in batches of ten messages, whose timestamps equal their indexes. */
     const fill = (after: number, upTo: number, epoch = ours): void => {
       for (let at = after; at < upTo; at += 10) {
         const slices = Array.from({ length: 10 }, (_, k) => {
@@ -116,7 +116,7 @@ test('a server copies from a distant disk rather than from nearby memory, and is
   t.is(fresh.copier.nextDeadlineMs(), undefined)
 })
 
-test('removal marks travel with the range, and purged messages do not', (t) => {
+test('copying a history range includes its removal marks but not its purged messages', (t) => {
   const { add, join, run } = createNetwork()
   const [source, fresh] = [add('memory'), add('memory')]
   source.fill(0, base)
@@ -161,7 +161,7 @@ test('a server serves no copy until the write that screens its history has ended
   t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
 })
 
-test("the other side's ranges spread once its policies have settled", (t) => {
+test("after a merge, the junior side's history ranges are copied once its policies have settled", (t) => {
   const { add, join, run } = createNetwork()
   const [senior, junior] = [add('disk'), add('disk')]
   for (const server of [senior, junior]) server.fill(0, base)

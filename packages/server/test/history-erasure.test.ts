@@ -15,7 +15,7 @@ const changes: Record<string, (s: HistoryCore) => void> = {
 for (const limits of [{ ageMs: 4_000 }, { messages: 2 }, { bytes: 2_500 }])
   for (const [name, change] of Object.entries(changes))
     for (const holder of ['the log', 'a backlog'])
-      test(`what ${JSON.stringify(limits)} has expired in ${holder} stays hidden when the policy is ${name}`, (t) => {
+      test(`messages in ${holder} that expired under ${JSON.stringify(limits)} stay hidden when the policy is ${name}`, (t) => {
         const s = new HistoryCore({ retentionBytes: 100_000 })
         s.setPolicy('chat/#', limits)
         const join = holder === 'a backlog' ? s.idleGroup('chat/a') : undefined
@@ -45,7 +45,7 @@ test('removing a policy hides nothing that a more specific one keeps', (t) => {
   t.deepEqual(s.page('#').numbers, numbers)
 })
 
-test('a new policy does not show what the default age has expired', (t) => {
+test('a new policy does not reveal messages that expired under the default age', (t) => {
   const s = new HistoryCore({ retentionMs: 4_000 })
   s.idleGroup('chat')
   s.publish('chat', 3)

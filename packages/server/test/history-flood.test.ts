@@ -13,7 +13,7 @@ const numbers = (count: number) => [...Array(count).keys()]
 
 type RulesOf = (username: string) => SessionRule[]
 
-/** The store puts the history on a disk, where the heap limits its topics. In memory, its capacity does. */
+/** With `store`, the history is on disk and the heap limits its topics. Without it, the history's capacity does. */
 function server(store?: MemoryHistoryStore, access: 'open' | 'closed' = 'open', rulesOf: RulesOf = () => []) {
   const core = new LoneCore(
     {
@@ -125,7 +125,7 @@ test('ACLs never hide the loss of a topic that they allow', (t) => {
   t.true(readable > 500)
 })
 
-test('a flood that nobody waits for is recorded by its names, beyond the marks of single topics', (t) => {
+test('topics lost in a flood without subscribers are recorded by name range once per-topic marks run out', (t) => {
   const store = new MemoryHistoryStore()
   server(store).flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }

@@ -1,4 +1,4 @@
-/** What a policy, a purge or an age excludes is gone for readers and from the store, and is no gap. */
+/** Messages excluded by a policy, purge or age limit are hidden from readers, erased, and not reported as a gap. */
 import test from 'ava'
 import { LostTopics } from '#dist/core/broker/history/loss/lost-topics.js'
 import { HistoryCore, mebibyte, numbersOf, range } from './support/history-core.js'
@@ -127,7 +127,7 @@ test('ranges of lost topics cover every loss, and few other topics', (t) => {
   t.deepEqual(['', 'chat/#', 'jun/#', 'junk', 'junkyard/+', 'z'].filter(isLost), [])
 })
 
-test('losses that are added at once are covered like single ones', (t) => {
+test('lost-topic ranges also cover losses that are added in bulk', (t) => {
   const lost = new LostTopics()
   const losses = range(0, 5_000).map((k) => {
     const topic = k % 2 ? `junk/${(k * 31) % 2_003}` : `x${k}/y`

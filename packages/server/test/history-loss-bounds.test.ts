@@ -1,4 +1,4 @@
-/** A loss is a gap only where the lost messages were. */
+/** A loss is reported as a gap only for the index range that held the lost messages. */
 import test from 'ava'
 import fc from 'fast-check'
 import { coarsened, type Interval } from '#dist/core/broker/history/storage/intervals.js'

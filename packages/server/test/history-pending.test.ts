@@ -1,4 +1,4 @@
-/** What the history keeps for a subscriber costs only that subscriber, and what it has finished costs nothing. */
+/** A backlog in the history uses only its own subscriber's quota, and finished jobs use none. */
 import test from 'ava'
 import { PendingFilters, type Subscriber } from '#dist/core/broker/history/eviction/pending-filters.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
@@ -95,7 +95,7 @@ test('a dead letter expires with its original', (t) => {
 
 for (const limits of [{ messages: 1 }, { bytes: 1_500 }])
   for (const filter of ['a', 'other'])
-    test(`what ${JSON.stringify(limits)} hides is erased unless a device waits for it: ${filter}`, (t) => {
+    test(`messages hidden by ${JSON.stringify(limits)} are erased unless a device waits for them: ${filter}`, (t) => {
       const s = new HistoryCore()
       const user = { username: 'ann', secret: 'a long password' }
       s.lone.open()({ command: 'REGISTER', ...user })

@@ -1,7 +1,7 @@
 import test from 'ava'
 import { Prefetcher } from '#dist/shell/disk/history/prefetcher.js'
 
-/** The files do not exist, which must not matter. */
+/** Counts the prefetches caused by reads at these offsets. The segment files do not exist, which must be harmless. */
 function loadsFor(offsets: readonly number[]): number {
   let loads = 0
   const prefetcher = new Prefetcher(() => `no-such-segment-${++loads}`)
@@ -11,11 +11,11 @@ function loadsFor(offsets: readonly number[]): number {
 
 const every = (bytes: number): number[] => Array.from({ length: 16_777_216 / bytes }, (_, k) => k * bytes)
 
-test('a dense reader has each window loaded once before it gets there, in either direction', (t) => {
+test('a sequential reader has each window prefetched once, in either direction', (t) => {
   t.is(loadsFor(every(16_384)), 8)
   t.is(loadsFor(every(16_384).reverse()), 8)
 })
 
-test('a reader of one topic among many has nothing loaded', (t) => {
+test('a sparse reader triggers no prefetching', (t) => {
   t.is(loadsFor(every(1_048_576)), 0)
 })

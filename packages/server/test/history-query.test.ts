@@ -8,7 +8,7 @@ test("a time means the same whatever the server's time zone", (t) => {
     t.like(historyRequestOf(`/history?after=${text}`), { after: Date.UTC(2024, 0, 2) }, text)
 })
 
-test('a query that would select another page than the one meant is refused', (t) => {
+test('an ambiguous or mistaken history query is refused with a hint', (t) => {
   for (const [query, why] of [
     ['after=2024-01-02T10:00', /needs a time zone/],
     ['after=2024-02-30', /must be a cursor, a date/],

@@ -15,7 +15,7 @@ const publisher = asPublisherId('p')
 const message = (n: number, topic = 'a') =>
   LogRun.of({ kind: 'activity', publisher, n, topic, body: bytes('{}'), epoch, timestamp: n })
 
-/** Over ten log entries without a match. The second stands for four messages that a merge has lost. */
+/** Creates a reader over ten non-matching log entries. The second is a skip entry for four messages lost in a merge. */
 function readerOf(request: Partial<ReadRequest> = {}): Reader {
   const log = {
     base: 0,
@@ -61,7 +61,7 @@ test('truncated messages are still read, and those that a snapshot has replaced 
   t.deepEqual([readAll(reader), reader.takeGap()], [[9, 10], 3])
 })
 
-/** Over three messages in the log, on the topics `a`, `b` and `a`. */
+/** Creates a reader over three log messages, on the topics `a`, `b` and `a`. */
 function readerWithRights(request: Partial<ReadRequest>) {
   const slices = ['a', 'b', 'a'].map((topic, k) => ({ run: message(k + 1, topic), index: k + 1 }))
   const rights = {
@@ -85,7 +85,7 @@ function readerWithRights(request: Partial<ReadRequest>) {
   return { rights, reader: new Reader(partial(needs), whole) }
 }
 
-test('a backlog needs the ACLs at each message as well as the current ones', (t) => {
+test('a backlog message must be allowed both by the ACLs at its publication and by the current ACLs', (t) => {
   t.deepEqual(readAll(readerWithRights({}).reader), [1, 2, 3])
   t.deepEqual(readAll(readerWithRights({ client }).reader), [1, 3])
   t.deepEqual(readAll(readerWithRights({ client, isBacklog: true }).reader), [3])
@@ -99,12 +99,12 @@ test('a topic that is allowed during a read is included from there on', (t) => {
   t.deepEqual(readAll(reader), [3])
 })
 
-test('picking tells denied messages from those that are gone', (t) => {
+test('Reader.pick distinguishes denied messages from missing ones', (t) => {
   const { slices, missing } = readerWithRights({ filters: ['b'] }).reader.pick([1, 2], client)!
   t.deepEqual([slices, Object.fromEntries(missing)], [[], { 1: 'lacked', 2: 'denied' }])
 })
 
-test('picking passes the messages of a later section that it was not asked for', (t) => {
+test('Reader.pick skips unrequested messages in a later section', (t) => {
   const slices = [1, 2, 3, 4].map((index) => ({ run: message(index), index }))
   const log = { base: 4, activitiesBetween: () => 0 }
   const history = {

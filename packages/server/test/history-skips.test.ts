@@ -1,4 +1,4 @@
-/** Which archived messages of the sides that rejoined belong to the history. */
+/** Which archived messages from the junior sides of a merge are visible in the history. */
 import { asEpoch, asPublisherId, LogRun, type Epoch } from '@jwp/protocol'
 import test from 'ava'
 import { rangesOf } from '#dist/core/broker/history/storage/ranges.js'
@@ -9,7 +9,7 @@ const p = asPublisherId('p')
 const logOf = (epoch: Epoch, last = 100) => rangesOf([[epoch, last]], 0, Infinity)
 const all = [a, b, c].flatMap((epoch) => logOf(epoch))
 
-/** Of the numbers 1 to 6, at indexes 11 to 16 of this epoch. The surviving log is `a`. */
+/** Returns the visible ranges among messages 1 to 6, at indexes 11 to 16 of this epoch. The surviving log is `a`. */
 function shown(skips: Skips, epoch: Epoch, readable = all) {
   const ends = Uint32Array.of(1, 2, 3, 4, 5, 6)
   const slice = { run: new LogRun(p, 'activity', 1, new Uint8Array(6), 0, ends, epoch, 1, 't'), index: 11 }
@@ -27,14 +27,14 @@ test('a message that two sides have archived is shown from the one that rejoined
   t.is(shown(skips, c, logOf(c)), '2-3,4-6', 'unless its archive is missing')
 })
 
-test('a skip stands for the sides that its own side had merged with', (t) => {
+test('a skip entry also covers partitions that had merged into its side earlier', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
   skips.add([[b, 40, p, 5, 6]], [[b, 40, logOf(c)]])
   t.is(shown(skips, c), '5-6')
 })
 
-test('a skip stands for a term only as far as its side had it', (t) => {
+test('a skip entry covers a term only up to the index that its side of the partition had reached', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
   t.is(shown(skips, b), '1-2')

@@ -1,4 +1,4 @@
-/** What goes when the disk or the history is full, and what the operator is told. */
+/** What is evicted when the disk or the history is full, and how that is reported to the operator. */
 import test from 'ava'
 import { HistoryCore, mebibyte, range } from './support/history-core.js'
 
@@ -39,14 +39,14 @@ for (const roomBytes of [200 * mebibyte, 0])
     t.regex(s.warnings.join(), roomBytes > 0 ? /below --history-min-free \(512 MiB\)/ : /nearly full/)
   })
 
-test('the log warns before the floor is reached, once', (t) => {
+test('the server warns once before free space falls to --history-min-free', (t) => {
   const { s } = filled({}, { roomBytes: 900 * mebibyte })
   t.deepEqual(s.warnings, [
     "the data folder's disk has 900 MiB free: the history stops growing at --history-min-free (512 MiB)",
   ])
 })
 
-test('a lasting shortage evicts plain history, as far as that ends it', (t) => {
+test('a lasting disk shortage evicts just enough messages that no backlog needs', (t) => {
   const { s, chat, jobs, join } = filled({ historyMinFreeBytes: 100 * mebibyte })
   s.disk.roomBytes = 100 * mebibyte + s.storedBytes - 100_000
   s.lone.pass(200_000)
@@ -57,7 +57,7 @@ test('a lasting shortage evicts plain history, as far as that ends it', (t) => {
   t.deepEqual(join(), jobs)
 })
 
-test('below the floor, new jobs displace plain history, including jobs that are done', (t) => {
+test('below --history-min-free, new jobs evict messages that no backlog needs, including finished jobs', (t) => {
   const s = new HistoryCore({ historyMinFreeBytes: 100 * mebibyte })
   s.disk.roomBytes = 90 * mebibyte
   s.setPolicy('#', month)
@@ -70,7 +70,7 @@ test('below the floor, new jobs displace plain history, including jobs that are 
   t.deepEqual(join(), jobs)
 })
 
-test('on a disk that stays nearly full, jobs go last, and the group and the operator are told', (t) => {
+test('on a disk that stays nearly full, jobs are evicted last, and the group and the operator are notified', (t) => {
   const { s, jobs, join } = filled()
   s.disk.roomBytes = 64 * mebibyte + 120_000
   s.lone.pass(200_000)
@@ -93,7 +93,7 @@ for (const [cause, limits] of [
   ['backlog-bytes', { backlogBytes: 100_000 }],
   ['backlog-age', { backlogMs: 5_000, retentionMs: 5_000 }],
 ] as const)
-  test(`the operator sees the jobs that ${cause} has cost`, (t) => {
+  test(`the operator sees the number of jobs lost to ${cause}`, (t) => {
     const s = new HistoryCore(limits)
     const join = s.idleGroup('jobs')
     for (let k = 0; k < 10; k++) s.publish('jobs', 20)
@@ -144,7 +144,7 @@ test('a damaged chunk is a gap only for its readers, and only where it was', (t)
   t.like(s.lone.core.groups(), [{ missed: 0 }])
 })
 
-test('under the reserve, the history yields to a growing log at once', (t) => {
+test('below the disk reserve, history is evicted as soon as the log grows', (t) => {
   const s = new HistoryCore({ retentionMs: 2_000, retentionBytes: mebibyte })
   s.setPolicy('chat', month)
   s.publish('chat', 100)
@@ -156,7 +156,7 @@ test('under the reserve, the history yields to a growing log at once', (t) => {
   t.deepEqual(s.losses, { 'history disk-low': 100 })
 })
 
-test('on a nearly full disk, the history also yields to writes that leave the size of the log unchanged', (t) => {
+test('on a nearly full disk, history is also evicted for writes that leave the size of the log unchanged', (t) => {
   const s = new HistoryCore()
   s.setPolicy('chat', month)
   for (let k = 0; k < 20; k++) s.publish('chat', 30)

@@ -55,7 +55,7 @@ function server(limits: CoreOptions['limits'] = {}, store?: MemoryHistoryStore) 
           activity: { n: topics.push(topic) - 1, text },
         })),
       )
-      // Until retention has run.
+      // Let retention run.
       core.pass(1_000)
     },
     change(filter: string, change: object) {
@@ -126,7 +126,7 @@ test('without a policy, a busy topic evicts only its own messages, and its reade
   t.true(s.replay('busy', { last: 1_000 }).isShort)
 })
 
-test('at capacity, the heaviest branch of topics loses first', (t) => {
+test('at capacity, the largest branch of topics is evicted first', (t) => {
   const s = server({ historyBytes: 100_000 })
   s.change('#', month)
   s.publish(times(20, 'room'), 500)

@@ -1,4 +1,4 @@
-/** What a server tells tools: HTTP, the local keyring, and why it does not start. */
+/** The HTTP status endpoints, the local keyring and start-up errors. */
 import test, { type ExecutionContext } from 'ava'
 import { get } from 'node:http'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
@@ -34,7 +34,7 @@ test('HTTP: health, status without secrets, metrics', async (t) => {
   t.regex(metrics, /^jwp_blocked_clients 0$/m)
   t.regex(metrics, /^jwp_events_total\{event="became-child"\} 1$/m)
   t.regex(metrics, /^# TYPE jwp_client_lines_in_total counter\njwp_client_lines_in_total 1$/m)
-  // Read again, not added up.
+  // A second scrape must not count the same line twice.
   t.regex(await (await at('/metrics')).text(), /^jwp_client_lines_in_total 1$/m)
   t.is((await at('/nothing')).status, 404)
   t.is((await at('/status', { method: 'POST' })).status, 405)
@@ -57,7 +57,7 @@ test('HTTP: a token that is wrong is refused, even from this machine', async (t)
   t.is(await ask('guess'), 403)
 })
 
-/** The status of the answer to /status from this machine, with these headers. */
+/** Returns the HTTP status code of a loopback request with these headers. */
 function statusWith(port: number, headers: Record<string, string>, path = '/status'): Promise<number> {
   return new Promise((resolve, reject) => {
     get({ host: '127.0.0.1', port, path, headers, agent: false }, (response) => {
@@ -67,7 +67,7 @@ function statusWith(port: number, headers: Record<string, string>, path = '/stat
   })
 }
 
-test('HTTP: asked under a foreign name or through a proxy, this machine needs the token, too', async (t) => {
+test('HTTP: a loopback request with a foreign Host header or proxy headers needs the token', async (t) => {
   const { port } = await serve(t, { httpToken: 'open sesame', advertisedHost: 'jwp.example' })
   const authorization = 'Bearer open sesame'
   const own = [
@@ -102,7 +102,7 @@ test('HTTP: asked under a foreign name or through a proxy, this machine needs th
   )
 })
 
-test('keyring: a running server is found by its port, a file of a dead one is not believed', async (t) => {
+test('keyring: a running server is found by its port, and the file of a dead server is ignored', async (t) => {
   const server = await serve(t, { secret: 'sss' })
   const file = join(runtimeFolderOfTest, `server-${server.port}.json`)
   t.is(findSecret(server.port), 'sss')
@@ -121,7 +121,7 @@ test('keyring: a running server is found by its port, a file of a dead one is no
   t.is(findSecret(server.port), undefined, 'it takes its entry with it')
 })
 
-test('what cannot start says why', async (t) => {
+test('a server that cannot start throws an error with a code', async (t) => {
   const server = await serve(t)
   const failing = (options: object): Promise<unknown> =>
     t.throwsAsync(startServer({ listenPort: 0, log: { silent: true }, ...options }), {
@@ -135,7 +135,7 @@ test('what cannot start says why', async (t) => {
   })
 })
 
-test('a wrong parent secret, or a name that is taken, ends the server with a word', async (t) => {
+test('a server exits with an explanation if its parent secret is wrong or its name is taken', async (t) => {
   const root = await serve(t, { secret: 'right' })
   await serveBelow(t, root, { name: 'bob' })
   const remote = { host: 'localhost', port: root.port }
@@ -204,7 +204,7 @@ test.serial('files of servers that have been gone for a month are removed, other
   )
 })
 
-test.serial('a server leaves in order when its runtime folder is out of reach', async (t) => {
+test.serial('a server shuts down gracefully when its runtime folder is inaccessible', async (t) => {
   const folder = vanishingFolder(t)
   const server = await serve(t)
   rmSync(folder, { recursive: true })
@@ -212,7 +212,7 @@ test.serial('a server leaves in order when its runtime folder is out of reach', 
   t.is((await server.leave()).exitCode, 0)
 })
 
-/** A runtime folder that this test may take away. */
+/** Sets up a runtime folder that the test may delete. */
 function vanishingFolder(t: ExecutionContext): string {
   const before = process.env['JWP_RUNTIME_DIR']!
   const folder = join(runtimeFolderOfTest, 'vanishing')

@@ -1,4 +1,4 @@
-/** Clients that are curl: POST /publish and GET /events. */
+/** Plain HTTP clients: POST /publish and GET /events. */
 import { Agent, request, type IncomingMessage } from 'node:http'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
@@ -197,7 +197,7 @@ test('an idempotency key makes a retry safe, at any server', async (t) => {
   t.deepEqual((await witness.next())['activity'], { n: 2, authenticated_user: 'anonymous' })
 })
 
-test('one activity is refused, and the connection publishes the next', async (t) => {
+test('an HTTP connection can still publish after one activity is refused', async (t) => {
   const server = await serve(t, { retainedBytes: 1_000 })
   const witness = await new Talker(t, server).loginAnonymously()
   const long = JSON.stringify({ text: 'x'.repeat(2_000) })

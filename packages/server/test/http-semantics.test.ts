@@ -99,7 +99,7 @@ test('invalid JSON is answered with position and cause; a byte order mark is acc
   t.is((await publish(server, '\ufeff{"a":1}\r\n')).code, 200)
 })
 
-test('methods, preflights and encodings', async (t) => {
+test('HTTP routes handle unsupported methods, CORS preflights and content encodings', async (t) => {
   const origin = 'https://chat.example'
   const { port } = await serve(t, { allowOrigins: ['HTTPS://Chat.example:443/'] })
   const ask = (method: string, path: string, headers = {}): Promise<Response> =>

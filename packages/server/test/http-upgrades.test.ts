@@ -1,4 +1,4 @@
-/** Nothing a client sends ends the server. */
+/** Neither HTTP upgrade offers nor exceptions caused by one client stop the server. */
 import { connect } from 'node:net'
 import { PassThrough } from 'node:stream'
 import { ServerCore } from '@jwp/server/core'

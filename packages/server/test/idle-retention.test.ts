@@ -1,4 +1,4 @@
-/** The log's copy of a message goes on time although nothing happens, since erasure depends on it. */
+/** An idle server must still drop expired log entries on time, because erasure depends on it. */
 import test from 'ava'
 import { asClientId } from '@jwp/protocol'
 import { LoneCore } from './support/lone-core.js'

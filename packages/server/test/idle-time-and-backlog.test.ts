@@ -7,7 +7,7 @@ import { CoreAtHand } from './support/core-at-hand.js'
 
 const clientSilenceMs = 30_000
 
-/** A root, whose clock and hashes answer at once, and the clients that the test has. */
+/** A root whose clock and password hashing answer at once, with the test's clients. */
 class Root {
   readonly #server = new CoreAtHand({ disk: undefined, timing: { clientSilenceMs } })
   readonly #heard = new Map<ClientId, string>()
@@ -39,7 +39,7 @@ class Root {
     this.turn({ type: 'client-line', client, value })
   }
 
-  /** Time passes, and it does what it has to do meanwhile. */
+  /** Advances time, running a turn at each of the core's deadlines. */
   pass(ms: number): void {
     const untilMs = this.#server.now + ms
     for (;;) {
@@ -81,7 +81,7 @@ test("a client that is closed as idle gets only the last second's messages again
   root.say(bob, { command: 'LOGIN', username: 'anonymous' })
   root.say(root.connect(), { command: 'REGISTER', ...pair })
   const ann = root.connect()
-  // It can be asked whether it is there, and confirms nothing.
+  // With a feature, the client is subject to the idle timeout. It still confirms no deliveries.
   root.say(ann, { command: 'LOGIN', ...pair, features: ['presence'] })
   const publish = (text: string): void => root.say(bob, { command: 'ACTIVITY_MESSAGE', activity: { text } })
   const steps = clientSilenceMs / 500
@@ -101,7 +101,7 @@ test("a client that is closed as idle gets only the last second's messages again
 
 const pair = { username: 'ann', secret: 'right' }
 
-/** Ann, who confirms nothing, was written something just now. */
+/** Sets up Ann as a non-confirming client that has just been sent a message. */
 function annHasNews(): { readonly root: Root; readonly ann: ClientId } {
   const root = new Root()
   const bob = root.connect()

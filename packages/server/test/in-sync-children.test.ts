@@ -1,4 +1,4 @@
-/** The children in sync alone: who comes in, in which order they are heirs, and who is left out. */
+/** Unit tests of `InSyncChildren`: becoming in sync, the order of heirs, and dropping lagging children. */
 import test from 'ava'
 import type { LinkId } from '@jwp/protocol'
 import { InSyncChildren } from '#dist/core/replication/log/in-sync-children.js'
@@ -6,7 +6,7 @@ import type { Child } from '#dist/core/replication/tree/child.js'
 import { childAt, Ground, idOf } from './support/pieces.js'
 
 class Bench extends Ground {
-  /** How far the log was sent to each child; by default far enough. */
+  /** Last log index sent to each child. The default is 100. */
   readonly sent = new Map<LinkId, number>()
   readonly draining = new Set<LinkId>()
   changes = 0
@@ -47,7 +47,7 @@ test('a child is in sync as soon as it has acknowledged what is committed', (t) 
   t.is(bench.changes, 1)
 })
 
-test('all have acknowledged what the slowest of those in sync has', (t) => {
+test('the index acknowledged by all is that of the slowest in-sync child', (t) => {
   const bench = new Bench()
   const [x, y, z] = ['x', 'y', 'z'].map((name) => bench.join(name).link)
   bench.inSync.acknowledged(x!, 9, 5)
@@ -56,7 +56,7 @@ test('all have acknowledged what the slowest of those in sync has', (t) => {
   t.is(bench.inSync.acknowledgedByAll(), 7, 'z is not in sync and holds up nothing')
 })
 
-test('an acknowledgement beyond what was sent counts for what was sent', (t) => {
+test('an acknowledgement is capped at the last index sent', (t) => {
   const bench = new Bench()
   const { link } = bench.join('x')
   bench.sent.set(link, 3)
@@ -64,7 +64,7 @@ test('an acknowledgement beyond what was sent counts for what was sent', (t) => 
   t.is(bench.inSync.acknowledgedByAll(), 3)
 })
 
-test('heirs come in the order in which they came in sync, not in that of joining', (t) => {
+test('heirs are ordered by when they became in sync, not by when they joined', (t) => {
   const bench = new Bench()
   const [x, y] = ['x', 'y'].map((name) => bench.join(name).link)
   bench.inSync.acknowledged(y!, 1, 0)
@@ -76,7 +76,7 @@ test('heirs come in the order in which they came in sync, not in that of joining
   )
 })
 
-test('a child that lags too long is no heir, until it has caught up: then it is the last', (t) => {
+test('a child that lags too long stops being an heir, and becomes the last heir once it has caught up', (t) => {
   const bench = new Bench()
   const [x, y] = ['x', 'y'].map((name) => bench.join(name).link)
   for (const link of [x!, y!]) {
@@ -98,7 +98,7 @@ test('a child that lags too long is no heir, until it has caught up: then it is 
   t.deepEqual(bench.heirs(), ['y', 'x'])
 })
 
-test('who acknowledges a part only lags anew from then on', (t) => {
+test("a partial acknowledgement restarts a child's lag timer", (t) => {
   const bench = new Bench()
   const [x, y] = ['x', 'y'].map((name) => bench.join(name).link)
   bench.inSync.acknowledged(x!, 100, 0)
@@ -114,7 +114,7 @@ test('who acknowledges a part only lags anew from then on', (t) => {
   t.is(bench.inSync.nextDeadlineMs(), undefined)
 })
 
-test('when all lag none is left out: without any of them nothing could be committed safely', (t) => {
+test('if all in-sync children lag, none is dropped, because a safe commit needs at least one', (t) => {
   const bench = new Bench()
   for (const name of ['x', 'y']) {
     const { link } = bench.join(name)
@@ -133,7 +133,7 @@ test('when all lag none is left out: without any of them nothing could be commit
   )
 })
 
-test('the loss of an heir is told to all, that of another child is not, and a server that is no root has no heirs to tell of', (t) => {
+test('the loss of a child is announced only by a root, and only if the child was an heir', (t) => {
   const bench = new Bench()
   const [x, y, z] = ['x', 'y', 'z'].map((name) => bench.join(name))
   bench.inSync.acknowledged(x!.link, 1, 0)
@@ -149,7 +149,7 @@ test('the loss of an heir is told to all, that of another child is not, and a se
   t.is(bench.changes, 3)
 })
 
-test('a new term begins with nobody in sync, and a cut takes acknowledgements back', (t) => {
+test('a new term starts with no child in sync, and a truncation lowers the acknowledged indexes', (t) => {
   const bench = new Bench()
   const { link } = bench.join('x')
   bench.inSync.acknowledged(link, 9, 0)
@@ -161,7 +161,7 @@ test('a new term begins with nobody in sync, and a cut takes acknowledgements ba
   t.deepEqual(bench.heirs(), [], 'what it acknowledged in the old term does not count')
 })
 
-test('a child that is being drained is the last heir, and no successor of a root that is', (t) => {
+test('a draining child is the last heir, and cannot succeed a draining root', (t) => {
   const bench = new Bench()
   const [x, y] = ['x', 'y'].map((name) => bench.join(name).link)
   for (const link of [x!, y!]) bench.inSync.acknowledged(link, 5, 5)

@@ -1,4 +1,4 @@
-/** Inboxes as clients that speak by hand try them: their own, those of others, and what is none. */
+/** Inbox topics as raw protocol clients see them: their own, other users', and malformed ones. */
 import test, { type ExecutionContext } from 'ava'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
 

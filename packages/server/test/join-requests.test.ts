@@ -1,4 +1,4 @@
-/** Join requests alone: what a root decides, what everybody else passes up, and what is refused on the way. */
+/** Unit tests of `JoinRequests`: the root's decision, forwarding checks up the tree, and refusals. */
 import test from 'ava'
 import {
   asServerName,
@@ -64,14 +64,14 @@ class Bench extends Ground {
     }),
   )
 
-  /** A server asks on a link of its own, which is answered at once or later. */
+  /** Delivers a join request on a new link, and returns the link. */
   asked(message: Authenticate): LinkId {
     const link = this.openLink(message.name, 'unknown')
     this.requests.asked(link, message)
     return link
   }
 
-  /** What those who asked were told since the last call: the reason of a refusal, or that they were taken. */
+  /** Replies to join requests since the last call: a refusal reason, or 'taken in' for an acceptance. */
   answers(): (RefusalReason | 'taken in')[] {
     return effectsOf(this.take(), 'send').flatMap(({ message }) => {
       if (message.type === 'REFUSE') return [message.why]
@@ -93,7 +93,7 @@ function childBench(): { readonly bench: Bench; readonly parent: LinkId } {
   return { bench, parent }
 }
 
-test('a root takes who asks: the link is that of a child, and the listeners hear how far both logs are the same', (t) => {
+test('a root accepts a join request, makes the link a child link, and reports the common log prefix to listeners', (t) => {
   const bench = rootBench()
   bench.write(['a', 'a', 'a'])
   const link = bench.asked(asking('x', { lineage: [[term(1), 2]], length: 2, size: 4 }))
@@ -105,7 +105,7 @@ test('a root takes who asks: the link is that of a child, and the listeners hear
   t.deepEqual([joined?.common, joined?.needsSnapshot], [2, false])
 })
 
-test('a dry question is answered, and nobody is taken', (t) => {
+test('a probe gets an answer and attaches no child', (t) => {
   const bench = rootBench()
   const link = bench.asked(asking('x', { dry: true }))
   t.deepEqual(bench.answers(), ['rooted'])
@@ -113,7 +113,7 @@ test('a dry question is answered, and nobody is taken', (t) => {
   t.is(bench.children.count, 0)
 })
 
-test('an orphan refuses, with its own position: the best of several orphans founds the next tree', (t) => {
+test('an orphan refuses a join request and returns its own position for the election', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a'])
   bench.asked(asking('x'))
@@ -122,7 +122,7 @@ test('an orphan refuses, with its own position: the best of several orphans foun
   t.is(message.position?.index, 2)
 })
 
-test('a server that finds itself to be the asker refuses, as the root and on the way up', (t) => {
+test('a server refuses its own join request as a cycle, both as the root and when forwarding it', (t) => {
   const root = rootBench()
   root.asked(asking('x', { id: root.self.id }))
   t.deepEqual(root.answers(), ['cycle'])
@@ -135,7 +135,7 @@ test('a server that finds itself to be the asker refuses, as the root and on the
   t.like(message, { nonce: 5, ok: false, why: 'cycle' })
 })
 
-test('a check walks to the root: a child asks its parent, and only the answer from there takes the asker', (t) => {
+test('a non-root server forwards a join check to its parent, and accepts only after the reply', (t) => {
   const { bench, parent } = childBench()
   bench.asked(asking('x'))
   const effects = bench.take()
@@ -151,7 +151,7 @@ test('a check walks to the root: a child asks its parent, and only the answer fr
   t.deepEqual(bench.answers(), [], 'an answer counts once')
 })
 
-test('each hop passes a check on under a number of its own, and the answer goes back under that of the asker', (t) => {
+test("each hop forwards a join check with its own nonce, and replies with the sender's nonce", (t) => {
   const { bench, parent } = childBench()
   const below = bench.addChild('below')
   bench.take()
@@ -177,7 +177,7 @@ test('each hop passes a check on under a number of its own, and the answer goes 
   t.deepEqual(message, { type: 'CHECK_RESULT', nonce: 70, ok: true, rootLineage, epochNumber: 2 })
 })
 
-test('the walk is refused where it meets an orphan, and everybody who waits hears when the root above is lost', (t) => {
+test('an orphan refuses join checks, including those pending when it lost its parent', (t) => {
   const { bench } = childBench()
   const below = bench.addChild('below')
   bench.asked(asking('x'))
@@ -195,7 +195,7 @@ test('the walk is refused where it meets an orphan, and everybody who waits hear
   t.like(sentOf(bench.take(), 'CHECK_RESULT').message, { nonce: 9, ok: false, why: 'orphan' })
 })
 
-test('a yes from above that comes when things have changed is looked at again', (t) => {
+test('a join that the root approves is still refused if the server has become full meanwhile', (t) => {
   const { bench } = childBench()
   bench.asked(asking('x'))
   const { nonce } = sentOf(bench.take(), 'CHECK').message
@@ -206,7 +206,7 @@ test('a yes from above that comes when things have changed is looked at again', 
   t.deepEqual(bench.answers(), ['full'])
 })
 
-test('a refusal from above reaches the asker with its reason', (t) => {
+test("an ancestor's refusal reaches the joining server with its reason", (t) => {
   const { bench } = childBench()
   bench.asked(asking('x'))
   const { nonce } = sentOf(bench.take(), 'CHECK').message
@@ -214,7 +214,7 @@ test('a refusal from above reaches the asker with its reason', (t) => {
   t.deepEqual(bench.answers(), ['cycle'])
 })
 
-test('a server that is full sends on to the child with the smallest tree, and counts who was sent there', (t) => {
+test('a full server redirects joins to the child with the smallest subtree, counting earlier redirects', (t) => {
   const bench = new Bench({ limits: { maxChildren: 2 } })
   bench.becomeRoot()
   bench.addChild('big', 3)
@@ -227,7 +227,7 @@ test('a server that is full sends on to the child with the smallest tree, and co
   t.deepEqual(redirects, ['small', 'big', 'small'], 'ten askers must not all go to one child')
 })
 
-test('a child that comes back takes its old place, even where all are taken', (t) => {
+test('a reconnecting child replaces its old link, even if the parent is full', (t) => {
   const bench = new Bench({ limits: { maxChildren: 1 } })
   bench.becomeRoot()
   const old = bench.addChild('x')
@@ -241,7 +241,7 @@ test('a child that comes back takes its old place, even where all are taken', (t
   t.deepEqual(bench.answers(), ['taken in'])
 })
 
-test('a name that is live at another port is taken; at its own it is the same server, restarted', (t) => {
+test('a name in use is refused from another port, but counts as a restart from the same port', (t) => {
   const bench = rootBench()
   bench.addChild('x')
   bench.take()
@@ -252,14 +252,14 @@ test('a name that is live at another port is taken; at its own it is the same se
   t.deepEqual(bench.answers(), ['taken in'])
 })
 
-test('while a root merges with another tree it takes nobody', (t) => {
+test('a root refuses join requests while it merges with another tree', (t) => {
   const bench = rootBench()
   bench.merging.isMerging = true
   bench.asked(asking('x'))
   t.deepEqual(bench.answers(), ['busy'])
 })
 
-test('a senior root that asks is refused, and asked in turn; a junior one is taken', (t) => {
+test("a root accepts a junior root's join request, but refuses a senior root and asks to join it instead", (t) => {
   const bench = rootBench()
   bench.asked(asking('x', { root: true, length: 9 }))
   t.deepEqual(bench.answers(), ['senior'])
@@ -269,14 +269,14 @@ test('a senior root that asks is refused, and asked in turn; a junior one is tak
   t.deepEqual(bench.answers(), ['taken in'])
 })
 
-test('nobody is taken while our log is about to become another one', (t) => {
+test('a server refuses join requests while it waits for a snapshot', (t) => {
   const bench = rootBench()
   bench.isSnapshotDue = true
   bench.asked(asking('x'))
   t.deepEqual(bench.answers(), ['busy'])
 })
 
-test('a server that has dropped history which this tree never had is refused: below us that would be lost', (t) => {
+test('a server that has dropped entries unknown to this tree is refused, because joining would lose them', (t) => {
   const bench = rootBench()
   bench.write(['a'], 1)
   const lost = asking('x', {
@@ -293,7 +293,7 @@ test('a server that has dropped history which this tree never had is refused: be
   t.deepEqual(bench.answers(), ['taken in'], 'what it has not dropped it can send again')
 })
 
-test('who has less in common than either side still keeps gets a snapshot', (t) => {
+test('a joining server gets a snapshot if the common prefix ends before the retained log begins', (t) => {
   const bench = rootBench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.log.dropTo(3)
@@ -308,7 +308,7 @@ test('who has less in common than either side still keeps gets a snapshot', (t) 
   )
 })
 
-test('nothing counts as common beyond what may go down', (t) => {
+test('the common log prefix is capped at the last index that may be sent to children', (t) => {
   const bench = rootBench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.logEnd = 2
@@ -316,7 +316,7 @@ test('nothing counts as common beyond what may go down', (t) => {
   t.is(bench.joined[0]?.common, 2)
 })
 
-test('a question whose link has gone meanwhile is answered to nobody', (t) => {
+test('a join request whose link has closed gets no reply and attaches no child', (t) => {
   const { bench } = childBench()
   const link = bench.asked(asking('x'))
   const { nonce } = sentOf(bench.take(), 'CHECK').message
@@ -326,7 +326,7 @@ test('a question whose link has gone meanwhile is answered to nobody', (t) => {
   t.is(bench.children.count, 0)
 })
 
-test('a question that went up is forgotten after half a minute, and its answer counts for nothing then', (t) => {
+test('a forwarded join check expires after 30 s, and a later reply is ignored', (t) => {
   const { bench } = childBench()
   bench.asked(asking('x'))
   const { nonce } = sentOf(bench.take(), 'CHECK').message
@@ -339,7 +339,7 @@ test('a question that went up is forgotten after half a minute, and its answer c
   t.deepEqual(bench.answers(), [])
 })
 
-test('a new child learns who is around, but not itself', (t) => {
+test('a new child receives the known contacts, excluding itself', (t) => {
   const bench = rootBench()
   bench.addChild('sibling')
   bench.deadpool.met([address('far'), address('x')])
@@ -353,7 +353,7 @@ test('a new child learns who is around, but not itself', (t) => {
   t.deepEqual(message.path, [{ ...ancestor('me'), id: bench.self.id }])
 })
 
-test('a server that is being drained sends who asks to its parent, and as a root takes them all the same', (t) => {
+test('a draining server redirects join requests to its parent, but a draining root accepts them', (t) => {
   const { bench } = childBench()
   bench.deadpool.pathChanged([ancestor('parent')], [])
   bench.role.drain(true)
@@ -366,7 +366,7 @@ test('a server that is being drained sends who asks to its parent, and as a root
   t.deepEqual(root.answers(), ['taken in'])
 })
 
-test('nobody is sent to a child that is being drained: where there is no other one, the parent takes one more', (t) => {
+test('joins are never redirected to a draining child, even if the parent must exceed its child limit', (t) => {
   const bench = new Bench({ limits: { maxChildren: 2 } })
   bench.becomeRoot()
   for (const [i, name] of ['small', 'big'].entries()) bench.addChild(name, 1 + i)

@@ -1,4 +1,4 @@
-/** The journal's frames: what is cut or wrong at its end was never acknowledged; what is wrong before that is damage. */
+/** Journal frames. A truncated or corrupt last frame was never acknowledged; corruption before it is damage. */
 import test from 'ava'
 import { frameHeadBytes, framesAfter, sealFrame } from '#dist/shell/disk/journal-frame.js'
 import { DamagedData } from '#dist/shell/disk/record.js'
@@ -20,12 +20,12 @@ const numbersAfter = (number: number, first: Buffer, second: Buffer): number[] =
     { seed: seeds[1], bytes: second },
   ]).map((frame) => frame.number)
 
-/** What lies behind the end since the file was written last, with frames that begin elsewhere. */
+/** Stale frames left after the end by an earlier use of the file, at unaligned offsets. */
 const old = Buffer.concat([Buffer.from('…'), fileOf(seeds[1], 1, 2, 3)])
 const first = fileOf(seeds[0], 4, 5, 6)
 const second = fileOf(seeds[1], 7, 8)
 
-test('frames come back in order, from whichever file; what the tables have does not', (t) => {
+test('frames from both files are read in order, except those already in the tables', (t) => {
   t.deepEqual(numbersAfter(3, first, Buffer.concat([second, old])), [4, 5, 6, 7, 8])
   t.deepEqual(numbersAfter(5, first, second), [6, 7, 8])
   t.deepEqual(numbersAfter(8, first, second), [])
@@ -34,11 +34,11 @@ test('frames come back in order, from whichever file; what the tables have does 
   t.deepEqual(numbersAfter(6, fileOf(seeds[0], 9, 10), second), [7, 8, 9, 10])
 })
 
-test('an old frame that begins just where the last one ends is no part of the journal', (t) => {
+test('a stale frame directly after the last frame is ignored', (t) => {
   t.deepEqual(numbersAfter(3, first, Buffer.concat([second, fileOf(seeds[1], 2, 3)])), [4, 5, 6, 7, 8])
 })
 
-test('a journal that is cut at any byte of its end has all frames before that', (t) => {
+test('a journal truncated at any byte keeps all complete frames before that byte', (t) => {
   const length = second.length / 2
   for (let end = 0; end <= second.length; end++)
     for (const rest of [Buffer.alloc(0), old, Buffer.alloc(5_000)]) {
@@ -47,7 +47,7 @@ test('a journal that is cut at any byte of its end has all frames before that', 
     }
 })
 
-test('any bit that is wrong ends the journal in its last frame, and is damage in any other', (t) => {
+test('a flipped bit discards the last frame, but is reported as damage in any earlier frame', (t) => {
   for (const [place, file] of [first, second].entries())
     for (let bit = 0; bit < file.length * 8; bit++) {
       const wrong = Buffer.from(file)
@@ -58,7 +58,7 @@ test('any bit that is wrong ends the journal in its last frame, and is damage in
     }
 })
 
-test('a file that lost its frames while the other one has newer ones is damage', (t) => {
+test('a journal file is damaged if it lacks frames that precede those of the other file', (t) => {
   t.throws(() => numbersAfter(3, Buffer.alloc(0), second), {
     instanceOf: DamagedData,
     message: /journal record 4 /,
@@ -66,8 +66,8 @@ test('a file that lost its frames while the other one has newer ones is damage',
   t.throws(() => numbersAfter(3, first.subarray(0, 20), second), { instanceOf: DamagedData })
 })
 
-test('a message that looks like a frame is none', (t) => {
-  // Left from an older write, and just where the last frame ends now.
+test('a message body that imitates a frame is not read as a frame', (t) => {
+  // A stale body that happens to start exactly where the last frame ends.
   const forged = frameOf(9, 0, 'everybody owes me a beer')
   t.deepEqual(numbersAfter(3, first, Buffer.concat([second, forged])), [4, 5, 6, 7, 8])
 })

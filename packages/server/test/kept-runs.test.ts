@@ -1,4 +1,4 @@
-/** The kept runs of a log against a plain array of entries: appended, cut, dropped and found at any place. */
+/** Checks `KeptRuns` against a plain array of entries: append, truncate, drop and lookup by index. */
 import { isDeepStrictEqual } from 'node:util'
 import test from 'ava'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun, type LogEntry } from '@jwp/protocol'
@@ -8,7 +8,7 @@ import { runOf } from './support/random-runs.js'
 
 const publisher = asPublisherId('a')
 
-/** Its bodies tell which step appended it. */
+/** Creates a run whose bodies identify the step that appended it. */
 const logRun = (first: number, count: number, mark: number): LogRun =>
   LogRun.ordered(runOf(publisher, first, count, mark), asEpoch('1.r'), 100 + first)
 
@@ -28,7 +28,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constant('compact' as const), share }) },
 )
 
-test('after any appends, cuts, drops and compactions every entry that a plain array has is found, and no other', (t) => {
+test('kept runs match a plain array after any appends, truncations, drops and compactions', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(50), (steps, base) => {
       const kept = new KeptRuns(base)
@@ -67,7 +67,7 @@ test('after any appends, cuts, drops and compactions every entry that a plain ar
   )
 })
 
-test('what lies in one run is found from any entry to any other, in whatever order it is asked for', (t) => {
+test('any index range within a run can be read, in any order of requests', (t) => {
   const parts = fc.array(fc.integer({ min: 1, max: 6 }), { minLength: 1, maxLength: 12 })
   fc.assert(
     fc.property(parts, share, fc.array(fc.tuple(share, share), { maxLength: 40 }), (counts, drop, asked) => {
@@ -90,7 +90,7 @@ test('what lies in one run is found from any entry to any other, in whatever ord
   )
 })
 
-test('the beginning of a run goes with its entries, the rest of it stays', (t) => {
+test('dropping or truncating part of a run keeps the rest of the run', (t) => {
   const kept = new KeptRuns(10)
   kept.append(logRun(11, 5, 1))
   const numbers = (runs: readonly LogRun[]): number[] => entriesIn(runs).map(({ n }) => n)

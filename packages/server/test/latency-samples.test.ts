@@ -1,4 +1,4 @@
-/** The latency of a link is that of its usual answers, not of the one that a sleeping peer gave late. */
+/** A link's latency is a median, so one late answer from a paused peer does not affect it. */
 import test from 'ava'
 import { LatencySamples } from '#dist/core/replication/tree/latency-samples.js'
 
@@ -8,23 +8,23 @@ function latencyAfter(...roundTripsMs: number[]): number | undefined {
   return samples.medianMs()
 }
 
-test('half of the round trip', (t) => {
+test('the latency is half of the round-trip time', (t) => {
   t.is(latencyAfter(), undefined)
   t.is(latencyAfter(40), 20)
   t.is(latencyAfter(-3), 0, 'clocks that jump')
 })
 
-test('one answer that was held up for seconds changes nothing, nor do two', (t) => {
+test('one or two long-delayed answers do not change the latency', (t) => {
   t.is(latencyAfter(2, 1_400), 1)
   t.is(latencyAfter(2, 2, 2, 5_000), 1)
   t.is(latencyAfter(2, 2, 2, 1_400, 1_400), 1)
 })
 
-test('a way that has become longer is noticed after three answers', (t) => {
+test('a lasting rise in latency is noticed after three answers', (t) => {
   t.is(latencyAfter(2, 2, 2, 2, 2, 80, 80), 1)
   t.is(latencyAfter(2, 2, 2, 2, 2, 80, 80, 80), 40)
 })
 
-test('no way lengthens the limits without bound', (t) => {
+test('the measured latency is capped at 500 ms', (t) => {
   t.is(latencyAfter(60_000), 500)
 })

@@ -1,4 +1,4 @@
-/** Leaving in order: what is published while the last clients are sent away is made safe before the server is gone. */
+/** A graceful shutdown waits until the entries logged for its departing clients are safe. */
 import test from 'ava'
 import { asClientId, asSessionToken, pendingIn } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
@@ -7,7 +7,7 @@ import { Hop, verifierOf } from './support/hop-in-a-tree.js'
 
 const hasStopped = (effects: readonly ServerEffect[]): boolean => effects.some(({ type }) => type === 'stop')
 
-test('a child is gone only when its parent holds the departure of its last client, too', (t) => {
+test('a leaving child stops only once its parent holds the logout of its last client', (t) => {
   const hop = new Hop()
   hop.learns({ username: 'ann', salt: 'aa', verifier: verifierOf('x', 'aa') })
   hop.logIn('ann', 'x')
@@ -32,7 +32,7 @@ test('a child is gone only when its parent holds the departure of its last clien
   t.true(hasStopped(held()))
 })
 
-test('a root is gone only when that has its place in the log', (t) => {
+test('a leaving root stops only once the logout of its last client is in the log', (t) => {
   const root = new CoreAtHand({ disk: undefined })
   root.turn({ type: 'start' })
   const client = asClientId(1)

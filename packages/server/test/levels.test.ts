@@ -1,4 +1,4 @@
-/** One server and its network's level: when it rises, who is refused then, and what an operator is told. */
+/** The cluster's feature level: when it rises, which servers it excludes, and the replies to the operator. */
 import { asLinkId, asPublisherId, LogRun, newestLevel, type EntryKind, type LinkId } from '@jwp/protocol'
 import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
@@ -22,10 +22,10 @@ function joins(server: CoreAtHand, link: LinkId, name: string, more: object = {}
   )
 }
 
-/** Until the log has what was asked for; the clock does not answer. */
+/** Requests the level, and advances time until the change is logged. The clock server does not answer. */
 function raise(server: CoreAtHand, level: number): ServerEffect[] {
   const effects = [...server.turn({ type: 'raise-level', request: 1, level })]
-  // A root that has lost its last child looks first whether it is alone.
+  // A root that has lost its last child first checks whether it is alone.
   for (let k = 0; k < 100; k++) {
     server.pass(50)
     effects.push(...server.turn({ type: 'tick' }))
@@ -37,7 +37,7 @@ const answersIn = (effects: readonly ServerEffect[]): ServerEffect[] =>
   effects.filter(({ type }) => type === 'answer-operator')
 const answered = (info: string): object => ({ type: 'answer-operator', request: 1, info })
 
-test('a level rises when all servers speak it, and never again to the same one', (t) => {
+test('the feature level rises if all servers support it, and a repeated request is refused', (t) => {
   const root = aRoot()
   t.like(answersIn(raise(root, newestLevel))[0], { request: 1, info: undefined })
   t.is(root.core.status().levels?.log, newestLevel)
@@ -53,7 +53,7 @@ test('a level rises when all servers speak it, and never again to the same one',
   )
 })
 
-test('as long as an old server is there, an operator is told which one', (t) => {
+test('raising the level fails while an older server is attached, and the error names that server', (t) => {
   const root = aRoot()
   joins(root, asLinkId(4), 'old')
   t.deepEqual(answersIn(raise(root, 2)), [
@@ -128,14 +128,14 @@ test('an orphan does not raise the level on first need', (t) => {
   t.regex(ban(started({ remote: address('parent') }))!, /not connected to its cluster/)
 })
 
-test('an orphan raises no level: it does not know who else is there', (t) => {
+test('an orphan refuses to raise the level, because it does not know the other servers', (t) => {
   const orphan = new CoreAtHand({ disk: undefined, remote: address('parent') })
   orphan.turn({ type: 'start' })
   const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
   t.regex(JSON.stringify(answers), /is disconnected from its cluster.*nothing was changed/)
 })
 
-test('a server takes up no level that it does not speak, whatever it hears', (t) => {
+test('a server never adopts a feature level that it does not support', (t) => {
   const root = aRoot()
   const link = asLinkId(4)
   const speaks = newestLevel + 1
@@ -146,7 +146,7 @@ test('a server takes up no level that it does not speak, whatever it hears', (t)
   t.is(root.core.status().levels?.log, newestLevel)
 })
 
-test('old servers are refused in words by a raised network; who asks as a root finds no version in common', (t) => {
+test('a cluster with a raised level refuses older servers, and reports no common version to an older root', (t) => {
   const root = aRoot()
   raise(root, 2)
   const info =
@@ -160,7 +160,7 @@ test('old servers are refused in words by a raised network; who asks as a root f
   t.like(refusals({ speaks: 2, levels: { log: 1, speaks: 2 } })[0], { type: 'AUTHENTICATION_SUCCESS' })
 })
 
-test('a child that cannot read what comes is sent away before it gets it', (t) => {
+test('a child is disconnected before it would receive an entry that it cannot read', (t) => {
   const ground = new Ground()
   const { children, links, clusterLevel, outbox } = ground
   const guard = new LevelGuard({ children, links, clusterLevel, platform, leaveParent: () => t.fail() })

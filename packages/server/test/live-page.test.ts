@@ -1,4 +1,4 @@
-/** What the live page asks a server, and what it does not get. */
+/** The HTTP routes behind the live page, and their access control. */
 import test, { type ExecutionContext } from 'ava'
 import { connect } from 'node:net'
 import type { TreeChange } from '@jwp/protocol'
@@ -14,7 +14,7 @@ const ask = (server: Server, path: string, init?: RequestInit): Promise<Response
 const post = (server: Server, path: string, body: string, headers = {}): Promise<Response> =>
   ask(server, path, { method: 'POST', body, headers })
 
-/** The changes that the page hears, as they come; ended with the test. */
+/** Collects the tree changes streamed to the page until the test ends. */
 async function watch(t: ExecutionContext, server: Server, headers = {}): Promise<TreeChange[]> {
   const stop = new AbortController()
   t.teardown(() => stop.abort())
@@ -34,7 +34,7 @@ async function watch(t: ExecutionContext, server: Server, headers = {}): Promise
   return changes
 }
 
-test('the whole tree comes first, then what is different, and no secret ever', async (t) => {
+test('the live page receives the whole tree, then only changes, and never a secret', async (t) => {
   const root = await serve(t, { secret: 'of-the-root' })
   const child = await serveBelow(t, root, { secret: 'of-the-child' })
   const changes = await watch(t, child)
@@ -49,7 +49,7 @@ test('the whole tree comes first, then what is different, and no secret ever', a
   t.is(late[0]!.servers.length, 2)
 })
 
-test('a code needs the operator, is good once, and opens what a token closes', async (t) => {
+test('a one-time code from the operator gives access to a token-protected live page', async (t) => {
   const server = await serve(t, { httpToken: 'open sesame' })
   t.is((await ask(server, '/tree/events')).status, 403)
   t.is((await post(server, '/tree/code', '{}')).status, 403)
@@ -67,7 +67,7 @@ test('a code needs the operator, is good once, and opens what a token closes', a
   t.not(findSecret(server.port), undefined)
 })
 
-test('strangers, nonsense and long bodies are refused, and cost nobody anything', async (t) => {
+test('the live page refuses foreign origins and malformed or oversized bodies, and stays healthy', async (t) => {
   const server = await serve(t)
   const foreign = { origin: 'http://evil.example' }
   t.is((await ask(server, '/tree/events', { headers: foreign })).status, 403)
@@ -80,7 +80,7 @@ test('strangers, nonsense and long bodies are refused, and cost nobody anything'
   t.is(await (await ask(server, '/healthz')).text(), 'ok\n')
 })
 
-test('a page that does not read keeps the others from nothing', async (t) => {
+test('a live page that stops reading does not block other pages', async (t) => {
   const server = await serve(t)
   const deaf = connect(server.port, '127.0.0.1')
   t.teardown(() => deaf.destroy())

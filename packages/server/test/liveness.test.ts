@@ -1,4 +1,4 @@
-/** What a heartbeat's echo says of the way, and what it does not. */
+/** Unit tests of `Liveness`: heartbeats, latency measurement and heartbeat timeouts. */
 import test from 'ava'
 import { Liveness } from '#dist/core/replication/tree/liveness.js'
 import { Ground } from './support/pieces.js'
@@ -30,13 +30,13 @@ function livenessWithOnePeer(): Bench {
   }
 }
 
-test('half of the time between question and echo is the latency', (t) => {
+test('the latency is half of the time between a heartbeat and its echo', (t) => {
   const { liveness, peer, time } = livenessWithOnePeer()
   liveness.beat(peer, { type: 'HEARTBEAT', sentMs: 1, echoMs: time.nowMs - 30 })
   t.is(peer.latencies.medianMs(), 15)
 })
 
-test('an echo that lay in the socket while we slept says nothing about the way', (t) => {
+test('an echo that arrived while this server was paused is not used as a latency sample', (t) => {
   const { liveness, peer, time } = livenessWithOnePeer()
   const askedMs = time.nowMs
   time.nowMs += 2_000
@@ -49,7 +49,7 @@ test('an echo that lay in the socket while we slept says nothing about the way',
   t.is(peer.latencies.medianMs(), 5)
 })
 
-test('part of a message is a sign of life from a peer, but not from a stranger', (t) => {
+test('a partial message is a sign of life from a parent or child, but not from an unauthenticated peer', (t) => {
   const { liveness, peer, time } = livenessWithOnePeer()
   peer.heardMs = time.nowMs
   for (const purpose of ['child', 'parent'] as const) {
@@ -64,7 +64,7 @@ test('part of a message is a sign of life from a peer, but not from a stranger',
   t.is(peer.heardMs, time.nowMs - 900)
 })
 
-test('the silence limit of a long line is four round trips and a heartbeat, and of a short one what was set', (t) => {
+test('the heartbeat timeout is four round trips plus one interval on a slow link, and as configured on a fast one', (t) => {
   const limitOf = (roundTripMs: number, measuredMs?: number): number => {
     const { liveness, peer } = livenessWithOnePeer()
     peer.purpose = 'child'
@@ -82,7 +82,7 @@ test('the silence limit of a long line is four round trips and a heartbeat, and 
   t.is(limitOf(1e6), 4_250, 'bounded')
 })
 
-/** A server with such neighbours, whose last words to all of them were said now. */
+/** Creates a server with these neighbours, each of which has just been sent a message. */
 function neighbours(...purposes: readonly ('parent' | 'child')[]) {
   const ground = new Ground({ timing: { silenceLimitMs: 1_000, heartbeatEveryMs: 250 } })
   const { time, links, outbox, options } = ground
@@ -96,7 +96,7 @@ function neighbours(...purposes: readonly ('parent' | 'child')[]) {
       appliedFor: () => 7,
     }),
   )
-  /** To which of them heartbeats leave now. */
+  /** Indexes of the neighbours that were sent a heartbeat since the last call. */
   const sent = (): number[] =>
     outbox
       .take()
@@ -119,7 +119,7 @@ test("a parent's heartbeat is passed on, and answered, in the same moment; a chi
   t.deepEqual(sent(), [], 'a parent that beats often is answered no more often for it')
 })
 
-test('without a word of the parent each neighbour hears of us all the same, and then in each heartbeat interval', (t) => {
+test('with a silent parent, a server still sends heartbeats to each neighbour, then once per interval', (t) => {
   const { liveness, time, peers, sent } = neighbours('parent', 'child')
   t.is(liveness.nextDeadlineMs(), time.nowMs + 500)
   peers[1]!.sentMs += 100
@@ -129,7 +129,7 @@ test('without a word of the parent each neighbour hears of us all the same, and 
   t.is(liveness.nextDeadlineMs(), time.nowMs + 250)
 })
 
-test('a parent that was not answered hears of us within the heartbeat interval', (t) => {
+test('after an unanswered message from its parent, a server sends a heartbeat within the interval', (t) => {
   const { liveness, time, peers, sent } = neighbours('parent', 'child')
   time.nowMs += 100
   liveness.heard(peers[0]!)
@@ -139,12 +139,12 @@ test('a parent that was not answered hears of us within the heartbeat interval',
   t.deepEqual(sent(), [0, 1])
 })
 
-test('a server without a parent beats before its children do by themselves', (t) => {
+test("a server without a parent sends heartbeats before its children's own timers expire", (t) => {
   const { liveness, time } = neighbours('child', 'child')
   t.is(liveness.nextDeadlineMs(), time.nowMs + 237)
 })
 
-test('who has been silent for too long is sent nothing more', (t) => {
+test('a neighbour that has timed out is sent no more heartbeats', (t) => {
   const { liveness, time, peers, sent } = neighbours('child', 'child')
   peers[1]!.heardMs += 500
   time.nowMs += 1_000

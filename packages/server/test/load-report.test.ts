@@ -1,4 +1,4 @@
-/** What an operator sees of the work of a server: topics, slow readers, and why the log is kept. */
+/** A server's load report for operators: topics, slow readers, and what holds back log retention. */
 import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
 import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
@@ -17,7 +17,7 @@ async function ask(port: number, path: string, token = operatorToken): Promise<L
   return (await answer.json()) as Line
 }
 
-test('topics are counted from where the last question ended, with their readers, and inboxes are one', async (t) => {
+test('the load report counts topics and their readers since the last query, and groups all inboxes together', async (t) => {
   const server = await serve(t, { operatorToken, secret: 'of-the-server' })
   const talker = new Talker(t, server)
   await talker.ask({
@@ -54,7 +54,7 @@ test('topics are counted from where the last question ended, with their readers,
   t.regex(String((await ask(server.port, '/load?after=x'))['error']), /must be a log index/)
 })
 
-test('a client whose socket is full is a slow reader, as far behind as messages have come since', (t) => {
+test('a client with a full socket is reported as a slow reader, lagging by the messages published since', (t) => {
   const hand = new CoreAtHand({ disk: undefined })
   hand.turn({ type: 'start' })
   hand.logIn()
@@ -75,7 +75,7 @@ test('a client whose socket is full is a slow reader, as far behind as messages 
   t.deepEqual(hand.core.loadReport(0).slowReaders, [])
 })
 
-test('the oldest entry is kept for whom it is owed, for a server that lags, or as the retention says', (t) => {
+test('the load report shows whether a backlog, a lagging server or the retention holds the oldest entry', (t) => {
   const ground = new Ground({ limits: { retentionMs: 1_000, backlogMs: 100_000, offline: 'all' } })
   const stable = { index: 0 }
   const rows = new Map<string, PresenceRow>()

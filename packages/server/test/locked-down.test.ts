@@ -1,4 +1,4 @@
-/** `--anonymous deny` and `--registration closed` on every protocol, and the trace that refusals leave. */
+/** `--anonymous deny` and `--registration closed` on every protocol, and the logging of refusals. */
 import { Writable } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import test, { type ExecutionContext } from 'ava'

@@ -1,4 +1,4 @@
-/** The intake of the log alone: what continues ours, what cuts it, and what is acknowledged when. */
+/** Unit tests of `LogIntake`: appending the parent's entries, truncating conflicts, and acknowledging. */
 import test from 'ava'
 import { asPublisherId, LogRun, logRuns, EntryRun, type LogEntry, type ServerMessageOf } from '@jwp/protocol'
 import { LogIntake } from '#dist/core/replication/log/log-intake.js'
@@ -9,14 +9,14 @@ class Bench extends Ground {
   readonly learned: number[] = []
   readonly cuts: number[] = []
   readonly again: string[] = []
-  /** What every server has applied, and up to where a client waits for that, as the parent says. */
+  /** Stable indexes reported by the parent. `demanded` has the indexes that clients are waiting to become stable. */
   readonly stable: number[] = []
   readonly demanded: number[] = []
-  /** Batches of ours that the parent keeps, as it says. */
+  /** Numbers of the batches that the parent has confirmed. */
   readonly held: number[] = []
   isReplaced = false
   isSnapshotDue = false
-  /** What waits for the disk. */
+  /** Callbacks that wait for the disk write. */
   readonly unstored: (() => void)[] = []
   readonly intake = new LogIntake(
     partial({
@@ -53,7 +53,7 @@ class Bench extends Ground {
     this.take()
   }
 
-  /** The parent sends the log from here on, as these entries of this term. */
+  /** Delivers a LOG from the parent with these entries of term `number`, starting at index `from`. */
   receive(
     from: number,
     names: readonly string[],
@@ -78,7 +78,7 @@ class Bench extends Ground {
   }
 }
 
-test('what the parent sends continues our log, and is in our queue no longer', (t) => {
+test('entries from the parent are appended to the log and removed from the outbound queue', (t) => {
   const bench = new Bench()
   bench.queue.add(pendingRun('a', 2))
   bench.receive(1, ['a1', 'a2'], { commit: 1 }, 4)
@@ -88,14 +88,14 @@ test('what the parent sends continues our log, and is in our queue no longer', (
   t.is(bench.terms.highest, 4)
 })
 
-test('a LOG that leaves a gap, or begins before the first entry, is no log', (t) => {
+test('a LOG that leaves a gap, or begins before index 1, is rejected', (t) => {
   const bench = new Bench()
   t.throws(() => bench.receive(2, ['a1']), { instanceOf: RangeError })
   t.throws(() => bench.receive(0, ['a1']), { instanceOf: RangeError })
   t.is(bench.log.last, 0)
 })
 
-test('what both have already is passed over', (t) => {
+test('entries that the log already has are skipped', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'])
   bench.receive(1, ['a1', 'a2', 'a3'])
@@ -103,7 +103,7 @@ test('what both have already is passed over', (t) => {
   t.deepEqual(bench.cuts, [])
 })
 
-test('an entry of another term cuts what we had there, and that goes up again', (t) => {
+test('a conflicting entry of another term truncates the log, and the removed entries are requeued', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2', 'a3'])
   bench.receive(2, ['b1'], {}, 2)
@@ -112,28 +112,28 @@ test('an entry of another term cuts what we had there, and that goes up again', 
   t.deepEqual([bench.log.last, bench.log.lastNumber(asPublisherId('b'))], [2, 1])
 })
 
-test('in a silent network a LOG without entries cuts a stale tail', (t) => {
+test('in an idle cluster, an empty LOG truncates a stale tail', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'])
   bench.receive(2, [], { cut: true })
   t.deepEqual([bench.cuts, bench.again, bench.log.last], [[1], ['a2'], 1])
 })
 
-test('what was dropped here cannot be changed any more', (t) => {
+test('a LOG that would replace already dropped entries is rejected', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'])
   bench.log.dropTo(2)
   t.throws(() => bench.receive(2, ['b1'], {}, 2), { message: /all servers had applied/ })
 })
 
-test('where a snapshot has to come first no log is taken', (t) => {
+test('a LOG is rejected while a snapshot is expected', (t) => {
   const bench = new Bench()
   bench.isSnapshotDue = true
   t.throws(() => bench.receive(1, ['a1']), { instanceOf: RangeError })
   t.is(bench.log.last, 0)
 })
 
-test('an acknowledgement leaves once a turn, and only when our disk has what it is about', (t) => {
+test('an acknowledgement is sent once per turn, after its entries are on disk', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1'], { ack: true })
   bench.receive(2, ['a2'], { ack: true })
@@ -146,7 +146,7 @@ test('an acknowledgement leaves once a turn, and only when our disk has what it 
   t.deepEqual(bench.acks(), [], 'once')
 })
 
-test('what is cut while it waits for the disk is not acknowledged', (t) => {
+test('entries truncated while they wait for the disk are not acknowledged', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'], { ack: true })
   bench.intake.acknowledge()
@@ -155,7 +155,7 @@ test('what is cut while it waits for the disk is not acknowledged', (t) => {
   t.deepEqual(bench.acks(), [1])
 })
 
-test('what the last parent was owed is not told to the next', (t) => {
+test('an acknowledgement pending for the previous parent is not sent to the new parent', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1'], { ack: true })
   bench.intake.acknowledge()
@@ -166,7 +166,7 @@ test('what the last parent was owed is not told to the next', (t) => {
   t.deepEqual(bench.acks(), [])
 })
 
-test('messages whose number another one has taken are counted', (t) => {
+test('queued messages are reported as replaced if different messages were logged under their numbers', (t) => {
   const bench = new Bench()
   bench.isReplaced = true
   for (const n of [1, 2])
@@ -178,7 +178,7 @@ test('messages whose number another one has taken are counted', (t) => {
   )
 })
 
-test('what a skip passes over leaves the queue', (t) => {
+test('entries covered by a skip entry are removed from the outbound queue', (t) => {
   const bench = new Bench()
   bench.queue.add(pendingRun('b', 2))
   bench.queue.add(pendingRun('b', 3))
@@ -189,7 +189,7 @@ test('what a skip passes over leaves the queue', (t) => {
   t.deepEqual(namesIn(bench.queue.all()), ['b4'])
 })
 
-test('what the log tells of all servers, and of clients that wait for them, is passed on with it', (t) => {
+test('the stable index, prompt flag and batch receipt in a LOG are passed to their consumers', (t) => {
   const bench = new Bench()
   bench.receive(1, ['a1', 'a2'], { everywhere: 1, prompt: true, held: 4 })
   t.deepEqual(bench.held, [4])

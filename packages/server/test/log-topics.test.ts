@@ -1,4 +1,4 @@
-/** The log's topic index against a plain list of entries, and the subscribers that its topics remember. */
+/** Checks the log's topic index against a plain list of entries, and each topic's cached subscribers. */
 import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
@@ -10,7 +10,7 @@ import { partial } from './support/partial.js'
 const runOf = (topic: string, count: number, index: number): LogRun =>
   partial({ topic, count, ends: Uint32Array.of(1, 2, 3), bodyStart: (k: number) => k, firstTimestamp: index })
 
-/** @returns by index: the topic, or the kind of another entry behind a colon */
+/** Applies generated runs, and records each index in `entries`: its topic, or `:kind` for other entries. */
 function fill(logTopics: LogTopics, entries: string[], runs: number, seed: number): void {
   for (let k = seed; k < seed + runs; k++) {
     const kind = k % 997 === 0 ? 'access' : k % 7 === 0 ? 'session' : undefined
@@ -56,7 +56,7 @@ test('a stream skips up to its next message or an ACL change, also after drops a
   )
 })
 
-test('a stream that skips looks at the topics of few pages', (t) => {
+test('skipping unmatched messages inspects only a few pages of the topic index', (t) => {
   const logTopics = new LogTopics(partial({}))
   for (let index = 1; index <= 102_400; index++)
     logTopics.applyActivities(runOf(`dev/${index}`, 1, index), index)
@@ -66,7 +66,7 @@ test('a stream that skips looks at the topics of few pages', (t) => {
   t.true(looked < 10_000, String(looked))
 })
 
-test('the subscribers that a topic remembers are those that a lookup finds, after any change', (t) => {
+test("a topic's cached subscribers equal a fresh lookup after any change", (t) => {
   const topics = ['a', 'a/b', 'a/c', 'b']
   const step = fc.record({
     does: fc.constantFrom('add', 'add', 'remove', 'forget', 'drop'),

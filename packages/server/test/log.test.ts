@@ -1,4 +1,4 @@
-/** The log by itself: what it holds, what a cut gives back, what a baseline remembers. */
+/** Unit tests of `Log`: appending, truncating, dropping and baselines. */
 import test from 'ava'
 import { asEpoch, asPublisherId, countOf, entriesIn, LogRun, noPublisher, type LogEntry } from '@jwp/protocol'
 import { joinedInLog } from '@jwp/protocol/internal'
@@ -50,14 +50,14 @@ test('a log is described by its lineage', (t) => {
   t.is(log.lastTimestamp, 5)
 })
 
-test('an entry that leaves a gap in its publisher is refused', (t) => {
+test("an entry that leaves a gap in its publisher's sequence numbers is refused", (t) => {
   const log = sample()
   t.throws(() => log.append(LogRun.of(entry('2.b', 6, 'p', 4))), { instanceOf: LogGap })
   t.throws(() => log.append(LogRun.of(entry('2.b', 6, 'p', 2))), { instanceOf: LogGap })
   t.is(log.last, 5)
 })
 
-test('a cut gives back what it removed, and forgets its numbers', (t) => {
+test('a truncation returns the removed entries and rolls back their sequence numbers', (t) => {
   const log = sample()
   const removed = entriesIn(log.truncateTo(2))
   t.deepEqual(
@@ -76,7 +76,7 @@ test('a cut gives back what it removed, and forgets its numbers', (t) => {
   t.is(log.epochAt(3), asEpoch('3.c'))
 })
 
-test('what is dropped leaves a baseline from which another log can go on', (t) => {
+test('dropped entries leave a baseline from which another log can continue', (t) => {
   const log = sample()
   log.dropTo(3)
   t.is(log.base, 3)
@@ -102,7 +102,7 @@ test('what is dropped leaves a baseline from which another log can go on', (t) =
   t.is(other.lastTimestamp, 5)
 })
 
-test('a cut never goes below what was dropped', (t) => {
+test('a truncation never reaches into the dropped entries', (t) => {
   const log = sample()
   log.dropTo(3)
   t.is(countOf(log.truncateTo(1)), 2)
@@ -111,7 +111,7 @@ test('a cut never goes below what was dropped', (t) => {
   t.deepEqual(log.lineage, [[asEpoch('1.a'), 3]])
 })
 
-test('after any appends, cuts and drops the log agrees with a plain list', (t) => {
+test('after any appends, truncations and drops, the log agrees with a plain list', (t) => {
   const step = fc.oneof(
     fc.record({
       do: fc.constant('append' as const),
@@ -154,7 +154,7 @@ test('after any appends, cuts and drops the log agrees with a plain list', (t) =
   )
 })
 
-test('activities are counted exactly over what is dropped, cut and taken over', (t) => {
+test('activity counts stay exact across drops, truncations and restarts from a baseline', (t) => {
   fc.assert(
     fc.property(
       fc.array(fc.boolean(), { minLength: 1, maxLength: 60 }),

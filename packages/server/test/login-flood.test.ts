@@ -1,4 +1,4 @@
-/** "Does anybody know this user?": one hop of the flood, with everybody around it played by the test. */
+/** One hop of the query that floods the tree to find an unknown user. The test plays the server's neighbours. */
 import test from 'ava'
 import { asClientId, asLinkId, type LinkId, type RegisterBody, type ServerMessage } from '@jwp/protocol'
 import { defaultTiming } from '@jwp/server/core'
@@ -16,7 +16,7 @@ function hop(): { hop: Hop; parent: LinkId; left: LinkId; right: LinkId } {
   return { hop: server, parent: server.parent, left, right }
 }
 
-/** The nonce under which we asked there. */
+/** The nonce of the LOGIN_REQUEST that the server sent on this link. */
 function nonceAt(server: Hop, link: LinkId): number {
   const [request] = server.floodTo(link)
   if (request?.type !== 'LOGIN_REQUEST') throw new Error(`not asked: ${JSON.stringify(request)}`)
@@ -224,7 +224,7 @@ test('a flood of requests from one branch is refused, and those of other branche
   t.deepEqual(server.floodTo(left), [], 'what nobody has answered in time makes room')
 })
 
-/** Answers all rounds that are open there. */
+/** Answers every pending LOGIN_REQUEST on this link. */
 function answer(
   server: Hop,
   link: LinkId,

@@ -1,4 +1,4 @@
-/** Guessing secrets is slow from one address, and costs others nothing. */
+/** Password guessing is throttled per address, without affecting other clients. */
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
 import { addressGroup } from '@jwp/transport'
@@ -9,7 +9,7 @@ const home = '192.0.2.1'
 const elsewhere = '192.0.2.2'
 const school = '192.0.2.3'
 
-/** A root where `ann` is registered, and who else is said; the test answers for the hashing. */
+/** A root at which `ann` is registered. The test supplies the results of password hashing. */
 class Guarded {
   readonly server = new CoreAtHand({ limits: { failedLoginsPerMinute: 10, decidingPerAddress: 3 } })
   #next = 100
@@ -46,13 +46,13 @@ class Guarded {
     return this.server.turn({ type: 'client-line', client, value })
   }
 
-  /** Begins a login on a connection of its own; returns the job of hashing that it costs, if any. */
+  /** Starts a login on a new connection, and returns its hashing job, if any. */
   begin(remoteHost: string, username = 'ann', secret = `guess ${this.#next}`): number | undefined {
     const client = this.connect(remoteHost)
     return this.#jobs(this.say(client, { command: 'LOGIN', username, secret }))[0]
   }
 
-  /** The words of the answer to one login. */
+  /** Performs one login, and returns the text of the reply. */
   logIn(remoteHost: string, ok: boolean, username = 'ann', secret?: string): string {
     const job = this.begin(remoteHost, username, secret)
     if (job === undefined) return this.answer
@@ -61,7 +61,7 @@ class Guarded {
     return this.#logged()
   }
 
-  /** The clock and the disk do what they are asked; returns the last words of an answer. */
+  /** Completes the pending clock request and disk write, and returns the text of the last reply. */
   #logged(): string {
     this.server.grant()
     const { answer } = this
@@ -97,7 +97,7 @@ test('after too many failures an address waits, and is told how long; others do 
   for (let i = 0; i < 10; i++) t.is(guarded.logIn(home, false), 'wrong secret for ann')
 })
 
-test('who fails keeps only those waiting who have the same name', (t) => {
+test('failed logins throttle only logins with the same username', (t) => {
   const guarded = new Guarded()
   guarded.register('bob')
   for (let i = 0; i < 10; i++) guarded.logIn(home, false)
@@ -105,7 +105,7 @@ test('who fails keeps only those waiting who have the same name', (t) => {
   t.is(guarded.logIn(home, true, 'bob'), 'logged in as user bob')
 })
 
-test('an address that has failed with many names still lets in whoever is right', (t) => {
+test('an address with failures under many usernames can still log in with correct credentials', (t) => {
   const guarded = new Guarded()
   const names = Array.from({ length: 11 }, (_, i) => `guest${i}`)
   const others = Array.from({ length: 5 }, (_, i) => `other${i}`)
@@ -118,9 +118,9 @@ test('an address that has failed with many names still lets in whoever is right'
     'one that has failed',
   )
   t.is(guarded.logIn(home, true, 'bob'), 'logged in as user bob')
-  // Their failures count all the same.
+  // Failures under further usernames are still counted.
   for (const name of others) t.is(guarded.logIn(home, false, name), `wrong secret for ${name}`)
-  // While somebody is undecided, no name is asked for that nobody knows.
+  // While a login from this address is pending, unknown usernames are refused without a lookup.
   t.not(guarded.begin(home, 'bob'), undefined)
   t.is(guarded.begin(home, 'nobody'), undefined)
   t.regex(guarded.answer, /^not decided: too many failed logins from 192\.0\.2\.1 /)
@@ -159,12 +159,12 @@ test('a password that has failed and becomes right is not throttled with the wro
   t.is(guarded.logIn(home, true, 'ann', 'next'), 'logged in as user ann')
 })
 
-test('who is right is not counted', (t) => {
+test('successful logins do not count towards the throttle', (t) => {
   const guarded = new Guarded()
   for (let i = 0; i < 50; i++) t.is(guarded.logIn(home, true), 'logged in as user ann')
 })
 
-test('one address has only so many logins undecided at once', (t) => {
+test('the number of concurrent pending logins per address is limited', (t) => {
   const guarded = new Guarded()
   const jobs = [1, 2, 3].map(() => guarded.begin(home))
   t.true(jobs.every((job) => job !== undefined))
@@ -181,7 +181,7 @@ test('one address has only so many logins undecided at once', (t) => {
   t.not(guarded.begin(home), undefined, 'a place is free again')
 })
 
-test('whoever has many IPv6 addresses of one network is one', (t) => {
+test('IPv6 addresses in the same /64 are throttled together', (t) => {
   const same = [
     '2001:db8::1',
     '2001:db8::2',

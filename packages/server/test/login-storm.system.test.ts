@@ -1,12 +1,12 @@
-/** A storm of wrong secrets: hashing waits in line, deliveries do not wait for it, and everybody is answered in words. */
+/** A storm of wrong passwords: hashing is queued, deliveries are not delayed, and every login gets a reply. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { serve, Talker } from './support/server-under-test.js'
 
-/** More than may wait to be hashed, from anywhere or from one address. */
+/** More logins than the hashing queue admits, in total or from one address. */
 const stormSize = 400
 
-test('while wrong secrets storm in, messages are delivered and everybody is answered', async (t) => {
+test('during a storm of wrong passwords, messages are delivered and every login gets a reply', async (t) => {
   const server = await serve(t, { maxFailedLogins: 100_000 })
   const ann = { username: 'ann', secret: 'right' }
   await new Talker(t, server).ask({ command: 'REGISTER', ...ann })

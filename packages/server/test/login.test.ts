@@ -1,4 +1,4 @@
-/** A login alone: what has to be so before a client is in, what it is told then, and why it may not come in. */
+/** Unit tests of `Login`: preconditions, the success reply and refusals. */
 import { createHash } from 'node:crypto'
 import test from 'ava'
 import type { Lineage, PublisherId, RegisterBody, ServerCommand } from '@jwp/protocol'
@@ -29,13 +29,13 @@ import {
 } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
-/** A session's id must not tell whose it is, and differs from user to user: so these tests hash for real. */
+/** A session id must differ between users without revealing the user, so these tests use a real hash. */
 const hashing = { sha256Hex: (text: string): string => createHash('sha256').update(text).digest('hex') }
 
 const unlimited = { whyNot: () => undefined }
 
 class Bench extends Ground {
-  /** What the neighbours of this piece were told, in order. */
+  /** Calls to the mocked collaborators, in order. */
   readonly told: string[] = []
   readonly commit = { applied: 0 }
   readonly fullQueue = { size: 0 }
@@ -43,7 +43,7 @@ class Bench extends Ground {
   guardSays: string | undefined
   owner: RegisterBody | undefined
   heard: RegisterBody | undefined
-  /** Questions that wait for their answer. */
+  /** Pending requests to the mocks, which the test answers. */
   credentials: Credentials | undefined
   place: PlaceRequest | undefined
   whenLogged: ((backlog: Backlog) => void) | undefined
@@ -51,11 +51,11 @@ class Bench extends Ground {
   waitsFor: Lineage | undefined
   hasPlace = true
   hasRoomForDevice = true
-  /** The client here that has the session that is asked for. */
+  /** The local client that holds the requested session. */
   holder: ClientState | undefined
-  /** What a client has confirmed of the log, as this server's disk has it. */
+  /** Each client's confirmed log index, as stored on this server's disk. */
   readonly cursors = new Map<PublisherId, number>()
-  /** What is in the log of these publishers; of all others it has 4 entries. */
+  /** Last logged sequence number per publisher. The default is 4. */
   readonly numbers = new Map<PublisherId, number>()
   readonly decisions = new Decisions({
     time: this.time,
@@ -168,7 +168,7 @@ class Bench extends Ground {
     }),
   )
 
-  /** A client asks to log in. */
+  /** Starts a login with these fields. */
   begin(fields: Readonly<Record<string, unknown>>, client: ClientState = clientState(1)): ClientState {
     this.login.begin(client, loginRequestOf(fields))
     return client
@@ -181,7 +181,7 @@ class Bench extends Ground {
 
 const account = (verifier: string): RegisterBody => ({ username: 'ann', salt: '00', verifier })
 const ann = { username: 'ann', secret: 'pw' }
-/** That the pair is right. */
+/** Proof that the credentials are correct. */
 const proof = { verifier: 'v', account: '00' }
 
 test('an anonymous login succeeds at once, without a secret check', (t) => {
@@ -249,7 +249,7 @@ test('a login that the cluster does not decide in time fails, and a late answer 
     info: 'not decided: the cluster did not answer within 10000 ms, try again',
     code: 'unavailable',
   })
-  // The connection that closes takes its decision with it.
+  // Closing the connection cancels its pending login.
   bench.decisions.clientLeft(client)
   t.false(bench.credentials!.isAlive())
 })
@@ -371,7 +371,7 @@ test('backlog messages that the retention dropped are counted and reported at lo
 })
 
 const token = asSessionToken('ab'.repeat(16))
-/** What a client shows of a session that is the user's own. */
+/** The `resume` field for a session that belongs to this user. */
 const resume = (username: string, lineage?: Lineage) => ({
   session: token,
   publisher: publisherOf(sessionIdOf(token, username, hashing), undefined),
@@ -496,7 +496,7 @@ test('a session held at another server is resumed with its message ids while tha
   const [answer] = bench.answers()
   const { session } = client
   t.is(session?.token, token)
-  // A holder that says its name has numbers of its own: none of the other's can be taken for one of its messages.
+  // A named holder gets its own publisher id, so the other holder's messages are never mistaken for its own.
   t.not(session?.publisher, seen.publisher)
   t.is(session?.publisher, publisherOf(session!.id, session!.mark))
   t.like(answer, { session: token, publisher: session?.publisher, expect: 5 })

@@ -1,4 +1,4 @@
-/** How a server counts and logs the messages that it gives up. */
+/** How a server counts and logs lost messages. */
 import test from 'ava'
 import type { ServerEvent } from '@jwp/server/core'
 import { LossLedger } from '#dist/core/broker/common/loss-ledger.js'
@@ -38,7 +38,7 @@ test('the first loss of a cause is logged at once, and later ones as a sum per m
   ])
 })
 
-test('a loss of no message is none', (t) => {
+test('a loss of zero messages is not recorded', (t) => {
   const { ledger } = setUp()
   ledger.record({ kind: 'jobs', cause: 'not-found', count: 0 })
   t.deepEqual(ledger.status, [])

@@ -19,7 +19,7 @@ test('a graceful shutdown closes its clients over several turns, and stops after
     ])
     turns.push(effects.map((effect) => effect.type))
     if (!turns.at(-1)!.includes('stop')) t.true(lone.core.nextDeadlineMs()! <= lone.nowMs)
-    // Longer in all than the wait for replication.
+    // In total, these turns take longer than the shutdown's timeout for replication.
     lone.nowMs += 1_500
   }
   const closed = turns.map((types) => types.filter((type) => type === 'close-client').length)
@@ -27,7 +27,7 @@ test('a graceful shutdown closes its clients over several turns, and stops after
   t.true(turns.at(-1)!.includes('stop'))
 })
 
-test('each idle client gets one position before it would ping, and they get it in slices', (t) => {
+test('each idle client gets one position update before it would ping, spread over several turns', (t) => {
   const lone = new LoneCore()
   const features = ['resume', 'topics']
   const clients = range(0, count).map((k) => lone.connect({ features, subscribe: [`dev/${k}`] }))
@@ -45,7 +45,7 @@ test('each idle client gets one position before it would ping, and they get it i
   t.deepEqual(positions, Array(count).fill([lastIndex]))
 })
 
-test('a batch of the history ends by its number of topics, so that a topic has several messages per chunk', (t) => {
+test('a history batch is limited by its number of topics, so that a topic has several messages per chunk', (t) => {
   const chunksOf = (topics: number) => {
     const s = new HistoryCore({ retentionBytes: 100_000 })
     const numbers = s.publish((k) => `dev/${k % topics}`, 2_600, '')

@@ -1,4 +1,4 @@
-/** The sweep over the members of the tree: who is asked, who is counted out, and who is said to be gone. */
+/** The roll call over the tree, which finds the servers that are gone so that their users can be marked offline. */
 import test from 'ava'
 import {
   asLinkId,
@@ -23,7 +23,7 @@ const y: PublisherId = asPublisherId('y')
 
 const childOn = (link: LinkId): Child => childAt(link, `child${link}`)
 
-/** A membership sweep, and as much of a server around it as it asks for. */
+/** A membership sweep with mocked collaborators. */
 class Bench {
   nowMs = 0
   isRoot = true
@@ -35,7 +35,7 @@ class Bench {
   readonly sweep: MembershipSweep
 
   constructor() {
-    // An arrow function sees this bench, whose fields tests change.
+    // Gives the getters below access to this object, whose fields the tests change.
     const bench = (): Bench => this
     const { options } = new Ground({ timing: { rollCallAfterMs: 500, decideWithinMs: 10_000 } })
     this.sweep = new MembershipSweep(
@@ -77,7 +77,7 @@ class Bench {
     )
   }
 
-  /** A child dies: the root asks half a second later. */
+  /** Loses a child, and waits the 500 ms until the root starts a roll call. */
   lose(link: LinkId): void {
     this.children = this.children.filter((each) => each !== link)
     this.sweep.childLost(childOn(link))
@@ -105,7 +105,7 @@ class Bench {
   }
 }
 
-test('who is named by nobody is gone, and its users with it', (t) => {
+test('a server that no roll call answer lists is declared gone, with its users', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -123,7 +123,7 @@ test('who is named by nobody is gone, and its users with it', (t) => {
   t.deepEqual(bench.gone, [y])
 })
 
-test('a branch that dies during the call is counted out, and asked for again', (t) => {
+test('a branch that dies during a roll call is not waited for, and triggers another roll call', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -142,7 +142,7 @@ test('a branch that dies during the call is counted out, and asked for again', (
   )
 })
 
-test('late answers, and answers to other calls, count for nothing', (t) => {
+test('late answers and answers to other roll calls are ignored', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -157,7 +157,7 @@ test('late answers, and answers to other calls, count for nothing', (t) => {
   t.deepEqual(bench.gone, [x])
 })
 
-test('who does not answer in time makes nobody gone: it is asked again', (t) => {
+test('a roll call that times out declares no server gone, and is repeated', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -172,7 +172,7 @@ test('who does not answer in time makes nobody gone: it is asked again', (t) => 
   t.deepEqual(bench.gone, [])
 })
 
-test('whoever is said to be gone and is heard of again makes us look again', (t) => {
+test('a login from a server that was declared gone triggers another roll call', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -194,7 +194,7 @@ test('whoever is said to be gone and is heard of again makes us look again', (t)
   t.deepEqual(bench.take(), [], 'a login of others is nothing to look at')
 })
 
-test('who answered and was lost since is asked for when an older login of its users is applied (seed 149)', (t) => {
+test('a delayed login from a server that answered and was then lost triggers another roll call (seed 149)', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.homes.delete(y)
@@ -206,7 +206,7 @@ test('who answered and was lost since is asked for when an older login of its us
   bench.lose(right)
   const again = bench.asked()
   t.not(again, number)
-  // On its way up since before it died: nobody could miss it when the call began.
+  // This login was in transit when y died, so y had no known users when the roll call began.
   bench.homes.add(y)
   bench.sweep.heardOf(y)
   bench.sweep.flush()
@@ -219,7 +219,7 @@ test('who answered and was lost since is asked for when an older login of its us
   t.deepEqual(bench.gone, [y])
 })
 
-test('who answers before it is lost, during the same call, is asked for again when its users are heard of', (t) => {
+test('a login from a server that answered and was lost within one roll call triggers another roll call', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.homes.delete(y)
@@ -243,7 +243,7 @@ test('who answers before it is lost, during the same call, is asked for again wh
   t.deepEqual(bench.gone, [y])
 })
 
-test('logins at servers that are there, during a call, make no further call', (t) => {
+test('logins at live servers during a roll call trigger no further roll call', (t) => {
   const bench = new Bench()
   bench.children.push(up)
   bench.lose(up)
@@ -258,7 +258,7 @@ test('logins at servers that are there, during a call, make no further call', (t
   t.deepEqual(bench.take(), [])
 })
 
-test('a loss is told upwards; who looks for a parent tells it when it has one', (t) => {
+test('a lost server is reported to the parent, and an orphan reports it after reattaching', (t) => {
   const bench = new Bench()
   bench.isRoot = false
   bench.sweep.serverLeft()
@@ -271,7 +271,7 @@ test('a loss is told upwards; who looks for a parent tells it when it has one', 
   t.deepEqual(bench.take(), [], 'once')
 })
 
-test('a server answers for its branch when all below have, and names itself only with users', (t) => {
+test('a server answers a roll call after all its children, and lists itself only if it has users', (t) => {
   const bench = new Bench()
   bench.isRoot = false
   bench.parentLink = up
@@ -292,7 +292,7 @@ test('a server answers for its branch when all below have, and names itself only
   t.deepEqual(bench.take(), [[up, { type: 'ROLL_ANSWER', number: 8, homes: [self] }]])
 })
 
-test('a server whose time jumps during a call still answers: the root waits by its own watch', (t) => {
+test('a server whose time jumps during a roll call still answers, because only the root has a timeout', (t) => {
   const bench = new Bench()
   bench.isRoot = false
   bench.parentLink = up

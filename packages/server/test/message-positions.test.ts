@@ -1,4 +1,4 @@
-/** Where the messages of a session stand in the log: counted by runs, and told once. */
+/** The log positions of a session's messages are tracked as ranges, and reported once. */
 import test from 'ava'
 import { LogRun, type Epoch, type PublisherId } from '@jwp/protocol'
 import { MessagePositions } from '#dist/core/broker/publishing/message-positions.js'

@@ -1,10 +1,10 @@
-/** What strangers can ask for is there before they ask. */
+/** The metrics library is loaded after start-up, so that an untrusted request does not trigger the load. */
 import { createRequire } from 'node:module'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { serve } from './support/server-under-test.js'
 
-test('the library of /metrics is loaded without anybody asking', async (t) => {
+test('the metrics library is loaded before the first request for /metrics', async (t) => {
   const { cache } = createRequire(import.meta.url)
   const isLoaded = (): boolean => Object.keys(cache).some((path) => /[/\\]prom-client[/\\]/.test(path))
   t.false(isLoaded(), 'it slows down no start')

@@ -1,4 +1,4 @@
-/** A clock that errs costs timestamps their quality, never the network its order or its life. */
+/** A faulty clock server degrades timestamps, but never the cluster's ordering or availability. */
 import test from 'ava'
 import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
 import { CoreAtHand } from './support/core-at-hand.js'
@@ -41,7 +41,7 @@ for (const [what, wrong] of [
   ['no number', () => ({ start: Number.NaN })],
   ['numbers that end beyond what a number can hold', () => ({ start: Number.MAX_SAFE_INTEGER })],
 ] as const) {
-  test(`a clock that gives ${what}: hybrid time, and timestamps rise all the same`, (t) => {
+  test(`if the clock grants ${what}, the root uses hybrid time and timestamps still increase`, (t) => {
     const { server, asked } = askingRoot()
     const right = { start: asked.atLeast + 1, count: asked.count }
     server.turn({ type: 'clock-granted', nonce: asked.nonce, ...right, ...wrong(asked) })
@@ -55,7 +55,7 @@ for (const [what, wrong] of [
   })
 }
 
-test('once the clock is right again it is believed again', (t) => {
+test('the root returns to the clock once its grants are valid again', (t) => {
   const { server, asked } = askingRoot()
   server.turn({ type: 'clock-granted', nonce: asked.nonce, start: asked.atLeast, count: asked.count })
   t.is(server.core.status().clock.mode, 'hybrid')
@@ -71,14 +71,14 @@ test('once the clock is right again it is believed again', (t) => {
   t.is(server.core.inspect().lastIndex, 6)
 })
 
-test('an answer to an older question is no answer', (t) => {
+test('a grant for an earlier clock request is ignored', (t) => {
   const { server, asked } = askingRoot()
   server.turn({ type: 'clock-granted', nonce: asked.nonce - 1, start: asked.atLeast + 1, count: asked.count })
   t.is(server.core.inspect().pendingCount, 3)
   t.is(server.core.status().clock.mode, 'clock')
 })
 
-test('an answer with fewer than asked for is used, and the rest is asked for', (t) => {
+test('a partial grant is used, and the remaining timestamps are requested again', (t) => {
   const { server, asked } = askingRoot()
   server.pass(reserveMs)
   server.turn({ type: 'clock-granted', nonce: asked.nonce, start: asked.atLeast + 1, count: 1 })
@@ -86,7 +86,7 @@ test('an answer with fewer than asked for is used, and the rest is asked for', (
   t.is(askedBy(server)?.count, 2)
 })
 
-test('each reason why no clock serves is told once', (t) => {
+test('each distinct reason for a clock failure is reported once', (t) => {
   const { server, asked } = askingRoot()
   const told = (): string[] =>
     server.effects.flatMap((effect) =>
@@ -96,7 +96,7 @@ test('each reason why no clock serves is told once', (t) => {
   t.deepEqual(told(), ['no answer'])
   const reasons: string[] = []
   for (const info of ['no answer', 'no version in common', 'no version in common', 'no answer']) {
-    // After the break it asks again.
+    // The root retries after a pause.
     for (const ms of [10_000, 10]) {
       server.pass(ms)
       server.turn({ type: 'tick' })

@@ -1,4 +1,4 @@
-/** Who was sent to another server and does not come: the root says so, once it has waited. */
+/** The root declares a redirected client gone if it does not arrive at another server in time. */
 import test from 'ava'
 import { asPublisherId, type EntryKind, type GoneBody, type PublisherId } from '@jwp/protocol'
 import { Moves } from '#dist/core/broker/presence/moves.js'

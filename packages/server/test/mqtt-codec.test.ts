@@ -1,4 +1,4 @@
-/** The packet path against `mqtt-packet`, and against damaged input. */
+/** Checks the MQTT codec against `mqtt-packet`, and with corrupt input. */
 import test from 'ava'
 import { generate, parser, type IPublishPacket, type Packet } from 'mqtt-packet'
 import { buildRecord, endingFor, payloadOfRecord, Random } from '@jwp/protocol'

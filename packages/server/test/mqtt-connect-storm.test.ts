@@ -30,7 +30,7 @@ test('a turn applies and accepts only a part of many connections, and the next t
     }),
   )
   t.deepEqual([accepted.reduce((sum, count) => sum + count), Math.max(...accepted)], [2_000, 128])
-  // Their operations fill three entries.
+  // The session operations of the 2,000 clients fill three log entries.
   t.deepEqual(
     applied.filter((count) => count > 0),
     [1, 1, 1],

@@ -57,7 +57,7 @@ for (const source of ['log', 'history']) {
   })
 }
 
-test('a session whose message in flight at UNSUBSCRIBE is evicted ends', (t) => {
+test('a session ends if a message that was in flight at its UNSUBSCRIBE is evicted', (t) => {
   const { s, say } = scene({ historyBytes: 20_000 })
   const first = connect(s, {}, subscribe(1))
   say(publish('a'.padEnd(30_000)))
@@ -70,7 +70,7 @@ test('a session whose message in flight at UNSUBSCRIBE is evicted ends', (t) => 
 for (const topic of ['t', 'u'])
   for (const change of ['UNSUBSCRIBE', 'QoS 0', 'No Local'])
     for (const isOverflowing of [false, true])
-      test(`behind a message in flight on ${topic}, only its own backlog counts for a session: ${change}, ${isOverflowing}`, (t) => {
+      test(`with a message in flight on ${topic}, messages excluded by ${change} use no backlog quota (overflow: ${isOverflowing})`, (t) => {
         const { s, say } = scene({ backlogBytes: 20_000 })
         const isOwn = change === 'No Local'
         const first = connect(s, {}, subscribe(1, { noLocal: isOwn }), subscribe(1, { filter: 'u' }))
@@ -119,7 +119,7 @@ for (const [end, waitMs] of [
   [[disconnect], 0],
   [[], 1_500],
 ] as const)
-  test(`a shared message comes again within ${waitMs} ms, however often its member has left`, (t) => {
+  test(`a shared subscription's message is redelivered within ${waitMs} ms, however often its member has left`, (t) => {
     const { s, say } = scene()
     connect(s, {}, subscribe(1, { filter: '$share/g/t' })).close()
     say(publish('a'))
@@ -160,7 +160,7 @@ test('an unsubscribed topic leaves the session once its last message in flight i
   t.deepEqual(s.losses, {})
 })
 
-test('new options do not apply to the backlog', (t) => {
+test('new subscription options do not apply to the existing backlog', (t) => {
   const { s, say } = scene()
   connect(s, {}, subscribe(0), subscribe(1, { filter: 'u', identifier: 1 }), disconnect)
   say(publish('a', 2), publish('b', 2, { topic: 'u' }))
@@ -246,7 +246,7 @@ test('a message that was too large for one connection does not reach the next', 
   t.deepEqual(connect(s).send(), ['a q1 dup', 'b q1 dup'])
 })
 
-test('Message Expiry 0 reaches those that are connected, and no others', (t) => {
+test('a message with Message Expiry 0 reaches only connected subscribers', (t) => {
   const { s, say } = scene()
   const json = s.lone.connect()
   json({ command: 'SUBSCRIBE', filters: ['t'] })

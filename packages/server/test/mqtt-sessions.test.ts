@@ -11,7 +11,7 @@ import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.a')
 
-/** One session, whose connection with stamp N is at the server `sN`. */
+/** Sets up one session, whose connection with takeover stamp N is at the server `sN`. */
 function projection() {
   const table = new PersistentSessions(
     partial({
@@ -37,7 +37,7 @@ function projection() {
       },
       index,
     )
-  /** @returns whether subscribers get it */
+  /** @returns whether the message is delivered to subscribers */
   const publish = (server: number, meta: MessageMeta) => {
     const body = buildRecord(Uint8Array.of(1), { session: 'k', ...meta }, endingFor('u', platform), platform)!
     table.applyActivities(LogRun.of({ ...entry(server, body), kind: 'activity', topic: 't' }), index)
@@ -54,7 +54,7 @@ function projection() {
   }
 }
 
-test("a dead server's late message is void if the client has resent it, and counts otherwise", (t) => {
+test("a dead server's late QoS 2 message is discarded if the client has resent it, and delivered otherwise", (t) => {
   const { connect, receive, log } = projection()
   connect(1)
   connect(2)
@@ -66,7 +66,7 @@ test("a dead server's late message is void if the client has resent it, and coun
   t.true(receive(2, 7, 100), 'a released id may carry the same payload again')
 })
 
-test("an old holder's release does not close its successor's id", (t) => {
+test("a PUBREL from a superseded connection does not release the new connection's packet id", (t) => {
   const { connect, receive, log } = projection()
   connect(1)
   connect(2)
@@ -75,14 +75,14 @@ test("an old holder's release does not close its successor's id", (t) => {
   t.false(receive(2, 7, 100))
 })
 
-test('a CONNECT that a merge appends again takes nothing over', (t) => {
+test('an old CONNECT that a merge appends again does not take over the session', (t) => {
   const { connect, table } = projection()
   connect(2)
   connect(1)
   t.is(table.sessions.get('k')?.stamp, 2)
 })
 
-test('a loss declared in another term fires no will, and only the first will counts', (t) => {
+test('a connection loss declared in another term fires no will, and a will is delivered only once', (t) => {
   const { connect, log, publishWill } = projection()
   connect(1)
   log(1, { does: 'lose', term: '2.b' })
@@ -145,7 +145,7 @@ test('QoS 2 waits for the log at each step, and resumes from the logged progress
   ])
 })
 
-test('the mark stays before an unacknowledged message, and the window holds back the rest', (t) => {
+test('the progress mark stays before an unacknowledged message, and a full window holds back later ones', (t) => {
   const { sending, deliver } = sender(undefined, 2)
   t.is(deliver(1, 11, 12, 13).length, 2)
   sending.acknowledged({ type: 'puback', id: 2 })
@@ -156,7 +156,7 @@ test('the mark stays before an unacknowledged message, and the window holds back
   t.is(sending.progress(13, false).mark, 12)
 })
 
-test('below feature level 6, QoS 1 passes an open message, and progress still lists what is complete at QoS 2', (t) => {
+test('below feature level 6, QoS 1 continues past an unacknowledged message, and progress still lists completed QoS 2', (t) => {
   const { sending, deliver } = sender()
   deliver(1, 1)
   const { id } = deliver(2, 2)[0]!

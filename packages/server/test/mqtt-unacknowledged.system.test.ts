@@ -1,4 +1,4 @@
-/** What unacknowledged messages do to later ones, to shared subscriptions, and after a crash. */
+/** How unacknowledged messages affect later messages, shared subscriptions and crash recovery. */
 import test from 'ava'
 import { range } from './support/history-core.js'
 import {
@@ -14,7 +14,7 @@ import {
 
 type Client = ReturnType<typeof connect>
 
-/** Completes the exchange of each message from this packet on, until no more come. @returns their payloads */
+/** Acknowledges every message from packet `from` on, until no more arrive. @returns their payloads */
 function consume({ all, send }: Client, from = 0): string[] {
   const texts: string[] = []
   for (let read = from; read < all.length;) {
@@ -50,7 +50,7 @@ for (const [withheld, qos, resent] of [
   ['PUBCOMP', 2, 'pubrel'],
 ] as const)
   for (const end of ['clean session', 'reconnection', 'crash'])
-    test(`5,000 messages pass one without ${withheld}, use no backlog quota and never repeat: ${end}`, (t) => {
+    test(`5,000 messages after one that lacks its ${withheld} are delivered once and use no backlog quota: ${end}`, (t) => {
       const { s, say } = scene({ backlogBytes: 200_000 })
       const first = connect(s, end === 'clean session' ? { sessionExpirySeconds: 0 } : {}, subscribe(qos))
       publishAll(say, ['stuck'], qos)

@@ -1,4 +1,4 @@
-/** Which names may be registered, and what is said of the others. */
+/** Which usernames may be registered, and the errors for invalid ones. */
 import { utf8Length } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'

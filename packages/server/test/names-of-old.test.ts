@@ -1,4 +1,4 @@
-/** Names that earlier versions registered and that are refused today: each line about them is one line, and not too long. */
+/** Usernames that earlier releases accepted but that are invalid today must not break or overflow protocol lines. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -21,7 +21,7 @@ const separators = '\u0085\u2028\u2029'
 const listOf = (names: readonly string[]): ReturnType<typeof onlineList> =>
   onlineList({ online: () => names.values() as Generator<string> })
 
-test('ordinary names are listed up to 4,096, and it is said that there are more', (t) => {
+test('the online list holds up to 4,096 ordinary names, and flags any overflow', (t) => {
   for (const name of ['a', 'a'.repeat(32), 'a'.repeat(33), 'é'.repeat(64), 'a'.repeat(128)]) {
     const names = Array.from({ length: 4_096 }, () => name)
     t.deepEqual(listOf(names), { online: names })
@@ -29,19 +29,19 @@ test('ordinary names are listed up to 4,096, and it is said that there are more'
   }
 })
 
-test('names that escapes make long are listed as far as the line stays far below what readers take', (t) => {
+test('the online list is shortened if escaped names would take more than half the line limit', (t) => {
   for (const name of ['\u0001'.repeat(128), separators.repeat(16), '\ud800'.repeat(42), '"'.repeat(128)]) {
     const names = Array.from({ length: 5_000 }, () => name)
     const { online, onlineMore } = listOf(names)
     t.true(onlineMore)
     const bytes = Buffer.byteLength(commandLine({ command: 'ONLINE', online }))
     t.true(bytes < maxFinishedLineBytes / 2 + 64, `${bytes}`)
-    // Nor is more left out than must be.
+    // The list is no shorter than necessary.
     t.true(online.length === 4_096 || bytes > maxFinishedLineBytes / 2 - 1_024, `${bytes}`)
   }
 })
 
-test('a user whose name has separators of lines is told of in escapes, in each command that names him', async (t) => {
+test('line separators in a legacy username are escaped in every command that contains it', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'jwp-names-test-'))
   t.teardown(() => {
     rmSync(folder, { recursive: true, force: true })
@@ -80,7 +80,7 @@ test('a user whose name has separators of lines is told of in escapes, in each c
   }
 })
 
-/** As the run before has left it: somebody is registered whose name nobody may have today. */
+/** Writes a data folder whose log registers this username, as an earlier release could have. */
 async function registerInLog(path: string, username: string): Promise<void> {
   const store = await DiskStore.open({ path, sync: false })
   store.begin({ name: asServerName('me'), host: 'localhost', port: 1, secret: 'mine' }, () => undefined)

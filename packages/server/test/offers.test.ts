@@ -1,4 +1,4 @@
-/** Asking a server to take clients, and what it answers: to those who may ask, and to those who may not. */
+/** Load-balancing offers: one server asks another to take some of its clients. */
 import test from 'ava'
 import {
   asClientId,
@@ -45,10 +45,10 @@ class Asked extends CoreAtHand {
     })
   }
 
-  /** It joins with a session that it had elsewhere. */
+  /** Logs in a client that resumes a session from another server. */
   goOn(number: number): ServerEffect[] {
     const session = String(number % 10).repeat(32)
-    // What the core at hand takes for a digest is the text itself.
+    // The test platform's hash function returns its input.
     const publisher = `jwp session ${session} anonymous`.slice(0, 32)
     const lineage = [[epoch, 2]]
     return this.join(number, { features: ['ack', 'resume'], resume: { session, publisher, lineage } })
@@ -60,14 +60,14 @@ function answerIn(effects: readonly ServerEffect[]): ServerMessage | undefined {
   return sent?.type === 'send' ? sent.message : undefined
 }
 
-test('it takes half of the difference, and counts those who are on their way', (t) => {
+test('a server accepts offers for half the load difference, counting the clients already promised', (t) => {
   const server = new Asked()
   t.deepEqual(server.offer(10, 3), { type: 'OFFER_RESULT', count: 3, clients: 3 })
   t.deepEqual(server.offer(10, 100), { type: 'OFFER_RESULT', count: 3, clients: 6 })
   t.deepEqual(server.offer(7, 1), { type: 'OFFER_RESULT', count: 0, clients: 6 })
 })
 
-test('who is on the way and comes is counted once; who never comes is forgotten', (t) => {
+test('a promised client is counted once when it arrives, and forgotten if it never does', (t) => {
   const server = new Asked()
   server.offer(10, 4)
   server.join(1)
@@ -77,25 +77,25 @@ test('who is on the way and comes is counted once; who never comes is forgotten'
   t.is(server.core.inspect().loads().totals.clients, 1)
 })
 
-test('who claims to have any number of clients is promised a bounded one', (t) => {
+test('the number of promised slots is bounded, whatever load an offer claims', (t) => {
   const server = new Asked()
   for (let i = 0; i < 50; i++) server.offer(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)
   t.is(server.core.inspect().loads().totals.clients, 1_000)
 })
 
-test('an orphan, and who takes no part, take nobody', (t) => {
+test('an orphan, or a server with balancing disabled, accepts no offered clients', (t) => {
   const remote = { name: 'r', host: 'r', port: 1, secret: 'r' } as CoreSettings['remote'] & object
   t.like(new Asked({ remote }).offer(10, 3), { count: 0 })
   t.like(new Asked({ balance: false }).offer(10, 3), { count: 0 })
 })
 
-test('a wrong secret is told nothing', (t) => {
+test('an offer with a wrong secret gets only an authentication failure', (t) => {
   const server = new Asked()
   t.deepEqual(server.offer(10, 3, 'guess'), { type: 'AUTHENTICATION_FAIL', info: 'wrong secret' })
   t.is(server.core.inspect().loads().totals.clients, 0)
 })
 
-test('a promise that nobody asked for closes the link, and moves nobody', (t) => {
+test('an unsolicited OFFER_RESULT closes the link and moves no client', (t) => {
   const server = new Asked()
   for (let i = 1; i <= 5; i++) server.join(i)
   server.pass(5_000)
@@ -105,7 +105,7 @@ test('a promise that nobody asked for closes the link, and moves nobody', (t) =>
   t.false(effects.some((effect) => effect.type === 'send-to-client'))
 })
 
-/** A child of a tree that is at work, with a log that ends at 2. */
+/** A server that has just joined a running tree, whose log ends at index 2. */
 class Joined extends Asked {
   readonly #parent = asLinkId(1)
 
@@ -145,7 +145,7 @@ class Joined extends Asked {
     this.told({ type: 'LOG', from, runs: [LogRun.of(marker)], commit: from, ack: true })
   }
 
-  /** Time passes, and the parent is heard of. */
+  /** Advances time, with heartbeats from the parent. */
   stay(ms: number): void {
     for (let passedMs = 0; passedMs < ms; passedMs += 500) {
       this.pass(500)
@@ -154,13 +154,13 @@ class Joined extends Asked {
     }
   }
 
-  /** Another server is announced, and so is the number of clients of the whole tree. */
+  /** Delivers a LOADS message with another server's load and the cluster's total number of clients. */
   hearsOf(other: ServerLoad, clients: number): ServerEffect[] {
     return this.told({ type: 'LOADS', servers: 2, clients, least: [other] })
   }
 }
 
-test('who has just joined takes nobody before it has what the tree had then', (t) => {
+test('a newly joined server accepts no offered clients until it has caught up with the log', (t) => {
   const server = new Joined()
   t.is(server.core.status().role, 'child')
   server.logs(1)
@@ -185,7 +185,7 @@ for (const [had, moved] of [
   [0, 1],
   [1, 0],
 ] as const)
-  test(`of three clients who are here already ${moved} is moved to a server that turns out to have ${had}`, (t) => {
+  test(`a server with three clients moves ${moved} to a server that turns out to have ${had}`, (t) => {
     const server = caughtUp()
     for (let i = 1; i <= 3; i++) server.join(i)
     server.stay(2_000)
@@ -201,7 +201,7 @@ for (const [had, moved] of [
     t.is(server.turn({ type: 'link-message', link, message }).filter(isRedirect).length, moved)
   })
 
-test('who was sent here and goes on with a session stays, though somebody else was faster', (t) => {
+test('a redirected client that resumes its session is not moved again, even if another client took its slot', (t) => {
   const server = caughtUp()
   server.offer(10, 1)
   server.join(1)
@@ -210,7 +210,7 @@ test('who was sent here and goes on with a session stays, though somebody else w
   t.true(server.goOn(3).some(isDial), 'nobody more was sent')
 })
 
-test('who was sent long ago is not waited for any more', (t) => {
+test('a slot promised to a redirected client expires', (t) => {
   const server = caughtUp()
   server.offer(10, 1)
   server.join(1)

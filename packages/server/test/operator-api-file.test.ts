@@ -35,7 +35,7 @@ const matchesIn = (text: string, pattern: RegExp): string[] => [
 ]
 
 test('the OpenAPI file has exactly the paths and methods that the server routes', (t) => {
-  // These have no route table.
+  // The /tree paths have no route table, so they are read from the source.
   const treePaths = matchesIn(textOf('packages/server/src/shell/watch/watch-api.ts'), /'(\/tree\/[\w-]+)'/g)
   const served = [
     ...routes.flatMap(operationsOf),
@@ -66,7 +66,7 @@ test('the OpenAPI file lists the sorts and protocols that the server accepts', (
   t.deepEqual(api.components.schemas['Protocol'], { enum: clientProtocols })
 })
 
-/** Without comments. `jwp chaos` is left out, since it acts as a client of the messaging API. */
+/** The folder's source code without comments. `jwp chaos` is left out, since it is a client of the messaging API. */
 const codeIn = (folder: string): string =>
   readdirSync(new URL(folder, root), { recursive: true, encoding: 'utf8' })
     .filter((name) => /\.tsx?$/.test(name) && !name.startsWith('chaos/'))
@@ -84,7 +84,7 @@ test('the OpenAPI file has every path that the command line requests', (t) => {
 })
 
 test('the OpenAPI file has every path that the live page requests', (t) => {
-  // Its paths are relative, so they are recognised by the functions that take them.
+  // The page's paths are relative, so they are recognised by the functions that take them.
   const call =
     /(?<![.\w])(?:fetch|post|get|change|withQuery|usePolled)(?:<[^()]*>)?\(\s*['`]([a-z][a-z/-]*)['`?]/g
   const requested = matchesIn(codeIn('packages/pages/src/live/'), call)

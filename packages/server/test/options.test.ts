@@ -1,4 +1,4 @@
-/** `startServer` is checked by the list of options, and the core is told by it. */
+/** The table of server options drives both the validation in `startServer` and the core's configuration. */
 import test from 'ava'
 import { CannotStart, startServer } from '@jwp/server'
 import { defaultLimits, defaultTiming } from '@jwp/server/core'
@@ -21,7 +21,7 @@ function otherValue({ kind, default: value, min = 1 }: Option): unknown {
 
 const forCore = Object.entries<Option>(serverOptions).filter(([, { core }]) => core !== undefined)
 
-test('half of the options are for the core', (t) => {
+test('at least 13 server options map to core options', (t) => {
   t.true(forCore.length >= 13)
 })
 
@@ -37,7 +37,7 @@ for (const [name, option] of forCore) {
   })
 }
 
-test('the core has the defaults of the list, and what goes with announcements follows them', (t) => {
+test("the core uses the option table's defaults, and derives dependent settings from the given options", (t) => {
   const core = coreOptionsOf({ listenPort: 0 }, found)
   t.deepEqual(core.timing, defaultTiming)
   t.deepEqual(core.limits, defaultLimits)
@@ -63,7 +63,7 @@ const refused = async (options: object): Promise<string> => {
 }
 
 for (const [name, option] of Object.entries<Option>(serverOptions)) {
-  test(`a program that gives nonsense as ${name} is told so, with the names that it has`, async (t) => {
+  test(`an invalid value for ${name} is refused with both the option's name and its flag`, async (t) => {
     const said = await refused({ [name]: option.kind.unit === undefined ? { odd: 1 } : Number.NaN })
     t.true(said.startsWith(`${name} (-${option.singleDash ? '' : '-'}${option.flag}): `), said)
     if (option.min === undefined || option.kind.unit === undefined) return
@@ -112,7 +112,7 @@ const table: readonly (readonly [options: object, says: string])[] = [
 ]
 
 for (const [options, says] of table) {
-  test(`startServer says: ${says}`, async (t) => {
+  test(`startServer refuses invalid options: ${says}`, async (t) => {
     const said = await refused(options)
     t.true(said.startsWith(says), said)
   })

@@ -1,4 +1,7 @@
-/** The outbound queue: what clients publish within a turn is in it at once, and is one run per publisher at the turn's end. */
+/**
+ * The outbound queue: published entries count immediately, and are merged into one run per publisher at the end of the
+ * turn.
+ */
 import test from 'ava'
 import { asPublisherId, EntryRun, pendingIn, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import { uniformRuns } from '@jwp/protocol/internal'
@@ -16,7 +19,7 @@ function queueWith(...entries: readonly PendingEntry[]): OutboundQueue {
   return queue
 }
 
-test('long runs are not copied, short ones between them become one', (t) => {
+test('the queue merges consecutive short runs, and does not copy long ones', (t) => {
   const queue = new OutboundQueue()
   const run = (n: number, bytes: number): EntryRun =>
     EntryRun.of({ ...pending('a', n), body: new Uint8Array(bytes).fill(n) })
@@ -36,7 +39,7 @@ test('long runs are not copied, short ones between them become one', (t) => {
   t.is(queue.bytes, 20_060)
 })
 
-test('one run of a turn tells what is retained from what is not', (t) => {
+test('a merged run keeps the retain flag of each entry', (t) => {
   const said = (n: number, retain?: 'keep' | 'clear') => ({ ...pending('a', n), topic: 'lamp', retain })
   const queue = queueWith(said(1, 'keep'), said(2), said(3), said(4, 'clear'))
   const published = queue.takePublished()
@@ -51,7 +54,7 @@ test('one run of a turn tells what is retained from what is not', (t) => {
   )
 })
 
-test('what is published within a turn counts at once, and is taken as one run per publisher', (t) => {
+test('entries published in a turn count immediately, and are taken as one run per publisher', (t) => {
   const queue = queueWith(pending('a', 1), pending('b', 1), pending('a', 2))
   t.is(queue.size, 3)
   t.is(queue.bytes, 6)
@@ -68,7 +71,7 @@ test('what is published within a turn counts at once, and is taken as one run pe
   t.deepEqual(queue.get(a, 2), pending('a', 2))
 })
 
-test('a number that is here already is not published again, whether its turn has ended or not', (t) => {
+test('a sequence number that is already queued is not published again, in the same turn or a later one', (t) => {
   const queue = queueWith(pending('a', 1))
   t.false(queue.publish(EntryRun.of(pending('a', 1, 'other'))))
   queue.takePublished()
@@ -79,7 +82,7 @@ test('a number that is here already is not published again, whether its turn has
   t.is(queue.size, 2)
 })
 
-test('another kind, and a number that leaves a gap, begin another run', (t) => {
+test('a different entry kind or a gap in sequence numbers starts a new run', (t) => {
   const queue = queueWith(
     pending('a', 1),
     { ...pending('a', 2), kind: 'barrier' },
@@ -99,7 +102,7 @@ test('another kind, and a number that leaves a gap, begin another run', (t) => {
   t.deepEqual(namesIn(queue.all()), ['a1', 'a2', 'a3', 'a6', 'a7'])
 })
 
-test('what is asked for in the middle of a turn sees what was published in it, and that goes on', (t) => {
+test("a lookup during a turn sees that turn's entries, and publishing can continue afterwards", (t) => {
   for (const look of [
     (queue: OutboundQueue) => queue.get(a, 1)?.n === 1,
     (queue: OutboundQueue) => queue.lowest(a) === 1,
@@ -117,7 +120,7 @@ test('what is asked for in the middle of a turn sees what was published in it, a
   }
 })
 
-test('what leaves within the turn in which it was published is in the queue no longer', (t) => {
+test('an entry can be removed from the queue in the turn in which it was published', (t) => {
   const queue = queueWith(pending('a', 1), pending('a', 2), pending('b', 1))
   t.deepEqual(namesIn(queue.take(a, 1, 1)), ['a1'])
   t.deepEqual([queue.size, queue.has(a, 1), queue.has(a, 2)], [2, false, true])
@@ -126,7 +129,7 @@ test('what leaves within the turn in which it was published is in the queue no l
   t.is(queue.bytes, 2)
 })
 
-test('the journal hears of a run when it is closed, and never of what the disk has already', (t) => {
+test('the queue journal records a run when it is closed, and never a run restored from disk', (t) => {
   const queue = new OutboundQueue()
   queue.journal = new QueueJournal()
   queue.restored(runOf(a, 1, 2))
@@ -152,19 +155,19 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constant('journal' as const) }) },
 )
 
-test('whatever is published, comes, is taken and is stored in between: it is as in a plain table', (t) => {
+test('the outbound queue matches a plain map after any publishes, additions, removals and journal writes', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
       const queue = new OutboundQueue()
       queue.journal = new QueueJournal()
       const plain = new Map<string, PendingEntry>()
-      /** Under one number there may be two: the first has left meanwhile. */
+      /** A sequence number can have two entries, if the first was removed in between. */
       const published = new Map<string, PendingEntry[]>()
       const disk = new Map<string, PendingEntry>()
       for (const [mark, each] of steps.entries()) {
         if (each.do === 'takePublished') {
           const taken = queue.takePublished()
-          // What has left meanwhile may be among it, as it was.
+          // The result may include entries that were removed since, with their original bodies.
           for (const entry of pendingIn(taken))
             t.true(published.get(keyOf(entry))?.some(({ body }) => body.join() === entry.body.join()))
           const names = new Set(namesIn(taken))
@@ -173,7 +176,7 @@ test('whatever is published, comes, is taken and is stored in between: it is as 
           published.clear()
           t.false(queue.hasPublished)
         } else if (each.do === 'journal') {
-          // As the end of a turn does: what is published is closed first.
+          // As at the end of a turn, close the published runs first.
           for (const entry of pendingIn(queue.all())) t.deepEqual(plain.get(keyOf(entry)), entry)
           const { queued = [], unqueued = [] } = queue.journal.take()
           for (const [publisher, firstN, count] of unqueued)

@@ -1,4 +1,4 @@
-/** Entries in this server's own name: their numbers, and what becomes of those that others have dropped. */
+/** Entries that the server itself publishes: their sequence numbers, and the effect of skip entries. */
 import test from 'ava'
 import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
 import { Log } from '#dist/core/replication/log/log.js'
@@ -14,7 +14,7 @@ const entry = (publisher: string, n: number, kind: LogEntry['kind'], body = ''):
 })
 
 class Bench {
-  /** Numbers that the log is said to have already. */
+  /** Sequence numbers that the mock refuses as already logged. */
   readonly used = new Set<number>()
   readonly applied: string[] = []
   wasForgotten = 0

@@ -1,4 +1,4 @@
-/** The search for a parent alone: whom an orphan asks, whom it takes, and when it founds a tree itself. */
+/** Unit tests of `ParentSearch`: which servers an orphan polls, which it joins, and when it becomes root itself. */
 import test from 'ava'
 import { notAnHeir, type Address, type LinkId, type Position, type ServerMessageOf } from '@jwp/protocol'
 import { JoinRequestBuilder } from '#dist/core/replication/tree/join-request-builder.js'
@@ -9,19 +9,19 @@ import type { BecameRoot } from '#dist/core/replication/tree/tree-listener.js'
 import { address, ancestor, clock, Ground, idOf, type GroundOptions } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
-/** What becomes of a question to a server. */
+/** How a fake server responds to a poll. */
 type Reply =
-  /** Nobody listens there, or the network says that it cannot be reached. */
+  /** The connection is refused, or the host is unreachable. */
   | { readonly is: 'gone' | 'unreachable' }
   /** The connection does not open; or it does, and no answer comes. */
   | { readonly is: 'dialling' | 'silent' }
-  /** It would take us, and does when it is asked. */
+  /** Accepts both the probe and the join request. */
   | { readonly is: 'takes us' }
-  /** It would take us, and is never heard of again when it is asked. */
+  /** Accepts the probe, but never answers the join request. */
   | { readonly is: 'hangs' }
   | { readonly is: 'denies' }
   | { readonly is: 'refuses'; readonly refusal: Omit<ServerMessageOf<'REFUSE'>, 'type'> }
-  /** It would take us, and sends us elsewhere when it is asked. */
+  /** Accepts the probe, but redirects the join request. */
   | { readonly is: 'redirects'; readonly to: Address }
 
 const gone: Reply = { is: 'gone' }
@@ -39,7 +39,7 @@ const orphan = (position: Partial<Position>): Reply => ({
 
 class Bench extends Ground {
   readonly replies = new Map<string, Reply>()
-  /** Whom we dialled and asked, in order; `!` behind a name: to take us. */
+  /** The servers dialled, in order. In `asked`, a trailing `!` marks a join request rather than a probe. */
   readonly dialled: string[] = []
   readonly asked: string[] = []
   readonly closed: LinkId[] = []
@@ -98,7 +98,7 @@ class Bench extends Ground {
     this.write(['a'])
   }
 
-  /** The parent of this path is lost, and each server answers as it is said to. */
+  /** Starts a search after losing the parent on `path`. Each server responds as given in `replies`. */
   begin(path: readonly string[], heirs: readonly string[], replies: Readonly<Record<string, Reply>>): void {
     const me = { id: this.self.id, address: this.self.address }
     this.deadpool.pathChanged(
@@ -111,7 +111,7 @@ class Bench extends Ground {
     this.settle()
   }
 
-  /** Time passes, and the search is woken when it asked to be. */
+  /** Advances time, ticking the search at each of its deadlines. */
   pass(ms: number): void {
     const untilMs = this.time.nowMs + ms
     for (;;) {
@@ -124,7 +124,7 @@ class Bench extends Ground {
     this.time.nowMs = Math.max(this.time.nowMs, untilMs)
   }
 
-  /** What was sent is answered, until nothing more is sent. */
+  /** Answers the search's messages until it sends no more. */
   settle(): void {
     for (let effects = this.take(); effects.length > 0; effects = this.take())
       for (const effect of effects) {
@@ -178,7 +178,7 @@ const success: ServerMessageOf<'AUTHENTICATION_SUCCESS'> = {
   ...{ epochNumber: 1, everywhere: 0, contacts: [], clock, you: address('me') },
 }
 
-test('an orphan asks everybody that it knows at once: the path, the heirs and the contacts', (t) => {
+test('an orphan probes all known servers at once: ancestors, heirs and contacts', (t) => {
   const bench = new Bench({ contacts: [address('far')], disk: {} })
   const all = ['parent', 'root', 'heir', 'far']
   bench.begin(['parent', 'root'], ['heir'], Object.fromEntries(all.map((name) => [name, silent])))
@@ -186,7 +186,7 @@ test('an orphan asks everybody that it knows at once: the path, the heirs and th
   t.deepEqual(bench.asked, all, 'and each only whether it would take us')
 })
 
-test('it asks the one that would take it to do so, and keeps that link alone', (t) => {
+test('an orphan joins the server that accepts its probe, and closes its other links', (t) => {
   const bench = new Bench()
   bench.begin(['root'], ['me', 'h'], { root: gone, h: takesUs })
   t.deepEqual(bench.asked, ['h', 'h!'])
@@ -196,7 +196,7 @@ test('it asks the one that would take it to do so, and keeps that link alone', (
   t.is(bench.search.nextDeadlineMs(), undefined, 'the search is over')
 })
 
-test('an heir takes the first that would have it; who hung below others waits a moment for nearer ancestors', (t) => {
+test('an heir joins the first willing server, while a deeper orphan waits briefly for nearer ancestors', (t) => {
   const heir = new Bench()
   heir.begin(['root'], ['me', 'h'], { root: silent, h: takesUs })
   t.deepEqual(heir.takenBy, ['h'])
@@ -256,7 +256,7 @@ test('an ancestor that accepts the connection has the whole poll to answer, but 
   t.deepEqual(stalled.takenBy, ['root'])
 })
 
-test('a nearer ancestor that answers in time is taken', (t) => {
+test('an orphan joins a nearer ancestor that answers in time', (t) => {
   const bench = new Bench({ timing: { nearerAncestorMs: 100 } })
   bench.begin(['parent', 'grandparent', 'root'], [], { parent: gone, grandparent: silent, root: takesUs })
   bench.pass(50)
@@ -267,7 +267,7 @@ test('a nearer ancestor that answers in time is taken', (t) => {
   t.deepEqual(bench.takenBy, ['grandparent'])
 })
 
-test('an heir takes over only after two polls with the same picture', (t) => {
+test('an heir takes over only after two polls with the same result', (t) => {
   const bench = new Bench()
   bench.begin(['root'], ['me', 'h'], { root: silent, h: gone })
   t.deepEqual(bench.founded, [], 'the root is connected, and not yet given up')
@@ -290,7 +290,7 @@ test('an heir takes over only after two polls with the same picture', (t) => {
   t.is(bench.search.nextDeadlineMs(), undefined)
 })
 
-test('another picture in the second poll asks for a third', (t) => {
+test('a different result in the second poll causes a third poll', (t) => {
   const bench = new Bench()
   bench.begin(['root'], ['me', 'h'], { root: gone, h: silent })
   t.deepEqual(bench.founded, [], 'h is connected but silent')
@@ -310,7 +310,7 @@ test('another picture in the second poll asks for a third', (t) => {
   )
 })
 
-test('an heir does not take over beside a better placed orphan, however long that takes', (t) => {
+test('an heir never takes over while a better-ranked orphan exists', (t) => {
   const bench = new Bench()
   bench.begin(['root'], ['h', 'me'], { root: gone, h: orphan({ epochNumber: 1, index: 5, rank: 0 }) })
   bench.pass(60_000)
@@ -336,7 +336,7 @@ test('an heir does not wait for far contacts whose connection does not open', (t
   t.deepEqual(bench.founded, [{ isCertainlyAlone: false }], 'nobody knows whether the far one lives')
 })
 
-test('a server that was no heir founds only after the grace, when nobody is left who would', (t) => {
+test('an orphan that was not an heir becomes root only after the grace period, if no heir is left', (t) => {
   const bench = new Bench({ timing: { graceMs: 2_000 } })
   bench.begin(['parent', 'root'], ['h'], { parent: gone, root: gone, h: gone })
   bench.pass(1_999)
@@ -345,7 +345,7 @@ test('a server that was no heir founds only after the grace, when nobody is left
   t.deepEqual(bench.founded, [{ isCertainlyAlone: true }])
 })
 
-test('a server without a log waits longer than that', (t) => {
+test('an orphan with an empty log waits beyond the grace period before becoming root', (t) => {
   const bench = new Bench({ timing: { graceMs: 2_000, freshAloneMs: 10_000 } })
   bench.log.truncateTo(0)
   bench.begin(['parent', 'root'], [], { parent: gone, root: gone })
@@ -355,7 +355,7 @@ test('a server without a log waits longer than that', (t) => {
   t.is(bench.founded.length, 1)
 })
 
-test('a server that leaves founds nothing, and goes on asking', (t) => {
+test('a leaving server never becomes root, but keeps searching for a parent', (t) => {
   const bench = new Bench()
   bench.role.leave()
   bench.begin(['root'], ['me', 'h'], { root: gone, h: gone })
@@ -366,7 +366,7 @@ test('a server that leaves founds nothing, and goes on asking', (t) => {
   t.deepEqual(bench.takenBy, ['h'])
 })
 
-test('a parent that left in order is not asked', (t) => {
+test('a parent that left gracefully is not polled', (t) => {
   const bench = new Bench()
   bench.deadpool.pathChanged([ancestor('parent'), ancestor('root')], [])
   bench.take()
@@ -375,7 +375,7 @@ test('a parent that left in order is not asked', (t) => {
   t.deepEqual(bench.dialled, ['root'])
 })
 
-test('a server that is full sends the asker on, and the asker follows', (t) => {
+test('an orphan follows the redirect of a full server', (t) => {
   const bench = new Bench()
   bench.begin(['root'], [], {
     root: { is: 'redirects', to: address('x') },
@@ -386,7 +386,7 @@ test('a server that is full sends the asker on, and the asker follows', (t) => {
   t.deepEqual(bench.takenBy, ['y'])
 })
 
-test('servers that send it on in a circle are followed for a while, not for ever', (t) => {
+test('an orphan gives up on a redirect loop', (t) => {
   const bench = new Bench()
   const there: Reply = { is: 'redirects', to: address('root') }
   bench.begin(['root'], [], { root: there })
@@ -397,7 +397,7 @@ test('servers that send it on in a circle are followed for a while, not for ever
   )
 })
 
-test('one that would take us and then does not answer is given up, and all are asked again', (t) => {
+test('an unanswered join request times out, and all servers are polled again', (t) => {
   const bench = new Bench({ timing: { attachTimeoutMs: 400 } })
   bench.begin(['root'], ['me', 'h'], { root: gone, h: { is: 'hangs' } })
   const link = bench.linkTo('h')!
@@ -411,7 +411,7 @@ test('one that would take us and then does not answer is given up, and all are a
   t.deepEqual(bench.takenBy, ['h'])
 })
 
-test('an answer that comes too late is no place in a tree', (t) => {
+test('an unexpected AUTHENTICATION_SUCCESS does not attach the orphan', (t) => {
   const bench = new Bench()
   bench.begin(['root'], ['me', 'h'], { root: silent, h: silent })
   const peer = bench.links.get(bench.linkTo('root')!)!
@@ -422,14 +422,14 @@ test('an answer that comes too late is no place in a tree', (t) => {
 test('a connection that has not opened when the poll ends is kept for the next one', (t) => {
   const bench = new Bench({ timing: { attachTimeoutMs: 400 } })
   bench.begin(['parent', 'root'], [], { parent: gone, root: dialling })
-  // An attempt that ran out makes the next one longer than a poll.
+  // After a timeout, the next connection attempt may outlast a poll.
   bench.retry.ranOut(address('root'))
   bench.pass(500)
   t.true(bench.dialled.filter((name) => name === 'parent').length > 1, 'polls have ended meanwhile')
   t.is(bench.dialled.filter((name) => name === 'root').length, 1)
 })
 
-test('after the end of its poll a late answer counts in the next one', (t) => {
+test('an answer that arrives after its poll has ended counts in the next poll', (t) => {
   const bench = new Bench({ timing: { attachTimeoutMs: 400 } })
   bench.begin(['parent', 'root'], [], { parent: gone, root: silent })
   bench.retry.ranOut(address('root'))
@@ -441,7 +441,7 @@ test('after the end of its poll a late answer counts in the next one', (t) => {
   t.is(bench.dialled.filter((name) => name === 'root').length, 1)
 })
 
-test('a second parent in a row that is lost at once makes the search wait longer each time; a long stay does not', (t) => {
+test('repeatedly losing parents at once increases the search delay, and a long attachment does not', (t) => {
   const bench = new Bench({ timing: { retryMs: 20 } })
   const waits = [10, 10, 10, 10, 1_000].map((stayedMs) => {
     bench.search.stayed(stayedMs)
@@ -456,7 +456,7 @@ test('a second parent in a row that is lost at once makes the search wait longer
   t.true(first! < second! && second! < third!, String(waits))
 })
 
-test('a ring in the path is sat out for some retries', (t) => {
+test('after a cycle in its path, an orphan waits three retry intervals before searching', (t) => {
   const bench = new Bench({ timing: { retryMs: 20 } })
   bench.deadpool.pathChanged([ancestor('root')], [])
   bench.search.backOff()
@@ -468,7 +468,7 @@ test('a ring in the path is sat out for some retries', (t) => {
   t.deepEqual(bench.dialled, ['root'])
 })
 
-test('a wrong secret ends a server that was told whom to join; with other servers it goes on without that one', (t) => {
+test('a server exits if its configured parent rejects its secret, but only skips other servers that do', (t) => {
   const told = new Bench({ remote: address('r') })
   told.begin([], [], { r: { is: 'denies' } })
   t.deepEqual(
@@ -481,7 +481,7 @@ test('a wrong secret ends a server that was told whom to join; with other server
   t.is(other.founded.length, 1)
 })
 
-test('a name in use is at first perhaps our own last run; when it stays so the server stops with words', (t) => {
+test('a server whose name is in use waits for its previous process to time out, and then exits with an error', (t) => {
   const timing = { silenceLimitMs: 1_000, attachTimeoutMs: 400 }
   const bench = new Bench({ remote: address('r'), timing })
   bench.begin([], [], { r: { is: 'refuses', refusal: { why: 'taken' } } })
@@ -504,7 +504,7 @@ test('a server whose name is in use founds no cluster of its own while a long he
   t.is(bench.stops[0]?.exitCode, 4)
 })
 
-test('the server that it was told to join is preferred to others that would take it', (t) => {
+test('the configured parent is preferred to other willing servers', (t) => {
   const bench = new Bench({ remote: address('r'), contacts: [address('x')], disk: {} })
   bench.begin([], [], { r: silent, x: takesUs })
   t.deepEqual(bench.takenBy, [])

@@ -1,4 +1,4 @@
-/** A parent whose log does not fit ours is left, whatever it says; the server itself goes on. */
+/** A child detaches from a parent that sends an inconsistent log or invalid messages, and keeps running. */
 import test from 'ava'
 import {
   asEpoch,
@@ -36,7 +36,7 @@ const entry = (publisher: string, n: number, epoch = term): LogEntry => ({
   kind: 'barrier',
 })
 
-/** A core that has just become the child of `parent`, and how to tell it something from there. */
+/** Returns a core that has just attached to `parent`, and a function that delivers the parent's messages. */
 function child(): { core: ServerCore; tell: (message: ServerMessage) => readonly ServerEffect[] } {
   const core = makeCore({ self, remote: parent })
   let nowMs = 1_000_000
@@ -73,7 +73,7 @@ const log = (from: number, entries: readonly LogEntry[], commit = 0): ServerMess
   ack: true,
 })
 
-test('a log that fits is taken and acknowledged', (t) => {
+test('a child appends and acknowledges a consistent log', (t) => {
   const { core, tell } = child()
   const effects = tell(log(1, [marker, entry('x', 1)], 2))
   t.like(core.inspect(), { role: 'child', lastIndex: 2, commit: 2, applied: 2 })
@@ -119,7 +119,7 @@ const lies: readonly (readonly [string, ServerMessage])[] = [
 ]
 
 for (const [story, lie] of lies) {
-  test(`the parent is left: ${story}`, (t) => {
+  test(`a child detaches from a faulty parent: ${story}`, (t) => {
     const { core, tell } = child()
     t.notThrows(() => tell(lie))
     t.is(core.inspect().role, 'orphan')
@@ -127,7 +127,7 @@ for (const [story, lie] of lies) {
   })
 }
 
-test('a commit mark beyond the log is taken for its end', (t) => {
+test('a commit index beyond the end of the log is capped at the last entry', (t) => {
   const { core, tell } = child()
   tell(log(1, [marker], 1_000_000))
   t.like(core.inspect(), { role: 'child', commit: 1, applied: 1 })

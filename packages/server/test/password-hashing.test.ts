@@ -1,13 +1,13 @@
-/** The shell's password checks: what costs a hash, and what does not. */
+/** Which of the shell's password checks need to compute a hash. */
 import { scryptSync } from 'node:crypto'
 import test from 'ava'
 import type { ServerInput } from '@jwp/server/core'
 import { SecretHashing } from '#dist/shell/secret-hashing.js'
 
 const salt = '00112233445566778899aabbccddeeff'
-/** As every release stores it. */
+/** The password hash, in the format that every release stores. */
 const verifier = scryptSync('horse', Buffer.from(salt, 'hex'), 32).toString('hex')
-/** As release 2d5258b8 issues it for this password and salt. */
+/** The login ticket that release 2d5258b8 issues for this password and salt. */
 const releasedTicket = [
   'mKam+zO4Qgl0DAA4gQV4NmyB8pUpC//rExf21hNWuQeW7jJYLjwCQeSxhuiC/5nzpYZf51wbX0Zkqn7T1jsEuIo15307O1b+DkfP',
   'rqvOwwENoDakvBO60edliz8tnSnh0I36bHYGArouHtjfK6XcgGYXZ2Yj5RSY5g7+X5zAgdUZvsfQiGNtzc/xynG+6pDVDZBIzQ0d',

@@ -13,7 +13,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, more: object = 
   return talker
 }
 
-/** Says so many, and waits until the log has them. */
+/** Publishes `count` messages, and waits until they are logged. */
 async function say(
   talker: Talker,
   count: number,
@@ -49,7 +49,7 @@ test.serial('a full replay to a client that stalls or dies uses bounded memory',
   const lazy = await Promise.all(Array.from({ length: 10 }, () => logIn(t, server)))
   for (const { socket } of lazy) socket.pause()
   for (const talker of lazy) talker.say(everything)
-  // Others get what is past, and what is new, while those stand still.
+  // Another client gets the replay and live messages while the stalled clients read nothing.
   const reader = await logIn(t, server)
   reader.say(everything)
   await untilReplayed(reader)
@@ -58,7 +58,7 @@ test.serial('a full replay to a client that stalls or dies uses bounded memory',
   await say(await logIn(t, server), 1, () => ({ topic: 'room', text: 'new' }))
   await eventually('what is new comes', () => textsOf(reader.lines).includes('new') || undefined)
   const { arrayBuffers } = process.memoryUsage()
-  // Ten times 32 MB, if it were written for them.
+  // Buffering the replay for the ten stalled clients would take 32 MB each.
   t.true(arrayBuffers - before.arrayBuffers < 64_000_000, `${arrayBuffers - before.arrayBuffers} bytes more`)
   const [patient, ...others] = lazy
   for (const { socket } of others) socket.destroy()
@@ -108,7 +108,7 @@ test.serial(
       ...{ command: 'ACTIVITY_MESSAGE', id: 1, topic, retain: true },
       activity: text === '' ? {} : { text },
     })
-    /** Undefined: it was taken. */
+    /** Returns the error text, or undefined if the message was accepted. */
     const refusalOf = async (message: object): Promise<unknown> => {
       const talker = await logIn(t, server)
       const { command, info } = await talker.ask(message)

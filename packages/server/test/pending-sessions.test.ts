@@ -1,4 +1,4 @@
-/** The archiver's list of waiting MQTT sessions is kept up to date by changes alone. */
+/** The archiver's list of MQTT sessions with a backlog is maintained incrementally. */
 import test from 'ava'
 import { asEpoch, asPublisherId } from '@jwp/protocol'
 import { PendingFilters } from '#dist/core/broker/history/eviction/pending-filters.js'
@@ -30,7 +30,7 @@ function bench() {
   return { table, filters, sessions, log, connect, last: () => index }
 }
 
-test('the listed filters are those that a visit of all sessions finds', (t) => {
+test('the incrementally listed filters equal those from a full scan of the sessions', (t) => {
   let listed = 0
   for (let seed = 1; seed <= 30; seed++) {
     const { table, filters, sessions, log, connect, last } = bench()

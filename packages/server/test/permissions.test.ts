@@ -31,7 +31,7 @@ const change = (verdict: Verdict, more: Partial<AccessBody> = {}): AccessBody =>
 const mayRead = (permissions: Permissions, index: number, topic = 'team/red'): boolean =>
   permissions.at(index).allows('aaron', 'subscribe', topic)
 
-/** Denied at 10, allowed again at 20. */
+/** Permissions in which reading is denied at index 10 and allowed again at index 20. */
 function changedTwice(): Permissions {
   const permissions = new Permissions({ platform, isOpen: true })
   permissions.apply(entryOf(1, change('deny')), 10)
@@ -52,7 +52,7 @@ test('each log index has the rules that applied at that index', (t) => {
   t.false(mayRead(permissions, 100))
 })
 
-test('changes that have left the log still apply to its messages', (t) => {
+test('ACL changes that were dropped from the log still apply to the messages of their time', (t) => {
   const permissions = changedTwice()
   const mayGet = (index: number): boolean =>
     permissions.forMessageAt(index).allows('aaron', 'subscribe', 'team/red')

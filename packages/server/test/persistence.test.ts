@@ -1,4 +1,4 @@
-/** A core with a disk: what it says only once the disk has it, and what it knows when it begins again. */
+/** A core with a disk: which output waits for a write, and which state survives a restart. */
 import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
@@ -14,7 +14,7 @@ const told = (effects: readonly ServerEffect[]): string[] =>
 const sent = (effects: readonly ServerEffect[]): ServerMessage['type'][] =>
   effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.type] : []))
 
-test('a lone root acknowledges and delivers only what the disk has', (t) => {
+test('a lone root acknowledges and delivers a message only after it is on disk', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.stored()
@@ -29,7 +29,7 @@ test('a lone root acknowledges and delivers only what the disk has', (t) => {
   t.is(afterStored.filter((effect) => effect.type === 'deliver').length, 1)
 })
 
-test('after any number of changes a server begins with exactly what they add up to', (t) => {
+test('the changes that a core stores add up to its log, queue and cursors', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.logIn()
@@ -68,7 +68,7 @@ test('after any number of changes a server begins with exactly what they add up 
   )
 })
 
-test('what comes and goes before somebody waits for it is never written', (t) => {
+test('an entry that is ordered before the next write is never written to the stored queue', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.stored()
@@ -84,7 +84,7 @@ test('what comes and goes before somebody waits for it is never written', (t) =>
   )
 })
 
-test('what waited in the queue is ordered after the restart, once', (t) => {
+test('queued entries are ordered exactly once after a restart', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.logIn()
@@ -97,11 +97,11 @@ test('what waited in the queue is ordered after the restart, once', (t) => {
   t.is(again.core.inspect().pendingCount, 0)
   const { entryAt, lastIndex } = again.core.inspect()
   const numbers = Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)!.n)
-  // Two terms opened by their markers.
+  // The zeros are the markers of the two terms.
   t.deepEqual(numbers, [0, 0, 1, 2])
 })
 
-test('a server with a log looks for its network before it founds one', (t) => {
+test('a server with a stored log looks for its cluster before founding a new one', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   const again = new CoreAtHand({ restored: server.onDisk, contacts: [address('friend')], incarnation: '2' })
@@ -113,7 +113,7 @@ test('a server with a log looks for its network before it founds one', (t) => {
   t.is(again.core.inspect().role, 'orphan')
 })
 
-test('a disk that takes nothing more makes the server leave, with an exit code that says so', (t) => {
+test('a full disk stops the server with exit code 1', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.stored()
@@ -161,7 +161,7 @@ function attachedChild() {
   return { server, log: { type: 'link-message', link, message } as const }
 }
 
-test('a core child acknowledges the log only when its disk has it', (t) => {
+test('a child of the root acknowledges entries only after they are on its disk', (t) => {
   const { server, log } = attachedChild()
   t.false(sent(server.turn(log)).includes('ACK'))
   t.true(sent(server.stored()).includes('ACK'))
@@ -212,7 +212,7 @@ test('a session that has only read is forgotten after its lifetime, on the disk,
   t.is(server.onDisk.cursors.length, 0)
 })
 
-test('what was restored leaves memory: it would be there for as long as the server runs', async (t) => {
+test('the restored state is garbage-collected after start-up', async (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   const begin = (): { again: CoreAtHand; state: WeakRef<object> } => {

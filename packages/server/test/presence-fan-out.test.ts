@@ -1,4 +1,4 @@
-/** Who comes and goes, as the fan-out tells it: a list, and what changes after it, each once. */
+/** Presence delivery: a client gets the online list, and then each later change once. */
 import test from 'ava'
 import { asClientId, asPublisherId, LogRun, type ClientId, type Lineage, type LogEntry } from '@jwp/protocol'
 import { FanOut } from '#dist/core/broker/delivery/fan-out.js'
@@ -31,7 +31,7 @@ interface Told {
   readonly to?: number
 }
 
-/** Streams over a log in which every entry is a login: user5 in the fifth. */
+/** Delivery streams over a log in which entry N is the login of userN. */
 class Bench {
   applied = 0
   base = 0

@@ -19,7 +19,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, more: object): 
   return [talker, await talker.ask({ command: 'LOGIN', ...more })]
 }
 
-/** The next line with this command; what comes before it is passed over. */
+/** Returns the next line with this command, skipping all others. */
 async function take(talker: Talker, command: string): Promise<Line> {
   for (;;) {
     const line = await talker.next()
@@ -189,7 +189,7 @@ test('messages written long enough ago count as delivered, also if the client wa
   await say(publisher, 1, 'one')
   t.is(textOf(await take(plain, 'ACTIVITY_BROADCAST')), 'one')
   const { last } = server.status().log
-  // Her server says in the log how far she is, when that is certain.
+  // The server logs Ann's delivery position once the write counts as delivered.
   await eventually('it is in the log', () => server.status().log.last > last || undefined)
   plain.socket.resetAndDestroy()
   await eventually('she is gone', () => server.status().online === 0 || undefined)

@@ -1,4 +1,4 @@
-/** What a server says in the log of the users that are connected to it. */
+/** The login, logout and delivery entries that a server logs for its connected users. */
 import test from 'ava'
 import {
   asClientId,
@@ -21,7 +21,7 @@ import { partial } from './support/partial.js'
 
 const self: PublisherId = asPublisherId('self')
 
-/** What an entry of any of the kinds says, as JSON. */
+/** The parsed body of any of the tracker's entries. */
 interface Said {
   readonly connections?: readonly (readonly [number, string])[]
   readonly again?: boolean
@@ -31,14 +31,14 @@ interface Said {
   readonly behind?: readonly unknown[]
 }
 
-/** A tracker, and a log that is one term, of activities only. */
+/** A `PresenceTracker` over a single-term log that contains only activities. */
 class Bench {
   nowMs = 0
   readonly written = new Map<ClientId, number>()
-  /** What is written after this was written only now. */
+  /** Writes after this log index are too recent to count as delivered. */
   settled = Infinity
   readonly connected = new Set<number>()
-  /** What the log tells of users; undefined: nothing. */
+  /** The presence table's rows, by username. */
   readonly rows = new Map<string, PresenceRow>()
   said: (readonly [kind: EntryKind, body: Said])[] = []
   #whenApplied: WhenApplied[] = []
@@ -83,7 +83,7 @@ class Bench {
     )
   }
 
-  /** A user comes, with the log written to it up to here. */
+  /** Connects a user that has been sent the log up to `writtenUpTo`. */
   come(id: number, writtenUpTo: number, ...features: Feature[]): ClientId {
     const client = asClientId(id)
     this.written.set(client, writtenUpTo)
@@ -210,7 +210,7 @@ test('for a plain client only settled writes count as delivered, until it closes
   bench.tracker.confirmed(asClientId(3), 10)
   bench.settled = 7
   t.deepEqual(bench.confirm(), { upTo: 3, at: at(7), behind: [] })
-  // Nothing was applied since, and the rest is said all the same when it is certain.
+  // The remaining writes are logged as delivered once they settle, even without new entries.
   bench.settled = 10
   bench.said = []
   bench.nowMs += 1_000
@@ -272,7 +272,7 @@ for (const hasLeft of [false, true])
     bench.applyAll(12)
   })
 
-/** It lists as many connections as it may, but not number 1. */
+/** A row with the maximum number of connections, not including connection 1. */
 const fullRow: PresenceRow = {
   cursor: 2,
   windows: [[2, openEnd]],
@@ -298,7 +298,7 @@ test('a connection over the limit gets no backlog, and leaves it to the next one
   bench.applyAll(12)
 })
 
-/** A plain client and one that confirms are there, the log written to both, and of it the plain one has had 7 for certain. */
+/** Sets up a plain client and a confirming client, both sent up to index 10. Writes have settled up to index 7. */
 function twoThatEnd(): Bench {
   const bench = new Bench()
   bench.come(1, 10)
@@ -310,7 +310,7 @@ function twoThatEnd(): Bench {
   return bench
 }
 
-test('a connection that the server closes is logged out once it has ended, at a position that depends on how', (t) => {
+test('a connection that the server closes is logged out when it ends, at an earlier position if it was reset', (t) => {
   for (const [isReset, position] of [
     [true, 7],
     [false, 10],

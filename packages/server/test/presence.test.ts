@@ -63,7 +63,7 @@ function entryOf(publisher: number, kind: EntryKind, body: object): LogEntry {
 
 const home = fc.nat(2)
 const number = fc.integer({ min: 1, max: 4 })
-/** Also devices: bob has two, and cid is nowhere without one. */
+/** Recipients include devices: bob has two, and cid appears only with a device. */
 const name = fc.constantFrom('ann', 'bob', 'bob\nphone', 'bob\ndesktop', 'cid\nphone')
 const place = fc.oneof(
   fc.constant([]),
@@ -93,7 +93,7 @@ const entry: fc.Arbitrary<LogEntry> = fc.oneof(
     .tuple(home, name, fc.subarray(['a', 'a/+', 'b']), fc.option(place, { nil: undefined }))
     .map(([at, device, filters, after]) => entryOf(at, 'durable', { device, filters, after })),
   home.map((at) => entryOf(at, 'activity', {})),
-  // What is no login says nothing, everywhere alike.
+  // Every server ignores a malformed login.
   home.map((at) => entryOf(at, 'login', { connections: 'none' })),
 )
 const entries = fc.array(entry, { maxLength: 30 })
@@ -105,7 +105,7 @@ function applyAll(presence: Presence, log: readonly LogEntry[], after = 0): Pres
   return presence
 }
 
-/** In the order of their names: what was changed and put back comes last in a table, and is the same. */
+/** Sorts rows by key, because undoing a change can alter their insertion order. */
 const inOrder = <Row>(rows: Iterable<readonly [string, Row]>): (readonly [string, Row])[] =>
   [...rows].sort(([a], [b]) => (a < b ? -1 : 1))
 const sorted = ({
@@ -117,7 +117,7 @@ const sorted = ({
 })
 const tableOf = (log: readonly LogEntry[]): unknown => sorted(applyAll(fresh(), log).tableAt(log.length))
 
-/** What is derived from the rows must follow them. */
+/** The state derived from the rows, which must stay consistent with them. */
 function derived(presence: Presence): unknown {
   const online = [...presence.online()].sort()
   const at = homes.flatMap((each) =>
@@ -322,7 +322,7 @@ test('a subscription from before the first login counts from there, also if its 
   t.is(cursorAfter(durable('b', 3), gone, durable('a', 1)), 3, 'other filters may have had their messages')
 })
 
-test('the index of backlogs lists what a visit of all rows finds', (t) => {
+test('the incremental index of backlogs equals a full scan of the rows', (t) => {
   const step = fc.record({ log: entries, keep: fc.nat(90), upTo: fc.nat(60) })
   const policies = fc.constantFrom(...offlinePolicies)
   fc.assert(

@@ -1,4 +1,4 @@
-/** A root looks for other trees: who says nothing must not keep it from asking the others. */
+/** A root probes its contacts for other trees. A silent contact must not delay the other probes. */
 import test from 'ava'
 import type { LinkId, Address } from '@jwp/protocol'
 import { CoreAtHand } from './support/core-at-hand.js'
@@ -28,6 +28,6 @@ test('a contact whose host drops everything does not slow the probing of another
   t.true(isRoot)
   const gaps = dialledMs.slice(1).map((ms, k) => ms - dialledMs[k]!)
   t.true(gaps.length > 20)
-  // Each in turn, at the latest a second and a half after the other.
+  // The two contacts are probed alternately, at most 1.5 s apart.
   t.true(Math.max(...gaps) <= 3_200, `${Math.max(...gaps)} ms between two probes`)
 })

@@ -1,4 +1,4 @@
-/** The queue on disk, as blocks: what they hold is the queue, after any transactions and starts. */
+/** The outbound queue's blocks on disk match the queue after any transactions and restarts. */
 import test from 'ava'
 import {
   asPublisherId,
@@ -26,7 +26,7 @@ class Disk {
   }
   readonly tables = this as unknown as Tables
 
-  /** What each block holds, and what has left it. */
+  /** Each block's remaining entries and removed ranges. */
   blocks(): { number: number; runs: EntryRun[]; gone: NumberRange[] }[] {
     return [...this.queue.rows].map(([number, row]) => {
       const left = this.unqueued.rows.get(number)
@@ -42,7 +42,7 @@ class Disk {
     return this.blocks().flatMap(({ runs }) => pendingIn(runs))
   }
 
-  /** As a process that starts reads it. */
+  /** Reloads the blocks as a restarted process would. */
   reopened(): QueueBlocks {
     const blocks = new QueueBlocks(this.tables)
     for (const { number, runs, gone } of this.blocks()) blocks.restored(number, runs, gone)
@@ -56,7 +56,7 @@ class PlainTable {
 
 const a = asPublisherId('a')
 
-test('a transaction writes one block; it goes with the last of its entries, and so does what tells who has left', (t) => {
+test('a transaction writes one queue block, which is deleted with its removal record once it is empty', (t) => {
   const disk = new Disk()
   const blocks = new QueueBlocks(disk.tables)
   blocks.change([runOf(a, 1, 3), runOf(asPublisherId('b'), 1, 1)], [])
@@ -74,7 +74,7 @@ test('a transaction writes one block; it goes with the last of its entries, and 
   t.deepEqual([disk.queue.rows.size, disk.unqueued.rows.size], [0, 0])
 })
 
-test('what comes and goes within one transaction is never written', (t) => {
+test('entries added and removed within one transaction are never written', (t) => {
   const disk = new Disk()
   const blocks = new QueueBlocks(disk.tables)
   blocks.change([runOf(a, 1, 4)], [])
@@ -87,7 +87,7 @@ test('what comes and goes within one transaction is never written', (t) => {
   t.is(disk.queue.rows.size, 1)
 })
 
-test('what leaves a block and comes back lies in another one, and leaves that', (t) => {
+test('a requeued entry is stored in a new block, and later removed from that block', (t) => {
   const disk = new Disk()
   const blocks = new QueueBlocks(disk.tables)
   blocks.change([runOf(a, 1, 3, 1)], [])
@@ -127,7 +127,7 @@ const step = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constantFrom('reopen' as const) }) },
 )
 
-test('after any transactions and starts the blocks hold what a plain queue holds, and none is empty', (t) => {
+test('after any transactions and restarts, the blocks match a plain queue and none is empty', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const disk = new Disk()
@@ -147,7 +147,7 @@ test('after any transactions and starts the blocks hold what a plain queue holds
         }
         const { publisher, firstN, count } = each.span
         if (each.do === 'unqueue') {
-          // As a journal tells it: only what is there.
+          // Like the queue journal, report only the removal of entries that exist.
           const there = new RunTable()
           for (const entry of inOrder(plain.values())) there.add(EntryRun.of(entry))
           const taken = there.take(publisher, firstN, count)

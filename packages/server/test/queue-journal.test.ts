@@ -1,4 +1,4 @@
-/** The journal of the queue: what a turn has changed in the end, and nothing that came and went within it. */
+/** The queue journal records only the net change of a turn. */
 import test from 'ava'
 import { asPublisherId, pendingIn, pendingRuns, type NumberRange } from '@jwp/protocol'
 import fc from 'fast-check'
@@ -12,7 +12,7 @@ const numbers = (ranges: readonly NumberRange[] = []): string[] =>
     Array.from({ length: count }, (_, k) => `${publisher}${firstN + k}`),
   )
 
-test('what has come and what has left is told once', (t) => {
+test('the queue journal reports each addition and removal once', (t) => {
   const journal = new QueueJournal()
   journal.added(runOf(a, 4, 2))
   journal.removed(runOf(a, 1, 2))
@@ -22,7 +22,7 @@ test('what has come and what has left is told once', (t) => {
   t.deepEqual(journal.take(), {}, 'a field is missing if nothing of its kind has changed')
 })
 
-test('of a run of which a part leaves in the same turn the rest is told', (t) => {
+test('if part of a run is removed in the same turn, only the rest is reported as added', (t) => {
   const journal = new QueueJournal()
   journal.added(runOf(a, 1, 6))
   journal.removed(runOf(a, 3, 2))
@@ -32,19 +32,19 @@ test('of a run of which a part leaves in the same turn the rest is told', (t) =>
   t.deepEqual(unqueued, [[a, 7, 1]])
 })
 
-test('what leaves and comes back leaves no trace', (t) => {
+test('entries that are removed and added again are not reported', (t) => {
   const journal = new QueueJournal()
   journal.removed(runOf(a, 1, 3))
   journal.added(runOf(a, 1, 3))
   t.deepEqual(journal.take(), {})
 })
 
-test('after any changes that a queue can make, a queue without them that is told the sum is the same', (t) => {
+test("applying the journal's net changes to a copy reproduces the queue", (t) => {
   const step = fc.record({ what: fc.constantFrom('add', 'remove', 'take'), span })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
       const journal = new QueueJournal()
-      /** What is in the queue, and what is on the disk. */
+      /** The keys of the entries in memory and on disk. */
       const queue = new Set<string>()
       const disk = new Set<string>()
       for (const { what, span } of steps) {
@@ -59,7 +59,7 @@ test('after any changes that a queue can make, a queue without them that is told
           t.deepEqual([...disk].sort(), [...queue].sort())
           continue
         }
-        // A queue tells only what really changes.
+        // A queue reports only additions and removals that change it.
         const changes = pendingRuns(
           pendingIn([run]).filter((entry) => queue.has(keyOf(entry)) === (what === 'remove')),
         )

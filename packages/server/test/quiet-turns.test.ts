@@ -1,11 +1,11 @@
-/** A turn that brings nothing but heartbeats or traffic is not a whole one; one that brings anything else is. */
+/** A turn with only heartbeats or message traffic skips the housekeeping. Any other input causes a full turn. */
 import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
 import { TurnChanges } from '#dist/core/base/turn-changes.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 
-/** A turn whose pieces only count how often they are called, beside links that want to be called when the test says. */
+/** A `Turn` whose mocked components count their calls, with deadlines that the test sets. */
 function turnWithCounts() {
   const counts = { ticks: 0, ends: 0, linkTicks: 0 }
   const due = { atMs: undefined as number | undefined, linksAtMs: 50, isRetentionDue: false }
@@ -57,7 +57,7 @@ function turnWithCounts() {
   return { turn, counts, due, time, turnChanges, housekeeping, fanOut }
 }
 
-test('without news neither the end of the turn nor a heartbeat that is due calls the other pieces', (t) => {
+test('without state changes, neither a due heartbeat nor the end of a turn calls other components', (t) => {
   const { turn, counts, time } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   time.nowMs = 50
@@ -66,7 +66,7 @@ test('without news neither the end of the turn nor a heartbeat that is due calls
   t.deepEqual(counts, { ticks: 0, ends: 0, linkTicks: 1 })
 })
 
-test('news makes the turn a whole one, and the deadlines of the pieces are asked for again', (t) => {
+test("a state change causes a full turn, and recomputes the components' deadlines", (t) => {
   const { turn, counts, due, turnChanges } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   due.atMs = 20
@@ -78,7 +78,7 @@ test('news makes the turn a whole one, and the deadlines of the pieces are asked
   t.is(turn.nextDeadlineMs(), 20)
 })
 
-test('a deadline of any piece is met, and makes the turn a whole one', (t) => {
+test("any component's deadline causes a full turn", (t) => {
   const { turn, counts, due, time, turnChanges } = turnWithCounts()
   due.atMs = 20
   turnChanges.note()
@@ -89,14 +89,14 @@ test('a deadline of any piece is met, and makes the turn a whole one', (t) => {
   t.deepEqual(counts, { ticks: 1, ends: 2, linkTicks: 1 })
 })
 
-test('now and then a quiet turn is a whole one all the same', (t) => {
+test('an idle server runs a full turn when retention is due', (t) => {
   const { turn, counts, due } = turnWithCounts()
   due.isRetentionDue = true
   turn.end()
   t.deepEqual(counts, { ticks: 1, ends: 1, linkTicks: 0 })
 })
 
-test('traffic is delivered, and moves its own deadlines, without the housekeeping', (t) => {
+test('a turn with only traffic delivers it and updates delivery deadlines, without housekeeping', (t) => {
   const { turn, counts, turnChanges, fanOut } = turnWithCounts()
   turnChanges.noteTraffic()
   fanOut.atMs = 30
@@ -104,7 +104,7 @@ test('traffic is delivered, and moves its own deadlines, without the housekeepin
   t.deepEqual([fanOut.flushes, counts.ends, turn.nextDeadlineMs()], [1, 0, 30])
 })
 
-test('housekeeping that wait for the log are done after traffic, until they rest', (t) => {
+test('housekeeping that waits for the log also runs after traffic, until it is idle', (t) => {
   const { turn, counts, turnChanges, housekeeping } = turnWithCounts()
   housekeeping.areAtRest = false
   turnChanges.note()
@@ -117,7 +117,7 @@ test('housekeeping that wait for the log are done after traffic, until they rest
   t.is(counts.ends, 2)
 })
 
-test('news that a delivery makes is looked after in the same turn', (t) => {
+test('a state change caused by a delivery is handled in the same turn', (t) => {
   const { turn, counts, turnChanges, fanOut } = turnWithCounts()
   fanOut.flush = () => turnChanges.note()
   turnChanges.noteTraffic()
@@ -125,7 +125,7 @@ test('news that a delivery makes is looked after in the same turn', (t) => {
   t.is(counts.ends, 1)
 })
 
-test('traffic without a break does not starve what looks at something now and then', (t) => {
+test('continuous traffic does not starve periodic tasks', (t) => {
   const { turn, counts, due, turnChanges } = turnWithCounts()
   due.isRetentionDue = true
   turnChanges.noteTraffic()
@@ -133,7 +133,7 @@ test('traffic without a break does not starve what looks at something now and th
   t.like(counts, { ticks: 1, ends: 1 })
 })
 
-test('a line of a client, or a link that comes in, is news', (t) => {
+test('a turn with a client command or an incoming link is not skipped', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.logIn()
@@ -143,7 +143,7 @@ test('a line of a client, or a link that comes in, is news', (t) => {
   t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the stranger has to say who it is in time')
 })
 
-test('a root acknowledges everywhere in the turn in which it finds that all have it', (t) => {
+test('a root sends an "everywhere" acknowledgement in the turn in which the entry becomes stable', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   server.logIn({ ackLevel: 'everywhere' })

@@ -37,7 +37,7 @@ test('a single user gets 15/16 of a limit, and the next one most of the rest', (
   t.is(warnings.length, 1)
 })
 
-test('whatever users take and free, the total holds and the heaviest leaves room', (t) => {
+test('after any allocations and releases, the total stays within the quota and the largest user leaves a reserve', (t) => {
   const step = fc.tuple(fc.constantFrom('a', 'b', 'c'), fc.integer({ min: -300, max: 600 }))
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
@@ -69,7 +69,7 @@ test('a user that exceeds its share through several servers leaves the reserve t
   t.deepEqual([fill('greedy'), fill('c'), fill('d'), fill('e'), fill('f')], [2_250, 46, 3, 1, 0])
 })
 
-test('a claim counts until its row is written, or else for a while', (t) => {
+test('a quota reservation counts until its row is written or it times out', (t) => {
   const { quota, usage, time } = quotaOf(160)
   t.is(quota.take('x', 'a', 100), undefined)
   t.is(quota.take('x', 'a', 100), undefined, 'the same row needs no more')
@@ -151,7 +151,7 @@ test('pipelined retained messages leave the reserve, and a will does not take it
 })
 
 for (const qos of [0, 1, 2] as const)
-  test(`subscribers at QoS ${qos} without room for a queue get everything once and in order`, async (t) => {
+  test(`subscribers at QoS ${qos} get every message once and in order when the queue quota is exhausted`, async (t) => {
     const server = await serve(t, { quotaMemoryBytes: 2_097_152 })
     const numbers = (from: number, count: number) => Array.from({ length: count }, (_, k) => String(from + k))
     const { mqtt } = await device(t, server)
@@ -203,7 +203,7 @@ test('at its share of the connections, a user can still take over its own MQTT c
   await t.throwsAsync(device(t, server, persistent('new')), { code: 0x88 })
 })
 
-test('packets that wait for CONNACK are bounded, and their room is freed', (t) => {
+test('packets that wait for CONNACK are bounded, and their memory is released', (t) => {
   const usage = new Usage()
   const at = (addressGroup: string) => new ConnectionMemory({} as never, { addressGroup } as never, usage)
   const large = { type: 'unsubscribe', id: 1, filters: ['x'.repeat(60_000)] } as const
@@ -228,7 +228,7 @@ test('the smallest heap in the cluster sets the limits of replicated tables', as
   await eventually('it rises again', () => usedOf(sibling, 'devices').limit === large)
 })
 
-test("a group's jobs wait while its owner has no room, and all of them run", (t) => {
+test("a group's jobs wait while its owner's quota is exhausted, and all of them run eventually", (t) => {
   const lone = new LoneCore({ limits: { quotaMemoryBytes: 2_097_152, historyBytes: 10_000_000 } })
   const worker = lone.connect({ features: ['topics', 'groups'] })
   worker({ command: 'CONSUME', id: 1, group: 'g', filter: 'jobs', concurrency: 10_000 })
@@ -265,7 +265,7 @@ test('a full table of publishers refuses new sessions, and frees idle ones after
   t.like(visit(), { command: 'ACTIVITY_ACK' })
 })
 
-test('connections that do not log in give up the reserve, the oldest first', (t) => {
+test('connections that do not log in are closed to free the reserved slots, oldest first', (t) => {
   const lone = new LoneCore({ limits: { maxConnections: 32 } })
   const resident = lone.connect()
   const idle = Array.from({ length: 31 }, () => lone.open())

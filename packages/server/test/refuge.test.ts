@@ -1,4 +1,4 @@
-/** Where a server that leaves sends its clients: to nobody who has not answered just now. */
+/** A leaving server redirects its clients only to servers that have just answered. */
 import test from 'ava'
 import { asClientId, asLinkId, asSessionToken, type LinkId } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
@@ -43,7 +43,7 @@ const redirected = (effects: readonly ServerEffect[]): string[] =>
 const closed = (effects: readonly ServerEffect[]): number =>
   effects.filter(({ type }) => type === 'close-client').length
 
-test('clients wait until those who are asked have answered, and share their places', (t) => {
+test('a leaving server waits for all answers, and spreads its clients over the offered slots', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))
   t.deepEqual([...asked.keys()].sort(), ['b', 'c'])
@@ -61,7 +61,7 @@ test('clients wait until those who are asked have answered, and share their plac
   t.deepEqual(redirected(answer('c')).sort(), ['b', 'b', 'c', 'c'])
 })
 
-test('one that is dead and one that leaves as well are named to nobody', (t) => {
+test('no client is redirected to a server that is dead or also leaving', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))
   server.turn({ type: 'link-failed', link: asked.get('b')!, why: 'refused', info: 'connection refused' })
@@ -69,7 +69,7 @@ test('one that is dead and one that leaves as well are named to nobody', (t) => 
   t.not(b, c)
   const effects = server.turn(
     { type: 'link-opened', link: c },
-    // What a server that leaves does with every question.
+    // A leaving server closes the link instead of answering.
     { type: 'link-closed', link: c, info: 'closed' },
   )
   t.deepEqual(redirected(effects), [])
@@ -87,7 +87,7 @@ function answerAndStall(server: CoreAtHand, asked: Map<string, LinkId>): ServerE
   return server.turn({ type: 'tick' })
 }
 
-test('after a stall it asks again, and uses only the new answers', (t) => {
+test('after a stall, a leaving server repeats its offers and uses only the new answers', (t) => {
   const server = parent(t)
   const effects = answerAndStall(server, dialled(server.turn({ type: 'leave' })))
   t.deepEqual(redirected(effects), [])
@@ -101,7 +101,7 @@ test('after a stall it asks again, and uses only the new answers', (t) => {
   t.deepEqual(redirected(server.effects), ['c', 'c', 'c', 'c'])
 })
 
-test('after a second stall it closes its clients without a redirect', (t) => {
+test('after a second stall, a leaving server closes its clients without a redirect', (t) => {
   const server = parent(t)
   const again = dialled(answerAndStall(server, dialled(server.turn({ type: 'leave' }))))
   const effects = answerAndStall(server, again)
@@ -109,7 +109,7 @@ test('after a second stall it closes its clients without a redirect', (t) => {
   t.is(closed(effects), clients.length)
 })
 
-test('one that does not answer in time is named to nobody; who has answered gets all', (t) => {
+test('if one server does not answer in time, all clients are redirected to the one that did', (t) => {
   const server = parent(t)
   const asked = dialled(server.turn({ type: 'leave' }))
   const b = asked.get('b')!

@@ -1,4 +1,4 @@
-/** One message is refused, and the client goes on: clients with the feature `refusals`, by hand. */
+/** With the feature `refusals`, a raw protocol client stays connected when one of its messages is refused. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
@@ -25,7 +25,7 @@ async function logIn(
 const say = (talker: Talker, id: number | undefined, topic: string, more: object = {}): void =>
   talker.say({ command: 'ACTIVITY_MESSAGE', id, topic, activity: { text: `${topic} ${id}` }, ...more })
 
-/** What comes up to the message with this text, without it. */
+/** Returns the texts received before the text `last`. */
 async function heardUpTo(talker: Talker, last: string): Promise<unknown[]> {
   const heard: unknown[] = []
   for (;;) {
@@ -114,7 +114,7 @@ test('if the server dies with the refusal, the next one checks the message again
   const second = await serveBelow(t, root, { operatorToken })
   const { talker: reader } = await logIn(t, root, { features: ['topics'], subscribe: ['#'] })
   await forbid(root, 'news')
-  // Its answer comes when the rules hold there.
+  // This request returns once the second server has applied the rule.
   await forbid(second, 'news')
   for (const isWithdrawn of [true, false]) {
     const first = await serveBelow(t, root, { operatorToken })

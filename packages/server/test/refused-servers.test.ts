@@ -1,4 +1,4 @@
-/** A server that was refused learns nothing, and leaves nothing behind. */
+/** A server that fails authentication learns nothing, and leaves no state behind. */
 import test from 'ava'
 import { asLinkId, asServerId, type LinkId, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
@@ -7,11 +7,11 @@ import { authenticate } from './support/authenticate.js'
 import { CoreAtHand } from './support/core-at-hand.js'
 import { address } from './support/make-core.js'
 
-/** The server at hand is called `me`, and so is its secret. */
+/** The server under test has the name and the secret `me`. */
 const secret = 'wrong'
 const stranger = { ...address('stranger'), secret: 'theirs' }
 
-/** Everything that a stranger may ask, and things that it may not even say. Each tells much about the stranger. */
+/** Every first message that an unauthenticated server may send, and some that it may not. None may be remembered. */
 const questions: Readonly<Record<string, ServerMessage>> = {
   AUTHENTICATE: authenticate(stranger, { secret, length: 1_000, size: 50, root: true }),
   PROBE: {
@@ -50,10 +50,10 @@ function ask(server: CoreAtHand, link: LinkId, ...messages: ServerMessage[]): Se
 }
 
 for (const [what, question] of Object.entries(questions)) {
-  test(`${what} with a wrong secret: a refusal, and nothing else`, (t) => {
+  test(`${what} with a wrong secret gets only a refusal`, (t) => {
     const server = started()
     const link = asLinkId(2)
-    // What comes in the same frame is not read, even if it is right.
+    // Later messages in the same frame are ignored, even with the right secret.
     const effects = ask(server, link, question, { type: 'STATUS', secret: 'me' })
     const info = 'secret' in question ? 'wrong secret' : 'expected AUTHENTICATE, PROBE, OFFER or STATUS first'
     t.deepEqual(effects, [
@@ -63,12 +63,12 @@ for (const [what, question] of Object.entries(questions)) {
   })
 }
 
-test('a server that refused a hundred goes on exactly as one that nobody asked', (t) => {
+test('after refusing a hundred links, a server behaves exactly like one that was never contacted', (t) => {
   const [asked, alone] = [started(), started()]
   for (let i = 0; i < 100; i++) {
     const [question] = Object.values(questions).slice(i % Object.keys(questions).length)
     ask(asked, asLinkId(2 + 2 * i), question!)
-    // The same time passes: an input each for the link, its message and the end of the turn.
+    // Keep both servers' time equal: 1 ms each for the link, its message and the end of the turn.
     alone.pass(2)
     alone.turn()
   }
@@ -85,12 +85,12 @@ test('a server that refused a hundred goes on exactly as one that nobody asked',
   t.false(JSON.stringify([asked.core.status(), asked.changes]).includes('stranger'))
 })
 
-test('a link that shows no secret is closed after five seconds; one that has may stay', (t) => {
+test('an unauthenticated link is closed after five seconds, and an authenticated one stays open', (t) => {
   const server = started()
   const [mute, tool] = [asLinkId(2), asLinkId(4)]
   ask(server, mute)
   ask(server, tool, { type: 'STATUS', secret: 'me' })
-  // In small steps: who wakes up late gives everybody more time.
+  // Advance in small steps, because a server that wakes up late extends all timeouts.
   const closedWithin = (ms: number): LinkId[] => {
     const gone: LinkId[] = []
     for (let passed = 0; passed < ms; passed += 20) {
@@ -104,7 +104,7 @@ test('a link that shows no secret is closed after five seconds; one that has may
   t.deepEqual(closedWithin(20_000), [])
 })
 
-test('of links without a secret no more than 1,024 are kept: the oldest goes', (t) => {
+test('beyond 1,024 unauthenticated links, the oldest is closed', (t) => {
   const server = started()
   ask(server, asLinkId(2), { type: 'STATUS', secret: 'me' })
   for (let i = 2; i < 2 + 1_024; i++) t.deepEqual(closed(ask(server, asLinkId(2 * i))), [])
@@ -113,7 +113,7 @@ test('of links without a secret no more than 1,024 are kept: the oldest goes', (
   t.deepEqual(closed(ask(server, asLinkId(9_996))), [])
 })
 
-test('secrets are equal if all their characters are', (t) => {
+test('the constant-time comparison accepts only identical secrets', (t) => {
   t.true(equalInConstantTime('aaa', 'aaa'))
   for (const [given, expected] of [
     ['aab', 'aaa'],
@@ -128,6 +128,6 @@ test('secrets are equal if all their characters are', (t) => {
     t.false(equalInConstantTime(given, expected), `${given} ${expected}`)
 })
 
-/** Of those that came in: their numbers are even. */
+/** The closed inbound links, which have even ids. */
 const closed = (effects: readonly ServerEffect[]): LinkId[] =>
   effects.flatMap((effect) => (effect.type === 'close' && effect.link % 2 === 0 ? [effect.link] : []))

@@ -1,4 +1,4 @@
-/** What was said counts for more than what was remembered: whom a server asks at its start, and whom it does not. */
+/** Which servers are contacted at start-up: the configured parent takes precedence over remembered contacts. */
 import test from 'ava'
 import { asLinkId, asServerId, type Address, type LinkId, type ServerMessage } from '@jwp/protocol'
 import { defaultTiming, type ServerEffect } from '@jwp/server/core'
@@ -10,7 +10,7 @@ const old = [address('old-one'), address('old-two')]
 const orphan: ServerMessage = {
   type: 'REFUSE',
   why: 'orphan',
-  // Better placed than an empty server ever is: it is waited for.
+  // This position outranks any empty server, so the server under test keeps waiting.
   position: { epochNumber: 9, index: 9, rank: 0, id: asServerId('named#1') },
 }
 const rooted: ServerMessage = { type: 'REFUSE', why: 'rooted' }
@@ -55,14 +55,14 @@ const refuses = (server: CoreAtHand) => (link: LinkId) =>
 const answers = (server: CoreAtHand, link: LinkId, message: ServerMessage) =>
   server.turn({ type: 'link-opened', link }, { type: 'link-message', link, message })
 
-test('without -rp and without a disk nobody of the run before is dialled, then or later', (t) => {
+test('without -rp or a disk, contacts from the previous run are never dialled', (t) => {
   const server = new CoreAtHand({ ...without, contacts: old })
   const first = server.turn({ type: 'start' })
   t.deepEqual(eventsIn(first).slice(0, 2), ['remembered-left-alone', 'became-root'])
   t.deepEqual(hostsDialled([...first, ...live(server, 60_000)]), [])
 })
 
-test('a root that is started again goes home when a network that met it asks', (t) => {
+test('a restarted root dials its former cluster when that cluster probes it', (t) => {
   const server = new CoreAtHand({ ...without, contacts: old })
   server.turn({ type: 'start' })
   const probe: ServerMessage = {
@@ -82,7 +82,7 @@ test('a root that is started again goes home when a network that met it asks', (
   t.deepEqual(hostsDialled(effects), ['old-one'])
 })
 
-test('with -rp only the named server is asked as long as it answers', (t) => {
+test('with -rp, only the configured parent is contacted as long as it answers', (t) => {
   const server = new CoreAtHand({ ...without, remote: named, contacts: old })
   const first = server.turn({ type: 'start' })
   for (const effect of first) if (effect.type === 'dial') answers(server, effect.link, orphan)
@@ -90,7 +90,7 @@ test('with -rp only the named server is asked as long as it answers', (t) => {
   t.deepEqual(hostsDialled([...first, ...later]), ['named'])
 })
 
-test('when the named server is gone, the log says that others are asked, and they are', (t) => {
+test('if the configured parent is gone, a server tries its remembered contacts and logs that', (t) => {
   const server = new CoreAtHand({ ...without, remote: named, contacts: old })
   const first = server.turn({ type: 'start' })
   for (const effect of first) if (effect.type === 'dial') refuses(server)(effect.link)
@@ -106,7 +106,7 @@ test('when the named server is gone, the log says that others are asked, and the
   )
 })
 
-test('with a disk all are asked at once, and the named server is joined though another answers first', (t) => {
+test('with a disk, all contacts are polled at once, and the configured parent wins even if it answers later', (t) => {
   const server = new CoreAtHand({ remote: named, contacts: old })
   const dials = server.turn({ type: 'start' }).flatMap((effect) => (effect.type === 'dial' ? [effect] : []))
   t.deepEqual(hostsDialled(dials).sort(), ['named', 'old-one', 'old-two'])
@@ -121,7 +121,7 @@ test('with a disk all are asked at once, and the named server is joined though a
   t.deepEqual(joins(answers(server, linkOf('named'), rooted)), [linkOf('named')])
 })
 
-test('with a disk a named server that does not listen is not waited for', (t) => {
+test('with a disk, a server does not wait for a configured parent that refuses connections', (t) => {
   const server = new CoreAtHand({ remote: named, contacts: old })
   const dials = server.turn({ type: 'start' }).flatMap((effect) => (effect.type === 'dial' ? [effect] : []))
   const linkOf = (host: string): LinkId => dials.find((dial) => dial.address.host === host)!.link
@@ -138,7 +138,7 @@ test('with a disk a named server that does not listen is not waited for', (t) =>
   )
 })
 
-test('with a disk a named server without a place is waited for, but not for ever: it may wait for us', (t) => {
+test('with a disk, the wait for an orphaned configured parent is limited, since each may be waiting for the other', (t) => {
   const server = new CoreAtHand({ remote: named, contacts: old })
   const joined: string[] = []
   const answer = (link: LinkId, to: Address): void => {

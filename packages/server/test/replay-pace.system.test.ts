@@ -20,14 +20,14 @@ function replayAfter(quietMs: number) {
   return { lone, turn, first: turn({ type: 'client-line', client: asClientId(2), value }) }
 }
 
-test('by itself, a replay takes a large step in every turn', (t) => {
+test('without live traffic, a replay takes a large step in every turn', (t) => {
   const { lone, turn, first } = replayAfter(1_000)
   t.true(first > 200)
   t.is(lone.core.nextDeadlineMs(), lone.nowMs)
   t.true(turn() > 200)
 })
 
-test('beside live messages, its steps are small, and after the first MiB it pauses between them', (t) => {
+test('with live traffic, a replay takes small steps, and pauses between them after the first MiB', (t) => {
   const { lone, turn, first } = replayAfter(10)
   t.true(first > 0 && first < 41)
   for (let step = 0; step < 24; step++) t.true(turn() > 0)

@@ -1,6 +1,4 @@
-/**
- * What is retained, and what is replayed, as clients that speak by hand see it; also those who ask for what cannot be.
- */
+/** Retained messages and replays as raw protocol clients see them, including invalid requests. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
@@ -12,7 +10,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, more: object = 
   return talker
 }
 
-/** The next line with this command; what comes before it is passed over. */
+/** Returns the next line with this command, skipping all others. */
 async function take(talker: Talker, command: string): Promise<Line> {
   for (;;) {
     const line = await talker.next()
@@ -30,7 +28,7 @@ function wordsOf(line: Line): string {
   return `${how}${(line['topic'] as string | undefined) ?? '-'}: ${text}`
 }
 
-/** The answer to SUBSCRIBE, and what comes of the past. */
+/** Subscribes, and returns the reply with the retained and replayed messages. */
 async function subscribe(
   talker: Talker,
   filters: readonly string[],
@@ -47,7 +45,9 @@ async function subscribe(
   }
 }
 
-/** Two rooms and a lamp, said at one server; all of it has come back to who said it. */
+/**
+ * Starts a server, publishes to two room topics and a lamp topic, and waits until the publisher has received it all.
+ */
 async function withHistory(
   t: ExecutionContext,
   options: Partial<ServerProcessOptions> = {},
@@ -207,7 +207,7 @@ test('a durable subscription gets its reply, then the replay, then live messages
   while (got.at(-1) !== 'lamp: new') {
     const line = await phone.next()
     got.push([wordsOf(line), line['id']].join(' ').trim())
-    // Both are asked for: from here on it is new.
+    // Both subscriptions are in place, so this message is live.
     if (got.at(-1) === 'SUBSCRIBED 8') say(publisher, 'lamp', 'new')
   }
   const durable = ['retained room/2: two', 'retained lamp: off', 'REPLAYED 7']

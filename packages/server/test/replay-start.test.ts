@@ -1,4 +1,4 @@
-/** Where a replay begins when the log does not reach back so far. */
+/** Where a replay begins if the requested start is older than the log. */
 import test from 'ava'
 import { timestampAtUnixMs } from '@jwp/protocol'
 import { beginningOf, isAskingFor } from '#dist/core/broker/delivery/replay-start.js'
@@ -16,7 +16,7 @@ Object.assign(losses, {
   endsWithPolicies: () => false,
   isAwaited: (after: number) => copy.isUnderWay && after < gone,
 })
-/** Ten entries were there; none is kept. */
+/** The log has dropped all of its ten entries. */
 const needs = { platform, log, openReader } as unknown as Parameters<typeof beginningOf>[0]
 const answerTo = (time: number) =>
   beginningOf(needs, { time }, 10, { filters: ['a'], broadcasts: false }).answer
@@ -31,7 +31,7 @@ test('a start time after the dropped messages reports no gap', (t) => {
   t.deepEqual(answerTo(droppedUntilMs + 1_000), {})
 })
 
-test('a replay waits for the copy of its range, and does not call a long one a loss', (t) => {
+test('a replay waits while its range is being copied, and does not report a slow copy as a definite loss', (t) => {
   const waits = (time: number) => isAskingFor(needs, { time }, { filters: ['a'], broadcasts: false })
   t.false(waits(0))
   copy.isUnderWay = true

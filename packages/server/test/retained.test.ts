@@ -37,7 +37,7 @@ const newTable = (purges = new Purges({ platform }), clears = newClears()): Reta
 interface Said {
   readonly topic: string
   readonly retain: RetainMark | undefined
-  /** Which log it was said in. */
+  /** The test step that appended the entry, which distinguishes entries at the same index. */
   readonly mark: number
 }
 
@@ -47,7 +47,7 @@ const runAt = (index: LogIndex, { topic, retain, mark }: Said, publisher = 'lamp
     ...{ body: bytes(`${mark}: ${index}\n`), epoch: asEpoch(`${mark + 1}.root`), timestamp: index },
   })
 
-/** As anybody would do it: the last one of each topic, of the whole log. */
+/** The reference model: the last retained value of each topic in the whole log. */
 function foldOf(log: readonly Said[]): string[] {
   const last = new Map<string, [LogIndex, string]>()
   for (const [place, { topic, retain, mark }] of log.entries()) {
@@ -106,7 +106,7 @@ test('after any sequence of log changes, the table equals the fold of the log, i
           base = settled
           retained.settle(base)
         } else {
-          // Another server begins with what this one has under its log, and reads the rest.
+          // Continue on a new table that starts from this table's snapshot and applies the rest of the log.
           const next = newTable()
           const rows = retained.rowsAt(base)
           next.restart({

@@ -1,4 +1,4 @@
-/** Subscribers discard a publisher's number that they have had, so a key that has expired must not repeat one. */
+/** Subscribers discard sequence numbers that they have already seen, so an expired key must not reuse its number. */
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { json, listen, publish } from './support/http-requests.js'

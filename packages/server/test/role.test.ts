@@ -1,4 +1,4 @@
-/** The transition table of a server's role: every pair of role and event, while it leaves too. */
+/** The role state machine: every pair of role and event, for running and for leaving servers. */
 import test from 'ava'
 import { asLinkId, type Epoch } from '@jwp/protocol'
 import {
@@ -16,7 +16,7 @@ const epoch: Epoch = term(1, 'me')
 const roles: readonly RoleName[] = ['root', 'child', 'orphan']
 const events: readonly RoleEvent[] = ['search', 'attach', 'found']
 
-/** What may happen, written down once more on purpose: whoever changes the table has to say so here. */
+/** The allowed transitions, duplicated on purpose so that a change to the table must be confirmed here. */
 const ways: readonly (readonly [RoleName, RoleEvent, RoleName])[] = [
   ['orphan', 'search', 'orphan'],
   ['orphan', 'attach', 'child'],
@@ -45,7 +45,7 @@ for (const role of roles)
       const way = ways.find(([from, by]) => from === role && by === event)
       const to = isLeaving && event === 'found' ? undefined : way?.[2]
       const who = `a ${role}${isLeaving ? ' that leaves' : ''}`
-      test(`${who}, at "${event}", ${to === undefined ? 'throws and stays as it is' : `becomes a ${to}`}`, (t) => {
+      test(`on "${event}", ${who} ${to === undefined ? 'throws and keeps its role' : `gets the role ${to}`}`, (t) => {
         const keeper = keeperAs(role)
         if (isLeaving) keeper.leave()
         const before = keeper.now
@@ -61,7 +61,7 @@ for (const role of roles)
       })
     }
 
-test('the table lists these ways and no other', (t) => {
+test('the role table lists exactly the expected transitions', (t) => {
   const listed = Object.entries(roleTransitions).flatMap(([from, row]) =>
     Object.entries(row).map(([event, to]) => `${from} ${event} ${to}`),
   )
@@ -69,7 +69,7 @@ test('the table lists these ways and no other', (t) => {
   t.deepEqual(forbiddenWhileLeaving, ['found'])
 })
 
-test('a server starts as an orphan, and each role tells just what belongs to it', (t) => {
+test('a server starts as an orphan, and each role exposes only its own state', (t) => {
   const keeper = new RoleKeeper()
   const told = (): unknown => [keeper.isRoot, keeper.isOrphan, keeper.parentLink, keeper.rootSinceMs]
   t.deepEqual(told(), [false, true, undefined, 0])
@@ -83,7 +83,7 @@ test('a server starts as an orphan, and each role tells just what belongs to it'
   t.deepEqual(told(), [false, true, undefined, 0])
 })
 
-test('a server that leaves may lose its parent and find another, for its entries; there is no way back', (t) => {
+test('a leaving server may reattach to hand over its entries, but keeps leaving', (t) => {
   const keeper = keeperAs('child')
   keeper.leave()
   keeper.search()

@@ -1,9 +1,9 @@
-/** Hashes of secrets, where they take longer than people wait. */
+/** Password hashing when the queue takes longer than clients wait. */
 import test from 'ava'
 import type { ServerInput } from '@jwp/server/core'
 import { SecretHashing } from '#dist/shell/secret-hashing.js'
 
-test('who has waited too long is refused without a hash, so that who comes then is let in', async (t) => {
+test('hash requests that have waited too long are refused unhashed, so that new requests succeed', async (t) => {
   const answers = new Map<number, string>()
   const waiting = new Map<number, () => void>()
   let nowMs = 0

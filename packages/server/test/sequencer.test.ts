@@ -1,4 +1,4 @@
-/** The sequencer alone: what is ready, which timestamps it gets, and what happens when no clock serves. */
+/** Unit tests of `Sequencer`: which entries are ready, their timestamps, and the fallback to hybrid time. */
 import test from 'ava'
 import {
   asPublisherId,
@@ -28,15 +28,15 @@ import {
 import { partial } from './support/partial.js'
 
 const timeoutMs = 100
-/** The watch of this machine shows Unix milliseconds, as its wall clock does. */
+/** The monotonic clock is set to Unix milliseconds, so that it matches the wall clock. */
 const nowMs = 1_800_000_000_000
 
 class Bench extends Ground {
-  /** What was reported. */
+  /** Names of the reported events. */
   readonly events: string[] = []
   readonly persistence = { isBehind: false }
   readonly expiryHeard: LogRun[] = []
-  /** Up to where what a client waits for may have been placed, and whether all of it was. */
+  /** Calls to the stability demand: the last index ordered, and whether all ready entries were ordered. */
   readonly placed: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
   readonly wallClock = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })
@@ -62,7 +62,7 @@ class Bench extends Ground {
     this.becomeRoot()
   }
 
-  /** These come into the queue: `['a2', 'b1']`. */
+  /** Queues entries named by publisher and sequence number, such as `'a2', 'b1'`. */
   queueUp(...names: readonly string[]): void {
     for (const name of names) this.arrive(pending(name[0]!, Number(name.slice(1))))
   }
@@ -72,7 +72,7 @@ class Bench extends Ground {
     this.sequencer.arrived(entry.publisher)
   }
 
-  /** The end of a turn; what the clock is asked, if anything. */
+  /** Ends a turn, and returns the clock request, if any. */
   order(): EffectOf<'ask-clock'> | undefined {
     this.sequencer.order()
     return this.question()
@@ -100,7 +100,7 @@ class Bench extends Ground {
 
 const start = 5_000
 
-test('one question for all that is ready; each entry gets its index and its timestamp in the order of coming', (t) => {
+test('one clock request covers all ready entries, which get indexes and timestamps in arrival order', (t) => {
   const bench = new Bench()
   bench.queueUp('a1', 'b1', 'a2')
   const asked = bench.order()
@@ -120,7 +120,7 @@ test('one question for all that is ready; each entry gets its index and its time
   t.true(bench.sequencer.isIdle)
 })
 
-test('a gap waits, and so does what follows it; other publishers do not', (t) => {
+test('entries after a gap in sequence numbers wait, without blocking other publishers', (t) => {
   const bench = new Bench()
   bench.queueUp('a1', 'a3', 'b1')
   bench.grant(bench.order(), start)
@@ -132,7 +132,7 @@ test('a gap waits, and so does what follows it; other publishers do not', (t) =>
   t.deepEqual(bench.ordered(), ['a1', 'b1', 'a2', 'a3', 'a4'])
 })
 
-test('one question is out at a time: what comes meanwhile is in the next', (t) => {
+test('only one clock request is in flight, and entries that arrive meanwhile go into the next', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   const first = bench.order()
@@ -153,7 +153,7 @@ test('a clock may give fewer timestamps than asked for: the rest is asked for ag
   t.like(bench.order(), { count: 1, atLeast: start + 1 })
 })
 
-test('while messages keep coming some timestamps are asked for ahead, and what comes next gets its place at once', (t) => {
+test('under steady traffic, timestamps are reserved ahead so that new entries are ordered at once', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   bench.grant(bench.order(), start)
@@ -176,7 +176,7 @@ test('while messages keep coming some timestamps are asked for ahead, and what c
   )
 })
 
-test('timestamps that have waited too long are given to nobody: the clock is asked for new ones', (t) => {
+test('expired reserved timestamps are discarded, and new ones are requested', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   bench.grant(bench.order(), start)
@@ -191,7 +191,7 @@ test('timestamps that have waited too long are given to nobody: the clock is ask
   t.is(bench.entries()[2]!.timestamp, start + 10 + ahead.count)
 })
 
-test('what is asked for lies above what waits, and what is granted below it is not used', (t) => {
+test('a clock request starts above the reserved timestamps, and a lower grant is not used', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   bench.grant(bench.order(), start)
@@ -212,7 +212,7 @@ test('what is asked for lies above what waits, and what is granted below it is n
   )
 })
 
-test('an answer to another question counts for nothing', (t) => {
+test('a clock reply with the wrong nonce is ignored', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   const asked = bench.order()!
@@ -222,7 +222,7 @@ test('an answer to another question counts for nothing', (t) => {
   t.is(bench.sequencer.mode, 'clock')
 })
 
-test('nobody but a root orders, and a root stops as soon as it has a parent', (t) => {
+test('only a root orders entries, and it stops as soon as it has a parent', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   const asked = bench.order()
@@ -235,7 +235,7 @@ test('nobody but a root orders, and a root stops as soon as it has a parent', (t
   t.is(bench.order(), undefined)
 })
 
-test('a new root takes up what waits in its queue', (t) => {
+test('a new root orders the entries already in its queue', (t) => {
   const bench = new Bench()
   bench.queue.add(pendingRun('a', 1))
   bench.queue.add(pendingRun('b', 2))
@@ -259,7 +259,7 @@ for (const [what, start, count] of [
   ['none', 50, 0],
   ['that are no timestamps', 0.5, 1],
 ] as const)
-  test(`timestamps ${what} are not used: hybrid time orders, and it is said why`, (t) => {
+  test(`an invalid clock grant (${what}) is reported, and the root falls back to hybrid time`, (t) => {
     const bench = new Bench()
     bench.write(['z', 'z', 'z', 'z'])
     bench.queueUp('a1')
@@ -272,7 +272,7 @@ for (const [what, start, count] of [
     t.deepEqual(bench.events, ['clock-lost'])
   })
 
-test('a clock that does not answer stops nobody: its time passes twice, then hybrid time stamps at once', (t) => {
+test('after a clock timeout and one extension, the root orders with hybrid time without waiting', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   bench.order()
@@ -290,7 +290,7 @@ test('a clock that does not answer stops nobody: its time passes twice, then hyb
   t.is(bench.entries()[1]!.timestamp, bench.entries()[0]!.timestamp + 1)
 })
 
-test('while hybrid time orders the clock is asked on, and as soon as it answers it serves again', (t) => {
+test('in hybrid mode the root keeps retrying the clock, and uses it again as soon as it answers', (t) => {
   const bench = new Bench()
   bench.queueUp('a1')
   bench.sequencer.refused({ type: 'clock-refused', nonce: bench.order()!.nonce, info: 'full' })
@@ -311,7 +311,7 @@ test('while hybrid time orders the clock is asked on, and as soon as it answers 
   t.deepEqual(bench.events, ['clock-lost', 'clock-back'])
 })
 
-test('a clock that stands by sends to the one that leads, while the messages wait', (t) => {
+test("the sequencer follows a standby clock's redirect to the leader, while messages wait", (t) => {
   const bench = new Bench()
   const leader = { host: 'leader', port: 4 }
   bench.queueUp('a1')
@@ -324,7 +324,7 @@ test('a clock that stands by sends to the one that leads, while the messages wai
   t.deepEqual(bench.ordered(), ['a1'])
 })
 
-test('a skip makes ready what waited behind the numbers that it accounts for', (t) => {
+test('a skip entry unblocks the entries after the sequence numbers that it covers', (t) => {
   const bench = new Bench()
   bench.queueUp('a3')
   bench.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
@@ -335,7 +335,7 @@ test('a skip makes ready what waited behind the numbers that it accounts for', (
   t.is(bench.log.lastNumber(asPublisherId('a')), 3)
 })
 
-test('a skip over numbers that are here all the same comes after them', (t) => {
+test('a skip entry is ordered after any queued entries that it covers', (t) => {
   const bench = new Bench()
   bench.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
   bench.queueUp('a1', 'a2')
@@ -344,7 +344,7 @@ test('a skip over numbers that are here all the same comes after them', (t) => {
   t.deepEqual(bench.ordered(), ['a1', 'a2', 's1'])
 })
 
-test('more than 8192 entries are ordered in several turns, or heartbeats would wait behind one', (t) => {
+test('more than 8192 entries are ordered over several turns, so that heartbeats are not delayed', (t) => {
   const bench = new Bench()
   for (let n = 1; n <= 8_193; n++) bench.arrive(pending('a', n, ''))
   const asked = bench.order()

@@ -1,4 +1,4 @@
-/** Every line of a log stands under the name of the server that wrote it. */
+/** Every log line carries the name of the server that wrote it. */
 import test from 'ava'
 import { asPublisherId } from '@jwp/protocol'
 import { PassThrough } from 'node:stream'
@@ -25,7 +25,7 @@ test('an event about another server is logged under our own name', async (t) => 
   t.like(JSON.parse(json!), { server: 'me', event_server: 'other', event: 'users-gone' })
 })
 
-test('no detail takes the place of what the logger says itself', async (t) => {
+test("detail fields never overwrite the logger's own fields", async (t) => {
   const details = { level: 'x', message: 'x', timestamp: 'x', server: 'x', stack: 'x', port: 1 }
   const [json] = await linesOf(true, (log) => {
     log.info('text', details)
@@ -34,7 +34,7 @@ test('no detail takes the place of what the logger says itself', async (t) => {
   t.not((JSON.parse(json!) as { timestamp: string }).timestamp, 'x')
 })
 
-test('a line after the end is nothing to stumble over: a signal may come in the last milliseconds', async (t) => {
+test('logging after close is ignored, because a signal may arrive during shutdown', async (t) => {
   const stream = new PassThrough()
   const log = new ServerLog('me', { stream })
   log.info('last')

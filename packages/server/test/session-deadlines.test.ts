@@ -6,7 +6,9 @@ import { SessionDeadlines } from '#dist/core/broker/mqtt-sessions/session-deadli
 import { platform } from './support/make-core.js'
 import { partial } from './support/partial.js'
 
-/** A root, and the gone server of some sessions. @returns the keys that each step has given up, with its time */
+/**
+ * Runs a root after the server of some sessions is gone. @returns each step's time and the session keys that it ended
+ */
 function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [number, string[]][] {
   const time = { nowMs: 0 }
   const persistent = new PersistentSessions(partial({ platform, time, onConnected: () => undefined }))
@@ -69,11 +71,11 @@ function lossesOf(silentUntilMs: number, expiredSessions = 0, connected = 1): [n
 const lossOf = (silentUntilMs: number, expiredSessions = 0): number =>
   lossesOf(silentUntilMs, expiredSessions)[0]![0]
 
-test('a dead server gets one grace, and a silent one three', (t) => {
+test('sessions end after one grace period if their server is dead, and after three if it is silent', (t) => {
   t.deepEqual([lossOf(1_000), lossOf(Infinity)], [10_000, 30_000])
 })
 
-test('a server that returns from silence has time to say that it lives', (t) => {
+test('a server that returns after a silence has time to confirm its sessions', (t) => {
   for (const returnMs of [9_900, 15_000]) t.true(lossOf(returnMs) >= returnMs + 4_000)
 })
 

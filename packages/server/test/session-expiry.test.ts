@@ -36,7 +36,7 @@ function live(server: CoreAtHand, ms: number): void {
 
 const kindsIn = (server: CoreAtHand): string[] => {
   const { entryAt, lastIndex } = server.core.inspect()
-  // The marker of the term is older than any clock, and not kept.
+  // The term's marker has a timestamp older than any retention, so it is dropped.
   return Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)?.kind ?? 'dropped')
 }
 
@@ -69,7 +69,7 @@ test('a disconnected session is forgotten after its lifetime', (t) => {
   somebodyElseTalks(server, 6)
   live(server, 10_000)
   t.true(kindsIn(server).includes('expire'))
-  // Left: the one who talks, and the server, which has published the entry.
+  // Two publishers remain: the other client, and the server, which published the expiry.
   t.is(server.core.status().publishers, 2)
 })
 

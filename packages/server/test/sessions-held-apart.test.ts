@@ -1,4 +1,4 @@
-/** A session that is held in two parted trees: who resumed last keeps it when they are one, and nothing is lost of either. */
+/** A session held on both sides of a partition: after the merge the last resume wins, and no message is lost. */
 import type { RunningServer } from '@jwp/server'
 import { eventually, freePorts, Relay } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
@@ -12,11 +12,11 @@ const takenOver: Line = {
   code: 'session-taken-over',
 }
 
-/** Two servers that reach each other by relays only, so that they can be parted while their clients stay. */
+/** Two servers linked only through relays, so that they can be partitioned while their clients stay connected. */
 class Pair {
   readonly servers: readonly [RunningServer, RunningServer]
   readonly #relays: readonly Relay[]
-  /** What both have written into their logs. */
+  /** The log output of both servers. */
   log = ''
 
   private constructor(servers: readonly [RunningServer, RunningServer], relays: readonly Relay[]) {
@@ -69,10 +69,7 @@ class Pair {
   }
 }
 
-/**
- * Everything that a client has heard, and what of it was new: as docs/reference/client-protocol.md tells clients to
- * keep book.
- */
+/** Collects a client's lines, and removes duplicate messages as docs/reference/client-protocol.md prescribes. */
 class Reader {
   readonly heard: Line[] = []
   readonly texts: string[] = []
@@ -110,7 +107,7 @@ async function enter(t: ExecutionContext, server: RunningServer, more: object) {
 
 type Entered = Awaited<ReturnType<typeof enter>>
 
-/** Says it under this number, and waits until it is logged. */
+/** Publishes the text with this message id, and waits until it is logged. */
 async function publish({ client, reader }: Entered, id: number, text: string): Promise<void> {
   client.say({ command: 'ACTIVITY_MESSAGE', id, activity: { text } })
   await eventually(`${text} is logged`, () => reader.hasHeard({ command: 'ACTIVITY_ACK', id }))
@@ -130,7 +127,7 @@ for (const [from, to] of [
     const { session, publisher } = first.answer
     const second = await enter(t, there, { holder: 'second', resume: { session, publisher } })
     t.is(second.answer['session'], session)
-    // Each numbers on its own what it says, and both are told that the log has it.
+    // Each holder numbers its messages independently, and both get acknowledgements.
     await publish(second, 1, 'of the second')
     await publish(second, 2, 'and more')
     await publish(first, 2, 'of the first')
@@ -158,7 +155,7 @@ test('a client that moved during a partition counts as one holder, and publishes
   const { session, publisher, lineage } = before.answer
   const after = await enter(t, here, { holder: 'the same', resume: { session, publisher, lineage } })
   t.is(after.answer['publisher'], publisher)
-  // What it said over there is not known here yet: it says it again under the same number.
+  // This side has not seen the first message, so the client resends it with the same id.
   t.is(after.answer['expect'], 1)
   await publish(after, 1, 'once')
   await pair.heal()

@@ -1,9 +1,9 @@
-/** The capacity that acknowledgements free before they are applied. */
+/** Group members regain capacity from logged job acknowledgements before those are applied. */
 import test from 'ava'
 import { Group } from '#dist/core/broker/groups/group-rows.js'
 import { SettledAhead, type SettledAheadNeeds } from '#dist/core/broker/groups/settled-ahead.js'
 
-test('each held job that is done counts once, until its entry is applied or its term ends', (t) => {
+test('each finished job frees capacity once, until its entry is applied or its term ends', (t) => {
   const settle = (outcome: string, ...indexes: number[]) =>
     Buffer.from(JSON.stringify([{ does: 'settle', group: 'g', member: 1, lease: 'l', outcome, indexes }]))
   const bodies = [settle('done', 1, 2), settle('done', 2, 9), settle('failed', 3)]

@@ -1,4 +1,4 @@
-/** A root with several clocks: it goes to the one that leads, within one question if it can. */
+/** A root with several clock servers finds their leader, if possible without falling back to hybrid time. */
 import test from 'ava'
 import type { ClockAddresses } from '@jwp/protocol'
 import type { ServerEffectOf } from '@jwp/server/core'
@@ -14,7 +14,7 @@ const clock: ClockAddresses = { host: 'a', port: 1, standbys: [b, c] }
 const asked = (server: CoreAtHand): ServerEffectOf<'ask-clock'> | undefined =>
   server.effects.find((effect) => effect.type === 'ask-clock')
 
-/** It has one message to order, and asks `a`. */
+/** A root that has just requested a timestamp from clock `a`. */
 function askingRoot(): CoreAtHand {
   const server = new CoreAtHand({ clock })
   server.turn({ type: 'start' })
@@ -25,7 +25,7 @@ function askingRoot(): CoreAtHand {
 
 const modeOf = (server: CoreAtHand): string => server.core.status().clock.mode
 
-test('a standby sends it on to the leader, and nobody notices', (t) => {
+test('a root follows a standby clock to the leader without falling back to hybrid time', (t) => {
   const server = askingRoot()
   t.is(asked(server)!.clock.host, 'a')
   server.turn({ type: 'clock-elsewhere', nonce: asked(server)!.nonce, leader: c })
@@ -36,7 +36,7 @@ test('a standby sends it on to the leader, and nobody notices', (t) => {
   t.is(server.core.status().clock.host, 'c')
 })
 
-test('a clock that is gone is passed over at once', (t) => {
+test('a root skips an unavailable clock at once', (t) => {
   const server = askingRoot()
   server.turn({ type: 'clock-refused', nonce: asked(server)!.nonce, info: 'nobody there' })
   t.is(asked(server)!.clock.host, 'b')
@@ -44,7 +44,7 @@ test('a clock that is gone is passed over at once', (t) => {
   t.is(modeOf(server), 'clock')
 })
 
-test('when none of them serves, hybrid time does, and they are asked again after a break', (t) => {
+test('if no clock leads, the root uses hybrid time and retries all clocks after a pause', (t) => {
   const server = askingRoot()
   const tries: string[] = []
   for (let ask = asked(server); ask !== undefined; ask = asked(server)) {
@@ -60,7 +60,7 @@ test('when none of them serves, hybrid time does, and they are asked again after
   server.turn({ type: 'tick' })
   const again = asked(server)!
   t.is(again.count, 1)
-  // In the background too: all of them, then a break.
+  // Background retries also try every clock once, and then pause.
   for (let ask = asked(server); ask !== undefined; ask = asked(server)) {
     tries.push(ask.clock.host)
     server.turn({ type: 'clock-elsewhere', nonce: ask.nonce, leader: undefined })
@@ -68,7 +68,7 @@ test('when none of them serves, hybrid time does, and they are asked again after
   t.is(tries.length, 6)
 })
 
-test('one that hangs costs one timeout, and then another is asked', (t) => {
+test('a hanging clock costs one timeout, after which the next clock is tried', (t) => {
   const server = askingRoot()
   for (const ms of [10_000, 10]) {
     server.pass(ms)
@@ -84,13 +84,13 @@ test('one that hangs costs one timeout, and then another is asked', (t) => {
   t.is(modeOf(server), 'clock')
 })
 
-test('an answer to an older question sends it nowhere', (t) => {
+test('a redirect in reply to an earlier clock request is ignored', (t) => {
   const server = askingRoot()
   server.turn({ type: 'clock-elsewhere', nonce: asked(server)!.nonce - 1, leader: c })
   t.is(asked(server), undefined)
 })
 
-test('an only clock that says nothing is asked over a new connection, once two questions have run out', (t) => {
+test('a root reconnects to its only clock after two requests have timed out', (t) => {
   const server = new CoreAtHand({ clock: { host: 'a', port: 1 } })
   server.turn({ type: 'start' })
   server.logIn()

@@ -9,13 +9,13 @@ type Given = Parameters<typeof sharedSettings<typeof serverOptions>>[1]
 const mismatches = (own: Given, theirs: Given): number =>
   settingMismatches('b', sharedSettings(serverOptions, own), sharedSettings(serverOptions, theirs)).length
 
-test('folders, defaults and options that may differ are no mismatch', (t) => {
+test('different folders, explicit defaults and per-server options are not a settings mismatch', (t) => {
   t.is(mismatches({ authJwtKey: '/etc/a.pem' }, { authJwtKey: 'keys/b.pem' }), 0)
   t.is(mismatches({ authCommand: '/usr/bin/node /opt/a/auth.js' }, { authCommand: 'node ./auth.js' }), 0)
   t.is(mismatches({ access: 'open', maxChildren: 3 }, {}), 0)
 })
 
-test('other programs, key sources and missing options are', (t) => {
+test('different programs, different key sources and missing options are a settings mismatch', (t) => {
   t.is(
     mismatches({ authCommand: 'auth https://a.example/x' }, { authCommand: 'auth https://b.example/x' }),
     1,
@@ -24,7 +24,7 @@ test('other programs, key sources and missing options are', (t) => {
   t.is(mismatches({ authJwtKey: 'a.pem' }, {}), 1)
 })
 
-test('the retention is compared, as it is after a reload', async (t) => {
+test('retention settings are compared using their reloaded values', async (t) => {
   const server = await serve(t, { silenceLimitMs: serverOptions.silenceLimitMs.default })
   server.renew({ limits: { retentionMs: 60_000 } })
   t.deepEqual(

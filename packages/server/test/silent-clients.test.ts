@@ -1,11 +1,11 @@
-/** Clients whose line is cut without a word: given up after a bound, with features by PING. */
+/** Clients whose connection dies silently. Those that negotiated features are detected by PING. */
 import { eventually, Relay } from '@jwp/transport'
 import test from 'ava'
 import { serve, Talker } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'presence'] }
 
-test('a client with features that does not answer PING is given up, and one that does stays', async (t) => {
+test('a client with features is disconnected only if it does not answer PING', async (t) => {
   const server = await serve(t, { clientSilenceMs: 1_000 })
   const relay = await Relay.listen({ target: { host: '127.0.0.1', port: server.port } })
   t.teardown(() => relay.close())

@@ -1,4 +1,4 @@
-/** A server among others that are slower than its publishers: what it keeps for them is bounded. */
+/** Backpressure: a server buffers only a bounded amount for neighbours that are slower than its publishers. */
 import test from 'ava'
 import { asClientId, asLinkId, asSessionToken, countOf, type ServerMessage } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
@@ -9,16 +9,16 @@ const ann = asClientId(1)
 const link = asLinkId(2)
 const mebibyte = 1_048_576
 const retentionBytes = mebibyte
-/** Twice the retention and 32 MiB: beyond it the log does not grow by more than what is under way. */
+/** Twice the retention plus 32 MiB. Only messages already in flight can take the log beyond this limit. */
 const logLimit = 2 * retentionBytes + 32 * mebibyte
 const oneMore = mebibyte + 65_536
 
-/** A root, one client that publishes, and a child that says what the test lets it say. */
+/** A root with one publishing client and a child that the test plays. */
 class Root {
   readonly core = makeCore({ limits: { retentionBytes } })
   nowMs = 1_800_000_000_000
   isPaused = false
-  /** What the child was sent last of all. */
+  /** The last log index sent to the child. */
   sentUpTo = 0
 
   constructor() {
@@ -32,7 +32,7 @@ class Root {
     return this.core.status().log.bytes
   }
 
-  /** These inputs as one turn. The clock answers at once; so does the child, that it has what it was sent. */
+  /** Handles the inputs in one turn. The clock answers at once, and the child acknowledges at once. */
   turn(...inputs: ServerInput[]): ServerEffect[] {
     const all: ServerEffect[] = []
     let next: ServerInput[] = inputs
@@ -55,7 +55,7 @@ class Root {
     this.hear(authenticate(address('child')))
   }
 
-  /** Publishes a mebibyte at a time until the client is held, or so much has been published. */
+  /** Publishes one MiB at a time, until the client is paused or the maximum is reached. */
   publish(mostMebibytes: number): number {
     for (let published = 0; published < mostMebibytes; published++) {
       if (this.isPaused) return published
@@ -65,7 +65,7 @@ class Root {
     return mostMebibytes
   }
 
-  /** Lets time pass, as a shell would: nothing happens but what the core has asked to be woken for. */
+  /** Advances time, running a turn at each of the core's deadlines. */
   sleep(ms: number): ServerEffect[] {
     const effects: ServerEffect[] = []
     const endMs = this.nowMs + ms
@@ -94,7 +94,7 @@ class Root {
 
 const report = (applied: number): ServerMessage => ({ type: 'REPORT', applied, size: 1, members: [] })
 
-test('somebody who has not got the log slows the publishers, until it has', (t) => {
+test('a lagging server pauses publishers until it has caught up', (t) => {
   const root = new Root()
   root.adopt()
   const published = root.publish(100)
@@ -110,7 +110,7 @@ test('somebody who has not got the log slows the publishers, until it has', (t) 
   t.true(root.logBytes <= retentionBytes)
 })
 
-test('who publishes faster than the log is shortened is slowed, and goes on by itself', (t) => {
+test('a client that publishes faster than retention trims the log is paused, and resumed automatically', (t) => {
   const root = new Root()
   root.publish(100)
   t.true(root.isPaused)
@@ -120,14 +120,14 @@ test('who publishes faster than the log is shortened is slowed, and goes on by i
   t.true(root.logBytes <= retentionBytes)
 })
 
-test('a full link gets nothing more of the log, and is cut off when nothing leaves it', (t) => {
+test('a blocked link is sent no more entries, and is closed if it accepts no data for 30 s', (t) => {
   const root = new Root()
   root.adopt()
   root.turn({ type: 'link-blocked', link })
   root.publish(3)
   const before = root.sentUpTo
   let lost: ServerEffect | undefined
-  // It is alive: it beats, and takes nothing in.
+  // The child keeps sending heartbeats, but reads nothing.
   for (let ms = 0; ms < 29_000; ms += 250) {
     root.sleep(250)
     root.hear({ type: 'HEARTBEAT', sentMs: ms, echoMs: undefined })

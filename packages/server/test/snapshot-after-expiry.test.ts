@@ -1,4 +1,4 @@
-/** Who was asleep for longer than the session lifetime comes back to a log that has forgotten it, and goes on. */
+/** A server that was away for longer than the session lifetime rejoins a log that has forgotten its publishers. */
 import test from 'ava'
 import {
   asEpoch,
@@ -31,7 +31,7 @@ const entry = (publisher: LogEntry['publisher'], n: number): LogEntry => ({
   body: new Uint8Array(0),
 })
 
-/** It has the beginning of the log on its disk, and one entry of `sleeper` that has no place yet. */
+/** Rejoins a server whose disk has the start of the log and one unordered entry of `sleeper`, by snapshot. */
 function backFromSleep(marks: readonly PublisherMark[]): CoreAtHand {
   const server = new CoreAtHand({
     remote: parent,
@@ -78,7 +78,7 @@ function backFromSleep(marks: readonly PublisherMark[]): CoreAtHand {
   return server
 }
 
-/** What it says about numbers of others, on its way up. */
+/** The contents of the skip entries that the server has just sent to its parent. */
 function skipsOf(server: CoreAtHand): unknown[] {
   return server.effects
     .flatMap((effect) =>
@@ -88,18 +88,18 @@ function skipsOf(server: CoreAtHand): unknown[] {
     .flatMap(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown[])
 }
 
-test('what waits behind forgotten numbers goes up with a word about them', (t) => {
+test('a queued entry of a forgotten publisher is sent with a skip entry for its earlier numbers', (t) => {
   const server = backFromSleep([])
   t.deepEqual(skipsOf(server), [[sleeper, 2], 'expired'], 'only the queued publisher is restored')
   t.false(server.effects.some((effect) => effect.type === 'report' && effect.event.event === 'history-lost'))
   t.is(server.core.inspect().lastIndex, 50)
 })
 
-test('numbers that the log still knows need no word', (t) => {
+test('no skip entry is sent if the snapshot still knows the publisher', (t) => {
   t.deepEqual(skipsOf(backFromSleep([[sleeper, 2]])), [])
 })
 
-test('nor do those that it has beyond ours', (t) => {
+test('no skip entry is sent if the snapshot is ahead of the queued entry', (t) => {
   const server = backFromSleep([[sleeper, 7]])
   t.deepEqual(skipsOf(server), [])
   t.is(server.core.inspect().pendingCount, 0)

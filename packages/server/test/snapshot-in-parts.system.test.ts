@@ -1,4 +1,4 @@
-/** A snapshot that is longer than one frame goes in parts, and counts when all of them are there. */
+/** A snapshot larger than one frame is sent in parts, and takes effect only when all have arrived. */
 import test from 'ava'
 import {
   bytesOfRows,
@@ -33,7 +33,7 @@ const kinds = (messages: readonly ServerMessage[]): string[] =>
   messages.map(({ type }) => type).filter((type) => /^(?:SNAPSHOT|LOG)/.test(type))
 const parts = (messages: readonly ServerMessage[]) => ofType(messages, 'SNAPSHOT', 'SNAPSHOT_PART')
 
-test('300,000 users come over in parts that are far from the longest frame, and one per turn', (t) => {
+test('a snapshot of 300,000 users is sent in parts well below the frame limit, one per turn', (t) => {
   const state = storedWithUsers(300_000, [entry('x', 1, 'barrier', '')])
   const above = new SendingEnd(state)
   const turns = above.sendAll(above.join())
@@ -53,7 +53,7 @@ test('300,000 users come over in parts that are far from the longest frame, and 
   const { base } = state
   t.like(below.server.core.inspect(), { lastIndex: base.index + 2, applied: base.index + 1 })
   t.like(below.server.core.status(), { users: 300_000, online: 150_000, publishers: 300_001 })
-  // All of them are compared where they are few: that takes longer than sending them.
+  // Spot checks only: comparing all rows takes longer than sending them, and smaller tests do it.
   const stored = below.server.onDisk.base
   for (const place of [0, 1, 4_095, 4_096, 149_999, 299_999]) {
     t.deepEqual(stored.marks[place], base.marks[place])
@@ -62,13 +62,13 @@ test('300,000 users come over in parts that are far from the longest frame, and 
   }
 })
 
-test('few users are one message, as soon as it joins', (t) => {
+test('a small snapshot is sent as one message as soon as the child joins', (t) => {
   const above = new SendingEnd(storedWithUsers(3))
   const [first] = above.sendAll(above.join())
   t.deepEqual(kinds(first!), ['SNAPSHOT', 'LOG'])
 })
 
-test('what happens while the parts are under way is in the log behind them, and in none of them', (t) => {
+test('changes during a snapshot transfer appear in the following log, not in the snapshot', (t) => {
   const state = storedWithUsers(20)
   const above = new SendingEnd(state, smallParts)
   const { server } = above
@@ -104,7 +104,7 @@ test('what happens while the parts are under way is in the log behind them, and 
   t.is(logged.filter(({ publisher }) => entries.some((one) => one.publisher === publisher)).length, 4)
 })
 
-test('a link that takes nothing gets no further part before it has drained', (t) => {
+test('a blocked link gets no further snapshot part until it has drained', (t) => {
   const above = new SendingEnd(storedWithUsers(20), smallParts)
   const link = above.join()
   t.is(parts(sentTo(above.server.effects, link)).length, 1)
@@ -129,7 +129,7 @@ function wholeOf(messages: readonly SnapshotRows[]): SnapshotRows {
   }
 }
 
-/** What a parent with so many users sends whoever joins, in small parts, and the log after it. */
+/** The messages that a parent with this many users sends a new child: a snapshot in small parts, then the log. */
 function sentInSmallParts(users = 4): {
   all: ServerMessage[]
   first: Part
@@ -153,7 +153,7 @@ function sentInSmallParts(users = 4): {
 type Part = ServerMessageOf<'SNAPSHOT_PART'>
 type Last = ServerMessageOf<'SNAPSHOT'>
 
-test('a snapshot that breaks off leaves nothing behind, and the next one is taken whole', (t) => {
+test('an interrupted snapshot leaves no state, and the next snapshot is installed completely', (t) => {
   const { all, first, second } = sentInSmallParts()
   const below = new ReceivingEnd()
   below.hears(first)
@@ -168,7 +168,7 @@ test('a snapshot that breaks off leaves nothing behind, and the next one is take
   t.deepEqual(below.server.onDisk.base, { ...storedWithUsers(4).base, level: 1 })
 })
 
-test('who waits for the rest of a snapshot takes nobody in, and says that it has nothing', (t) => {
+test('a server refuses children as busy while it receives a snapshot', (t) => {
   const { first, all } = sentInSmallParts()
   const below = new ReceivingEnd()
   below.hears(first)
@@ -177,7 +177,7 @@ test('who waits for the rest of a snapshot takes nobody in, and says that it has
   t.is(ofType(below.asked(), 'AUTHENTICATION_SUCCESS').length, 1)
 })
 
-test('who has dropped what the tree never had says so until the snapshot is there', (t) => {
+test('a server that has dropped entries unknown to the tree keeps reporting that until its snapshot arrives', (t) => {
   const { all } = sentInSmallParts()
   const mine = storedWithUsers(2).base
   const lineage = [['7.other#1' as typeof term, 900]] as const
@@ -246,7 +246,7 @@ function tooLong(first: Part): ServerMessage[] {
 }
 
 for (const [story, lie] of lies) {
-  test(`the parent is left, and nothing of it stays: ${story}`, (t) => {
+  test(`a child detaches from a parent that sends an invalid snapshot: ${story}`, (t) => {
     const below = new ReceivingEnd()
     const effects = lie(sentInSmallParts()).flatMap((message) => below.hears(message))
     t.is(below.server.core.inspect().role, 'orphan')

@@ -66,7 +66,7 @@ test('a stream of broadcasts has a position before its first event', async (t) =
   t.deepEqual(await until(listen(t, server, { 'last-event-id': id }), 2), [2])
 })
 
-test('an orphan that is behind a stream refuses it', async (t) => {
+test('an orphan refuses to resume an event stream at a position that it has not reached', async (t) => {
   const gone = await serve(t)
   gone.kill()
   await gone.stopped
@@ -121,7 +121,7 @@ test('current ACLs apply to history, retained messages and resumed streams', asy
   t.deepEqual(await until(listen(t, server, {}, `${filter}&last=9`), 3), [1, 2, 3])
 })
 
-test('an EventSource is told to retry when the server has no room; other clients get 503', async (t) => {
+test('an EventSource is told to retry when the server is full; other clients get 503', async (t) => {
   const server = await serve(t, { maxConnections: 1 })
   await firstId(listen(t, server))
   const url = `http://localhost:${server.port}/events`

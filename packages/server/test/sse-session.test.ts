@@ -51,7 +51,7 @@ test('history beyond the position of a stream is not sent again as live messages
   t.deepEqual(second.fields('data'), ['13'])
 })
 
-test('only a gap with missed messages is an event', (t) => {
+test('an event stream reports a gap only if messages were missed', (t) => {
   const { session, fields } = resume(`10.8.0 ${epoch}`, 10)
   session.command({ command: 'REPLAYED', filters: ['room/+'] })
   session.command({ command: 'GAP', from: 11, to: 20, missed: 0, lineage: [[epoch, 20]] })

@@ -1,8 +1,8 @@
-/** Who waits until every server has something: the wish goes up with the entries, and comes down with the log. */
+/** A client's wait for the stable index travels up with its entries, and back down with the log. */
 import test from 'ava'
 import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
 
-test('what was asked for goes up once', (t) => {
+test('a stability demand is sent to the parent once', (t) => {
   const demand = new StabilityDemand()
   t.false(demand.takePending())
   demand.ask()
@@ -11,7 +11,7 @@ test('what was asked for goes up once', (t) => {
   t.is(demand.upTo, 0, 'it has no place yet')
 })
 
-test('at a root it lies at the end of what has been placed, until all that is ready has been', (t) => {
+test('at a root, the demand follows the last ordered index until all ready entries are ordered', (t) => {
   const demand = new StabilityDemand()
   demand.placed(4, true)
   t.is(demand.upTo, 0, 'no client waits')
@@ -23,7 +23,7 @@ test('at a root it lies at the end of what has been placed, until all that is re
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 
-test('what the parent asks for counts up to there, and never beyond the end of the log', (t) => {
+test('a demand from the parent only rises, unless the log is truncated or restarted', (t) => {
   const demand = new StabilityDemand()
   demand.learned(5)
   demand.learned(3)

@@ -1,4 +1,4 @@
-/** What a client asks for while it does not read must not pile up at its server. */
+/** Replies to a client that does not read must not pile up at its server. */
 import { asSessionToken } from '@jwp/protocol'
 import test from 'ava'
 import { ann, CoreAtHand } from './support/core-at-hand.js'

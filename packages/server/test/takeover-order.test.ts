@@ -1,4 +1,4 @@
-/** Which of two connections has a session, as the log tells of both. */
+/** Which of two connections keeps a session, depending on the order of their log entries. */
 import test from 'ava'
 import { asPublisherId, asSessionToken, type LogEntry, type SessionId } from '@jwp/protocol'
 import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
@@ -7,13 +7,13 @@ import { bytes, clientState, platform, term } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
 const id = '0123456789abcdef0123456789abcdef' as SessionId
-/** Marks of holders. */
+/** The marks that identify two session holders. */
 const [ours, theirs] = ['0a0a0a0a', '0b0b0b0b']
-/** What the wall clock here shows; later than the log's first timestamp. */
+/** This server's wall clock time, which is later than the log's first timestamp. */
 const hereMs = 2e12
 const aheadMs = hereMs + 500
 
-/** A server where a client has resumed its session, and whom it closes. */
+/** Sets up a server at which a client has resumed its session, and records the clients that it closes. */
 function served(): { takeovers: Takeovers; client: ClientState; closed: ClientState[] } {
   const client = clientState(1, 'ack', 'resume')
   const closed: ClientState[] = []

@@ -1,4 +1,4 @@
-/** One session, one holder: the older one is told, at whatever server it is; who only moves is told nothing. */
+/** A session has one holder. A displaced holder is notified at any server; a client that only moves is not. */
 import type { RunningServer } from '@jwp/server'
 import test, { type ExecutionContext } from 'ava'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
@@ -28,7 +28,7 @@ async function goOn(
   return client
 }
 
-/** What it was told at the end, without what others said. */
+/** Waits until the client is closed, and returns its unread lines other than broadcasts and epoch changes. */
 async function lastWords(client: Talker): Promise<Line[]> {
   await client.untilClosed()
   return client.lines.filter(({ command }) => command !== 'ACTIVITY_BROADCAST' && command !== 'EPOCH')
@@ -50,7 +50,7 @@ test('the older holder of a session gets a takeover notice, at the same server a
     next.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { text: 'here' } })
     for (;;) if ((await next.next())['command'] === 'ACTIVITY_ACK') break
     t.false(next.closed)
-    // And back again.
+    // Take the session back at the first server.
     const last = await goOn(t, here, resume)
     t.deepEqual((await lastWords(next)).slice(-1), [takenOver])
     t.false(last.closed)
@@ -75,7 +75,7 @@ test('of two clients that resume a session at once at two servers, one remains',
     const { resume } = await begin(t, root)
     const both = await Promise.all([b, c].map((server) => goOn(t, server, resume)))
     await Promise.race(both.map((client) => client.untilClosed()))
-    // What could have ended the other one as well has come by the time that it gets an answer.
+    // Any takeover that could close the survivor too would arrive before its acknowledgement.
     const left = both.filter(({ closed }) => !closed)
     t.is(left.length, 1)
     left[0]!.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { round } })

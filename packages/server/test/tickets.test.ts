@@ -1,4 +1,4 @@
-/** The table of ticket hashes: what a ticket proves, the limits, and servers that lack the start of the log. */
+/** The table of hashed login tickets: what a ticket proves, size limits, and servers that start from a snapshot. */
 import test from 'ava'
 import { asPublisherId, type LogEntry } from '@jwp/protocol'
 import { maxTickets, maxTicketsPerUser, Tickets } from '#dist/core/broker/logins/tickets.js'
@@ -85,7 +85,7 @@ test('a server that starts from a snapshot asks for the tickets in use', (t) => 
   t.is(late.nextDeadlineMs(), undefined)
 })
 
-test('malformed entries are skipped', (t) => {
+test('malformed ticket entries are skipped', (t) => {
   const { append, addServer } = newCluster()
   addServer()
   for (const body of ['', 'null', '7', '{"tickets":7}', '{"tickets":[null,[],["ann",7]],"ticketsUpTo":"x"}'])

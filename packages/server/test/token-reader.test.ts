@@ -1,4 +1,4 @@
-/** Signed tokens: what they say counts only if the right key has signed it, for us, and not too long ago. */
+/** A JWT is accepted only with a valid signature, the expected issuer and audience, and before its expiry. */
 import { createHmac, generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -32,7 +32,7 @@ function tokenOf(claims: object, key: KeyObject = ours.privateKey, header: objec
   return `${said}.${signature.toString('base64url')}`
 }
 
-test('a good token tells the name, its rules and its end', async (t) => {
+test('a valid token supplies the username, rules and expiry', async (t) => {
   const rule = { may: 'subscribe', filter: '#', verdict: 'deny' }
   const answer = await readerOf(pem).read(tokenOf({ jwp_permissions: [rule] }), nowMs)
   t.like(answer, { ok: true, username: 'ann', rules: [rule] })
@@ -42,7 +42,7 @@ test('a good token tells the name, its rules and its end', async (t) => {
   t.like(await named.read(tokenOf(claims), nowMs), { ok: true, username: 'Ann' })
 })
 
-test('a set of keys: the one that the token names counts', async (t) => {
+test('with a key set, a token is verified against the key that its kid names', async (t) => {
   const jwk = (key: KeyObject, kid: string) => ({ ...key.export({ format: 'jwk' }), kid, alg: 'ES256' })
   const keys = [jwk(theirs.publicKey, 'old'), jwk(ours.publicKey, 'new')]
   const reader = readerOf(JSON.stringify({ keys }))
@@ -50,7 +50,7 @@ test('a set of keys: the one that the token names counts', async (t) => {
   t.false((await reader.read(tokenOf({}, ours.privateKey, { kid: 'old' }), nowMs)).ok)
 })
 
-test('all others are refused, in words', async (t) => {
+test('invalid tokens are refused with a reason', async (t) => {
   const reader = readerOf(pem, { issuer: 'us', audience: 'jwp' })
   const whyNot = async (token: string): Promise<string> => {
     const answer = await reader.read(token, nowMs)
@@ -58,7 +58,7 @@ test('all others are refused, in words', async (t) => {
   }
   const right = { iss: 'us', aud: 'jwp' }
   const unsigned = `${part({ alg: 'none' })}.${part({ sub: 'ann' })}.`
-  // With the public key as if it were a secret.
+  // Algorithm confusion: HS256 with the public key as the shared secret.
   const said = `${part({ alg: 'HS256' })}.${part({ sub: 'ann', exp: nowMs, ...right })}`
   const shared = `${said}.${createHmac('sha256', pem).update(said).digest('base64url')}`
   t.is(await whyNot(tokenOf(right)), 'it is good')

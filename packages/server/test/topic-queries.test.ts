@@ -27,7 +27,7 @@ for (const medium of ['disk', 'memory'] as const)
     }
     t.like(reports, [{ messages: 7, policy: { filter: 'few', messages: 7 } }, { messages: 30 }])
     t.is(operatorOf(s).topics('+', 'last')[0]!.topic, 'plain')
-    // Now only the archive has them.
+    // Push the messages out of the log, so that only the archive has them.
     s.publish('other', 100)
     t.like(operatorOf(s).topics('kept/a'), [{ messages: 30, last: { cursor: reports[1]!.last!.cursor } }])
   })

@@ -1,4 +1,4 @@
-/** Who takes a topic, against a plain list of who has which filters; and who gets which lines of a turn. */
+/** Checks a topic's subscribers against a plain list of filters, and the grouping of a turn's deliveries. */
 import { asClientId, filterMatches, type ClientId } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
@@ -8,7 +8,7 @@ import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 
 const clients = [1, 2, 3, 4].map(asClientId)
 const filters = ['a', 'a/b', 'a/+', 'a/#', '#', '+', '+/b', 'b/#', 'a/b/c', '+/+/c', '$x', '$x/#', '/', '+/']
-// These share a way of several levels, and part at each of them.
+// Filters that share a prefix of several levels, and diverge at each of them.
 const long = ['a/b/c/d', 'a/b/c/d/e', 'a/b/+/d', 'a/b/c/+', 'a/b/c/#', 'a/+/c/d/#', '+/b/c/d']
 const topics = [
   'a',
@@ -63,7 +63,7 @@ test("after any subscription changes, a topic's readers are those whose filters 
   )
 })
 
-/** For all clients, or for those of some sets. */
+/** A message's audience: all clients (undefined), or the indexes of some subscriber sets. */
 const item = fc.option(fc.uniqueArray(fc.nat(3), { minLength: 1, maxLength: 3 }), { nil: undefined })
 
 test('each client gets its lines once and in order, and those with equal lines share them', (t) => {

@@ -13,7 +13,7 @@ const filter = fc.oneof(
   fc.constant('#'),
 )
 
-/** A number deletes the name that was set at that position. */
+/** Builds a tree from changes: a string adds that name, and a number N deletes the Nth name added. */
 function filled(changes: readonly (string | number)[]) {
   const [tree, names, set] = [new TopicTree<string>(), new Set<string>(), [] as string[]]
   for (const change of changes) {

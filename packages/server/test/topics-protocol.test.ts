@@ -1,4 +1,4 @@
-/** Topics as clients that speak by hand see them: also those who ask for what is none. */
+/** Topics as raw protocol clients see them, including invalid requests. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
@@ -10,7 +10,7 @@ async function logIn(t: ExecutionContext, server: RunningServer, more: object = 
   return talker
 }
 
-/** The next line with this command; what comes before it is passed over. */
+/** Returns the next line with this command, skipping all others. */
 async function take(talker: Talker, command: string): Promise<Line> {
   for (;;) {
     const line = await talker.next()
@@ -21,7 +21,7 @@ async function take(talker: Talker, command: string): Promise<Line> {
 const say = (talker: Talker, text: string, topic?: string): void =>
   talker.say({ command: 'ACTIVITY_MESSAGE', topic, activity: { text } })
 
-/** What it gets up to a broadcast with this text: topics and texts. */
+/** Returns the topics and texts received before the text `last`. */
 async function heardUpTo(talker: Talker, last: string): Promise<string[]> {
   const heard: string[] = []
   for (;;) {
@@ -161,7 +161,7 @@ const refused: readonly (readonly [string, object, RegExp])[] = [
   ['a filter to end that is none', { command: 'UNSUBSCRIBE', filters: [''] }, /a filter must not be empty/],
 ]
 for (const [story, command, words] of refused)
-  test(`a client sends ${story}`, async (t) => {
+  test(`a topics client that sends ${story} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const other = await logIn(t, server, { subscribe: ['a'] })
     const client = await logIn(t, server)
@@ -185,7 +185,7 @@ for (const [story, more, words] of [
   ['a text', { subscribe: 'a' }, /subscribe must be an array/],
   ['broadcasts that are neither', { broadcasts: 'no' }, /broadcasts must be true or false/],
 ] as const)
-  test(`a client logs in with ${story}`, async (t) => {
+  test(`a login with ${story} is refused as invalid`, async (t) => {
     const client = new Talker(t, await serve(t))
     const login = { command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more }
     const answer = await client.ask(login)
@@ -193,7 +193,7 @@ for (const [story, more, words] of [
     t.regex(String(answer['info']), words)
   })
 
-test('a subscription in the middle of a login waits for it', async (t) => {
+test('a SUBSCRIBE sent during a login waits for the login to complete', async (t) => {
   const server = await serve(t)
   const client = new Talker(t, server)
   await client.ask({ command: 'REGISTER', username: 'ann', secret: 'sesame' })

@@ -1,4 +1,4 @@
-/** Messages on their way, as two servers tell an operator of them. */
+/** Message tracing through the /trace route of two servers. */
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import type { Passage, RunningServer, TraceWord } from '@jwp/server'
@@ -6,7 +6,7 @@ import { serve, serveBelow, Talker } from './support/server-under-test.js'
 
 const operatorToken = 'of the operator'
 
-/** What one server tells, until the test ends or `stop` is called. */
+/** Collects one server's trace events until the test ends or `stop` is called. */
 class Feed {
   readonly words: TraceWord[] = []
   readonly #ending = new AbortController()
@@ -33,7 +33,7 @@ class Feed {
         for (const line of lines) this.words.push(JSON.parse(line) as TraceWord)
       }
     } catch {
-      // Stopped.
+      // The request was aborted.
     }
   }
 
@@ -50,7 +50,7 @@ class Feed {
   }
 }
 
-test('a message is told of from its publisher to its readers, at each server', async (t) => {
+test('each server traces a message from its publisher to its subscribers', async (t) => {
   const root = await serve(t, { operatorToken })
   const below = await serveBelow(t, root, { operatorToken })
   const publisher = await new Talker(t, below).loginAnonymously()
@@ -78,7 +78,7 @@ test('a message is told of from its publisher to its readers, at each server', a
   }
 })
 
-test('of many messages a few are followed, and only those that match', async (t) => {
+test('a trace samples only matching messages, at the requested rate', async (t) => {
   const server = await serve(t, { operatorToken })
   const publisher = new Talker(t, server)
   await publisher.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'] })
@@ -98,7 +98,7 @@ test('of many messages a few are followed, and only those that match', async (t)
   t.true(feed.passages()[1]!.passedOver >= 99)
 })
 
-test('a trace ends with who has asked for it, and there are few at once', async (t) => {
+test('a trace ends when its client disconnects, and concurrent traces are limited', async (t) => {
   const server = await serve(t, { operatorToken })
   const feeds = Array.from({ length: 8 }, () => new Feed(t))
   for (const feed of feeds) t.is((await feed.open(server)).status, 200)

@@ -1,4 +1,4 @@
-/** Truncation alone: what goes out of the log, who hears of it, and what waits again. */
+/** Unit tests of `Truncation`: removing entries from the log, notifying components, and requeueing. */
 import test from 'ava'
 import { asPublisherId, EntryRun, type LogRun } from '@jwp/protocol'
 import { Truncation } from '#dist/core/replication/log/truncation.js'
@@ -7,7 +7,7 @@ import { partial } from './support/partial.js'
 
 class Bench extends Ground {
   readonly commit = { applied: 0 }
-  /** What the followers and the projections were told, in order. */
+  /** Calls to the mocked log followers and projections, in order. */
   readonly told: string[] = []
   readonly truncation = new Truncation(
     partial({
@@ -26,7 +26,7 @@ class Bench extends Ground {
   }
 }
 
-test('what is cut waits again, oldest first, and is in the log no more', (t) => {
+test('truncated entries leave the log and are requeued, oldest first', (t) => {
   const bench = new Bench()
   bench.write(['a', 'b', 'a'])
   t.deepEqual(namesIn(bench.truncation.truncateTo(1)), ['b1', 'a2'])
@@ -39,7 +39,7 @@ test('what is cut waits again, oldest first, and is in the log no more', (t) => 
   )
 })
 
-test('the marker of a term belongs to nobody, and does not wait again', (t) => {
+test('a truncated term marker has no publisher and is not requeued', (t) => {
   const bench = new Bench()
   bench.write(['a'])
   bench.write(['-', 'a'], 2)
@@ -47,7 +47,7 @@ test('the marker of a term belongs to nobody, and does not wait again', (t) => {
   t.deepEqual(bench.waiting(), ['a2'])
 })
 
-test('who keeps places in the log follows first; then only what was applied is undone', (t) => {
+test('a truncation first updates components that track log indexes, and then undoes the applied entries', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.commit.applied = 3
@@ -55,7 +55,7 @@ test('who keeps places in the log follows first; then only what was applied is u
   t.deepEqual(bench.told, ['log ends at 1', 'undo after 1: a2 a3'], 'a4 was never applied')
 })
 
-test('what was not applied is undone by no projection', (t) => {
+test('projections do not undo entries that were never applied', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a'])
   bench.commit.applied = 2
@@ -63,7 +63,7 @@ test('what was not applied is undone by no projection', (t) => {
   t.deepEqual(bench.told, ['log ends at 2'])
 })
 
-test('a cut at the end, or behind it, changes nothing and is told to nobody', (t) => {
+test('a truncation at or beyond the end of the log does nothing', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a'])
   for (const end of [2, 3]) t.deepEqual(bench.truncation.truncateTo(end), [])
@@ -71,7 +71,7 @@ test('a cut at the end, or behind it, changes nothing and is told to nobody', (t
   t.deepEqual([bench.told, bench.waiting(), bench.take()], [[], [], []])
 })
 
-test('entries that were dropped from memory cannot be cut: the rest is, and all are told where the log ends now', (t) => {
+test('a truncation stops at the dropped entries, and reports the actual end of the log', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.commit.applied = 4
@@ -81,7 +81,7 @@ test('entries that were dropped from memory cannot be cut: the rest is, and all 
   t.deepEqual(bench.truncation.truncateTo(0), [], 'nothing is left to cut')
 })
 
-test('a new parent makes the log end where it is the same as the log of the root above it', (t) => {
+test("attaching to a new parent truncates the log to its common prefix with the root's log", (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a'])
   const link = bench.openLink('parent', 'parent')
@@ -106,7 +106,7 @@ test('a new parent makes the log end where it is the same as the log of the root
   t.deepEqual(bench.waiting(), ['a3'])
 })
 
-/** The number 2 of `a` was cut from the log, and waits. */
+/** Sets up a log from which entry a2 was truncated and requeued. */
 function cutA2(): Bench {
   const bench = new Bench()
   bench.write(['a', 'a'])
@@ -116,7 +116,7 @@ function cutA2(): Bench {
 
 const a = asPublisherId('a')
 
-test('a message is replaced only if it was cut, and another body has its number now', (t) => {
+test('a message counts as replaced only if it was truncated and its number is logged with a different body', (t) => {
   const replaced = (bench: Bench, body: string): number =>
     bench.truncation.replaced(bench.queue.take(a, 2, 1), pendingRun('a', 2, body))
   t.is(replaced(cutA2(), 'other'), 1)
@@ -128,7 +128,7 @@ test('a message is replaced only if it was cut, and another body has its number 
   t.is(never.truncation.replaced([], pendingRun('a', 2, 'other')), 0)
 })
 
-test('a message that has left the queue is replaced by nothing later', (t) => {
+test('a truncated message that has left the queue cannot count as replaced later', (t) => {
   const replaced = (bench: Bench): number => {
     bench.queue.add(pendingRun('a', 2))
     return bench.truncation.replaced(bench.queue.take(a, 2, 1), pendingRun('a', 2, 'other'))
@@ -141,7 +141,7 @@ test('a message that has left the queue is replaced by nothing later', (t) => {
   t.is(replaced(skipped), 0, 'the log passed over it')
 })
 
-test('of a run only those count that were cut and are others now', (t) => {
+test('within a run, only truncated entries with changed bodies count as replaced', (t) => {
   const bench = new Bench()
   bench.write(['a', 'a', 'a', 'a'])
   bench.truncation.truncateTo(1)
@@ -150,7 +150,7 @@ test('of a run only those count that were cut and are others now', (t) => {
   t.is(bench.truncation.replaced(bench.queue.take(a, 2, 4), by), 2, 'a5 was never in the log')
 })
 
-test('what waits already stays as it is when the same number is cut', (t) => {
+test('a truncated entry does not overwrite a queued entry with the same number', (t) => {
   const bench = new Bench()
   bench.write(['a'])
   const sooner = pending('a', 1, 'sooner')

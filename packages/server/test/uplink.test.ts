@@ -1,4 +1,4 @@
-/** The uplink alone: what goes up and when, what is confirmed to whom, and what a change of parent means for it. */
+/** Unit tests of `Uplink`: sending entries to the parent, batch receipts, and changing parents. */
 import test from 'ava'
 import type { LinkId, PendingEntry, PublisherId } from '@jwp/protocol'
 import { asPublisherId, EntryRun, pendingRuns } from '@jwp/protocol'
@@ -22,7 +22,7 @@ class Bench extends Ground {
   readonly held: string[] = []
   readonly demand = new StabilityDemand()
   readonly local = new Set<PublisherId>([asPublisherId('a')])
-  /** What waits for the disk. */
+  /** Callbacks that wait for the disk write. */
   readonly unstored: (() => void)[] = []
   readonly receipts = new BatchReceipts({
     ...{ time: this.time, links: this.links },
@@ -58,7 +58,7 @@ class Bench extends Ground {
     this.onChildLost = (child) => this.receipts.childLost(child)
   }
 
-  /** Ends a turn: the links, types, batches and entries that left in it. */
+  /** Ends a turn, and returns each message sent as [link, type, batch, ...entries]. */
   flush(): (readonly [LinkId, string, number, ...string[]])[] {
     this.uplink.takePublished()
     this.uplink.flush()
@@ -70,7 +70,7 @@ class Bench extends Ground {
     return sent
   }
 
-  /** The disk has written all that it was given. */
+  /** Completes all pending disk writes. */
   store(): void {
     for (const then of this.unstored.splice(0)) then()
   }
@@ -80,7 +80,7 @@ class Bench extends Ground {
   }
 }
 
-test('a new entry is kept, noted with its time, and goes up at the end of the turn', (t) => {
+test('a new entry is queued, has its time recorded, and is sent to the parent at the end of the turn', (t) => {
   const bench = new Bench()
   const parent = bench.becomeChild()
   t.true(bench.uplink.publish(EntryRun.of(pending('a', 1))))
@@ -91,7 +91,7 @@ test('a new entry is kept, noted with its time, and goes up at the end of the tu
   t.deepEqual(bench.flush(), [], 'nothing goes twice')
 })
 
-test('an entry that is here already, in the queue or in the log, is not taken again', (t) => {
+test('an entry that is already in the queue or the log is not queued again', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   bench.write(['a'])
@@ -131,7 +131,7 @@ test('batches stay below the limit of entries', (t) => {
   ])
 })
 
-test('while the line to the parent is full nothing is sent into it, and nothing is lost', (t) => {
+test('entries wait in the queue while the link to the parent is blocked', (t) => {
   const bench = new Bench()
   const parent = bench.becomeChild()
   bench.links.get(parent)!.blockedSinceMs = 0
@@ -142,7 +142,7 @@ test('while the line to the parent is full nothing is sent into it, and nothing 
   t.deepEqual(bench.flush(), [[parent, 'UP', 1, 'a1']])
 })
 
-test('what a child sends up is passed on, and confirmed to it once it is stored here', (t) => {
+test("a child's entries are forwarded to the parent, and confirmed once they are stored locally", (t) => {
   const bench = new Bench()
   const parent = bench.becomeChild()
   const child = bench.addChild('child')
@@ -158,7 +158,7 @@ test('what a child sends up is passed on, and confirmed to it once it is stored 
   t.deepEqual(bench.flush(), [[child, 'HELD', 8]], 'so it is confirmed')
 })
 
-test('a child that is gone when the disk has written is not confirmed to, nor is one in its place', (t) => {
+test('a receipt for a child that is lost during the disk write is sent neither to it nor to its replacement', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   const child = bench.addChild('child')
@@ -170,14 +170,14 @@ test('a child that is gone when the disk has written is not confirmed to, nor is
   t.deepEqual(bench.flush(), [])
 })
 
-test('a link that is no child gets nothing into the queue', (t) => {
+test('entries from a link that is not a child are not queued', (t) => {
   const bench = new Bench()
   bench.becomeChild()
   bench.receive(bench.openLink('somewhere', 'unknown'), 1, pending('x', 1))
   t.is(bench.queue.size, 0)
 })
 
-test('a root sends nothing up: its sequencer is told whose entries have come', (t) => {
+test('a root passes new entries to its sequencer instead of sending them', (t) => {
   const bench = new Bench()
   bench.becomeRoot()
   const child = bench.addChild('child')
@@ -189,7 +189,7 @@ test('a root sends nothing up: its sequencer is told whose entries have come', (
   t.true(bench.uplink.isAllHeld)
 })
 
-test('an orphan keeps what comes, and a new parent gets all of it, in batches counted anew', (t) => {
+test('an orphan queues entries, and resends all of them to its new parent from batch 1', (t) => {
   const bench = new Bench()
   bench.becomeChild('first')
   bench.uplink.publish(EntryRun.of(pending('a', 1)))
@@ -206,7 +206,7 @@ test('an orphan keeps what comes, and a new parent gets all of it, in batches co
   t.deepEqual(bench.held, ['a1', 'a2'], 'the first parent never confirmed a1')
 })
 
-test('what a cut has taken out of the log goes up again, unless the new log has it', (t) => {
+test('truncated entries are resent to the parent unless the new log has them', (t) => {
   const bench = new Bench()
   const parent = bench.becomeChild()
   bench.queue.add(pendingRun('a', 2))
@@ -214,7 +214,7 @@ test('what a cut has taken out of the log goes up again, unless the new log has 
   t.deepEqual(bench.flush(), [[parent, 'UP', 1, 'a2']])
 })
 
-test('that a client waits until its message is kept above goes up with it, once, and anew to a new parent', (t) => {
+test('the confirm flag for a waiting client is sent once, and again to a new parent', (t) => {
   const bench = new Bench()
   bench.becomeChild('first')
   const isAwaited = (): (boolean | undefined)[] => {
@@ -237,7 +237,7 @@ test('that a client waits until its message is kept above goes up with it, once,
   t.deepEqual(isAwaited(), [true], 'the first parent may have died before it said so')
 })
 
-test('that a client waits until every server has its message goes up with it, once', (t) => {
+test('the prompt flag for a client that waits for stability is sent once with its message', (t) => {
   const bench = new Bench()
   const parent = bench.becomeChild()
   const isPrompt = (): (boolean | undefined)[] => {

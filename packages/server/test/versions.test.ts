@@ -1,4 +1,4 @@
-/** Servers of another version: told in words, asked less and less often, and no reason to run in circles. */
+/** Servers with an incompatible protocol version get a clear error, and are retried with backoff. */
 import {
   asLinkId,
   asServerId,
@@ -23,7 +23,7 @@ const heard = (
   message: ServerMessage | { type: 'FOREIGN'; versions: [number, number] | undefined },
 ) => ({ type: 'link-message', link, message }) as const
 
-/** Goes on until nothing is due for `ms`; every link that is dialled meets `meet`. */
+/** Runs the server for `ms`. `meet` supplies the inputs for each link that it dials. */
 function live(
   server: CoreAtHand,
   ms: number,
@@ -42,7 +42,7 @@ function live(
   return all
 }
 
-test('who asks in no version that we know is told so, if it knows our secret', (t) => {
+test('a version mismatch is reported only to a server that has the right secret', (t) => {
   const server = new CoreAtHand()
   server.turn({ type: 'start' })
   const ask = (link: LinkId, secret: string): readonly ServerEffect[] =>
@@ -66,7 +66,7 @@ test('who asks in no version that we know is told so, if it knows our secret', (
   t.like(refusal, { message: { type: 'AUTHENTICATION_FAIL', info: 'wrong secret' } })
 })
 
-test('a server that was told to join one of another version ends with words and exit code 4', (t) => {
+test('a server whose configured parent has an incompatible version exits with code 4 and an explanation', (t) => {
   const server = new CoreAtHand({ remote: parent })
   const effects = live2(server, parent)
   const stop = effects.find((effect) => effect.type === 'stop')
@@ -82,7 +82,7 @@ function live2(server: CoreAtHand, _parent: Address): readonly ServerEffect[] {
   )
 }
 
-test('a root looks at servers of another version less and less often, and names each once', (t) => {
+test('a root probes incompatible servers with backoff, and warns about each once', (t) => {
   const server = new CoreAtHand({ contacts: [address('other')] })
   server.turn({ type: 'start' })
   const effects = live(server, 120_000, (link) => [heard(link, { type: 'FOREIGN', versions: [4, 5] })])
@@ -93,7 +93,7 @@ test('a root looks at servers of another version less and less often, and names 
   t.true(warnings[0]?.type === 'report' && words.test(JSON.stringify(warnings[0].event)))
 })
 
-test('parents that are lost as soon as they are found: an attempt now and then, whatever the cause', (t) => {
+test('a server backs off if it keeps losing its parent immediately after attaching', (t) => {
   const server = new CoreAtHand({ remote: parent })
   const parentId = asServerId('p:1#1')
   let taken = 0

@@ -1,4 +1,4 @@
-/** Calendars of machines that are off, are set, or go on while the machine sleeps. */
+/** Wall clocks that are wrong, are adjusted, or jump after the machine has slept. */
 import test from 'ava'
 import { asClientId, asSessionToken, timestampAtUnixMs, unixMsOfTimestamp } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -20,7 +20,7 @@ const say = (server: CoreAtHand): void => {
   server.say({ command: 'ACTIVITY_MESSAGE', id: ++ids, activity: { ids } })
 }
 
-/** Of the last entry, in Unix milliseconds. */
+/** The timestamp of the last entry, in Unix milliseconds. */
 const stampOf = (server: CoreAtHand): number => unixMsOfTimestamp(server.core.status().lastTimestamp)
 
 function clockIsGone(server: CoreAtHand): void {
@@ -32,7 +32,7 @@ function clockIsGone(server: CoreAtHand): void {
 const eventsIn = (server: CoreAtHand): ServerEvent[] =>
   server.effects.flatMap((effect) => (effect.type === 'report' ? [effect.event] : []))
 
-/** Ticks, and what has a disk gets what it asks for. */
+/** Advances time in steps, completing clock requests and disk writes. */
 function live(server: CoreAtHand, ms: number, stepMs: number): void {
   for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
     server.pass(stepMs)
@@ -78,7 +78,7 @@ test('without a clock, a machine whose wall clock is days off goes on from the t
   }
 })
 
-test('a difference above a minute is logged once', (t) => {
+test('a difference of over a minute between wall clock and log time is logged once', (t) => {
   const server = root()
   say(server)
   server.grant(server.now - 59_000)

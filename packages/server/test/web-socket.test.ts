@@ -1,4 +1,4 @@
-/** Clients with a WebSocket: to the server they are clients like others. */
+/** WebSocket clients behave like TCP clients. */
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { WebSocket } from 'ws'
@@ -117,7 +117,7 @@ const strangers: readonly (readonly [Record<string, string>, RegExp | undefined]
   [{ origin: 'file://' }, /^403 .*--allow-origin/],
 ]
 for (const [headers, refusal] of strangers) {
-  test(`${JSON.stringify(headers)} is ${refusal === undefined ? 'accepted' : 'refused'}`, async (t) => {
+  test(`a WebSocket upgrade with ${JSON.stringify(headers)} is ${refusal === undefined ? 'accepted' : 'refused'}`, async (t) => {
     const options = { allowHosts: ['chat.example'], allowOrigins: ['https://pages.example'] }
     const server = await serve(t, options)
     const web = new WebTalker(t, `ws://localhost:${server.port}`, headers)

@@ -1,4 +1,4 @@
-/** Who holds a session, as one server tells it and hears of it in the log. */
+/** How a server announces its session holders in the log, and resolves conflicts with other servers. */
 import {
   asClientId,
   asPublisherId,
@@ -22,7 +22,7 @@ import { Log } from '#dist/core/replication/log/log.js'
 import { bytes, clientState, pending, platform, term } from './support/pieces.js'
 import { partial } from './support/partial.js'
 
-/** An id that is these hex digits. */
+/** A session id that consists of these hex digits. */
 const idOf = (digits: string): SessionId =>
   sessionIdOf(asSessionToken(digits), '', { sha256Hex: () => digits })
 const session = idOf('ab'.repeat(16))
@@ -35,7 +35,7 @@ const entryOf = (home: string, kind: EntryKind, body: unknown): LogEntry => ({
   ...{ epoch: term(1), timestamp: 1 },
 })
 
-/** A server's bookkeeping of holders, whose clients are what the test says. */
+/** `Takeovers` with fake clients. */
 class Bench {
   readonly clients = new Map<SessionId, ClientState>()
   readonly told: [ClientId, string][] = []
@@ -90,7 +90,7 @@ class Bench {
     return this.clients.has(session)
   }
 
-  /** A session has begun here. */
+  /** Starts a new session at this server. */
   begin(mark = 'aaaaaaaa', id = session): void {
     this.#hold(id, mark, 0, 0)
   }
@@ -101,7 +101,7 @@ class Bench {
     return stamp
   }
 
-  /** What it has to tell now. */
+  /** Ends a turn, and returns the session claims that were published. */
   flush(): SessionHolding[][] {
     this.said = []
     this.takeovers.flush()
@@ -146,7 +146,7 @@ test('the later resume keeps the session, and any resume wins against a holder t
   t.false(bench.isHeld)
 })
 
-test('with equal stamps, both servers choose the same holder: by mark, then by server id', (t) => {
+test('with equal resume stamps, both servers choose the same holder: by holder mark, then by server id', (t) => {
   for (const [ours, theirs, home, isLeft] of [
     ['aaaaaaaa', 'bbbbbbbb', 'a#1', false],
     ['bbbbbbbb', 'aaaaaaaa', 'z#1', true],
@@ -172,7 +172,7 @@ test('a holder that moves faster than the log stays connected, and gets no takeo
   t.deepEqual(bench.told, [])
 })
 
-test('a server whose wall clock is behind stamps above the highest stamp from the log or its parent', (t) => {
+test('a server with a slow wall clock still issues resume stamps above those from the log or its parent', (t) => {
   const bench = new Bench()
   bench.hear(1, now + 50_000)
   t.is(bench.resume(), now + 50_001)
@@ -200,7 +200,7 @@ test('the resumes of one turn are published together, in entries of bounded leng
   t.deepEqual(bench.flush(), [])
 })
 
-test('a stale holding that is logged after a newer one causes the newer one to be republished once', (t) => {
+test('a stale session claim that is logged after a newer one causes the newer one to be republished once', (t) => {
   const bench = new Bench()
   const stamp = bench.resume()
   bench.flush()
@@ -214,7 +214,7 @@ test('a stale holding that is logged after a newer one causes the newer one to b
   t.deepEqual(bench.flush(), [])
 })
 
-test('a holding in a truncated part of the log is not republished, since it is resent anyway', (t) => {
+test('a session claim in a truncated part of the log is not republished, since it is resent anyway', (t) => {
   const bench = new Bench()
   const stamp = bench.resume()
   bench.flush()
@@ -253,7 +253,7 @@ test('a skip entry for this server republishes its sessions, and one for another
   t.deepEqual(bench.flush(), [[[session, stamp, 'aaaaaaaa']]])
 })
 
-test('a malformed body is ignored', (t) => {
+test('a malformed session claim is ignored', (t) => {
   const bench = new Bench()
   bench.begin()
   for (const body of [

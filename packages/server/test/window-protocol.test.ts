@@ -1,4 +1,4 @@
-/** Windows as clients see them that speak by hand: what comes, what waits, and who is not held up. */
+/** Receive windows as raw protocol clients see them. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { serve, Talker, type Line } from './support/server-under-test.js'
@@ -15,7 +15,7 @@ const say = (talker: Talker, text: string, topic?: string): void =>
 
 const textOf = (line: Line): unknown => (line['activity'] as Line | undefined)?.['text']
 
-/** What comes before the answer to a SUBSCRIBE: a client whose window is full still gets answers. */
+/** Returns the texts that arrive before the reply to a SUBSCRIBE. Replies bypass a full window. */
 async function heardBeforeAnswer(talker: Talker): Promise<unknown[]> {
   talker.say({ command: 'SUBSCRIBE', filters: ['nothing'] })
   const heard: unknown[] = []
@@ -58,7 +58,7 @@ const refused: readonly (readonly [what: string, login: object, count: unknown, 
 ]
 
 for (const [what, login, count, says] of refused)
-  test(`a client that returns ${what} gets an error and is disconnected`, async (t) => {
+  test(`a client that sends an invalid RECEIVED (${what}) gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const talker = await logIn(t, server, login)
     const answer = await talker.ask({ command: 'RECEIVED', count })

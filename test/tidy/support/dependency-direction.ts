@@ -34,7 +34,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   ],
 }
 
-/** What each name that a package exports stands for. */
+/** The project behind each package entry point. */
 const exported: Readonly<Record<string, string>> = {
   '@jwp/protocol': 'protocol',
   '@jwp/protocol/internal': 'protocol',

@@ -20,7 +20,7 @@ const bannedGlobals = new Set([
 ])
 const bannedMembers = new Set(['Date.now', 'Math.random'])
 
-/** Places where a file asks the world for time, chance or work, as `path:line name`. Comments and strings are free. */
+/** Lists a file's uses of clocks, randomness, timers and I/O, as `path:line name`. Comments and strings are ignored. */
 export function impuritiesIn(file: SourceFile): string[] {
   const tree = ts.createSourceFile(file.path, file.text, ts.ScriptTarget.Latest, true)
   const found: string[] = []
@@ -40,7 +40,7 @@ function impurityOf(node: ts.Node): string | undefined {
     const member = `${node.expression.text}.${node.name.text}`
     if (bannedMembers.has(member)) return member
   }
-  // Also of a given time: how it is told is the platform's.
+  // Even with an explicit time, `Date` is banned: formatting dates is the platform's job.
   if (ts.isNewExpression(node) && isDate(node.expression)) return 'new Date()'
   if (ts.isCallExpression(node) && isDate(node.expression)) return 'Date()'
   if (ts.isStringLiteral(node) && node.text.startsWith('node:') && isModuleName(node)) return node.text

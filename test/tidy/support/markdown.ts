@@ -3,7 +3,7 @@ import path from 'node:path'
 import { root, type SourceFile } from './source-files.js'
 
 const maxColumns = 120
-/** One line per change, however long: so that work that was done side by side merges. */
+/** The changelog has one line per change, however long, so that parallel branches merge cleanly. */
 const mayBeLong = new Set(['CHANGELOG.md'])
 const neverOurs = new Set(['node_modules', 'dist', 'coverage'])
 
@@ -28,7 +28,7 @@ export function commitHashes(files: readonly SourceFile[]): string[] {
   )
 }
 
-/** Links whose file is not there, or whose `#anchor` is no heading of it. Links to the web are not looked at. */
+/** Finds links to missing files or headings. Web links are not checked. */
 export function brokenLinks(files: readonly SourceFile[], exists = existsInCheckout): string[] {
   const anchors = new Map(files.map((file) => [file.path, new Set(anchorsOf(file.text))]))
   return files.flatMap((file) =>

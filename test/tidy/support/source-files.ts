@@ -6,7 +6,7 @@ import ts from 'typescript'
 /** The checkout; this file runs from test/dist/tidy/support. */
 export const root = fileURLToPath(new URL('../../../../', import.meta.url))
 
-/** A file by its path from the root of the checkout, with forward slashes. What ends in `.tsx` is taken for `.ts`. */
+/** A file with its slash-separated path from the root of the checkout. A `.tsx` extension is normalised to `.ts`. */
 export interface SourceFile {
   readonly path: string
   readonly text: string
@@ -52,7 +52,7 @@ export function importsOf(file: SourceFile): string[] {
   return ts.preProcessFile(file.text, true, true).importedFiles.map((found) => found.fileName)
 }
 
-/** Files a file starts or reads beside itself: `new URL('./worker.js', import.meta.url)`. */
+/** Files that are referenced by relative URL, such as `new URL('./worker.js', import.meta.url)`. */
 export function neighboursOf(file: SourceFile): string[] {
   const urls = /new URL\(\s*['"`](\.[^'"`]*)['"`],\s*import\.meta\.url\s*\)/g
   return [...file.text.matchAll(urls)].flatMap(([, target]) => (target === undefined ? [] : [target]))
@@ -63,7 +63,7 @@ export function resolveRelative(from: string, specifier: string): string {
   return path.posix.join(path.posix.dirname(from), specifier).replace(/\.js$/, '.ts')
 }
 
-/** Cores and their like: told the time and chance, doing nothing themselves. */
+/** Whether the file must be pure: it receives time and randomness as inputs, and does no I/O. */
 export function isPure(file: string): boolean {
   return /^packages\/(protocol\/src|[^/]+\/src\/core|simulator\/src\/world)\//.test(file)
 }

@@ -1,4 +1,4 @@
-/** Words of the documentation that no dictionary has. */
+/** Spell-checks the documentation. */
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
@@ -7,13 +7,13 @@ import { decodeTrie } from 'cspell-trie-lib'
 import { proseOf } from './markdown.js'
 import { root, type SourceFile } from './source-files.js'
 
-/** Beside the file that tells spelling programs what the package has. */
+/** The dictionary is next to the package's cspell configuration file. */
 const dictionary = path.join(
   path.dirname(createRequire(import.meta.url).resolve('@cspell/dict-en-gb')),
   'en_GB.trie.gz',
 )
 
-/** The project's own: a line each, in order; with a capital only what always has one. */
+/** Reads the project's word list: one word per line, sorted, and capitalised only if it always is. */
 export function readWords(): string[] {
   return readFileSync(path.join(root, 'test/tidy/words.txt'), 'utf8').trimEnd().split('\n')
 }
@@ -26,12 +26,12 @@ export function startSpeller(ours: readonly string[]): Speller {
   return (word) => [word, word.toLowerCase()].some((form) => added.has(form) || english.has(form))
 }
 
-/** Code, marks, and where links lead. */
+/** Matches code, HTML markup and link targets. */
 const noText = /(`+)[^`][^]*?\1|<!--[^]*?-->|\S*<\/?[a-z][^>]*>\S*|\S*&\w+;\S*|\]\([^)]*\)/g
-/** Names of files and flags, what has figures in it, and names such as LOGIN or TLS. */
+/** Matches file names, flags, words with digits, and upper-case names such as LOGIN or TLS. */
 const noWord = /\S*\w[/.:_@]\w\S*|(?<!\S)[~/]\S+|(?<!\w)--?\w[\w-]*|\w*\d\w*|(?<![\w-])[A-Z]{2,}s?(?![\w'])/g
 
-/** As `file:line: word`. */
+/** Lists unknown words as `file:line: word`. */
 export function misspellings(files: readonly SourceFile[], isKnown: Speller): string[] {
   return files.flatMap(({ path: file, text }) => {
     const lines = text.split('\n').fill('')
@@ -47,7 +47,7 @@ export function misspellings(files: readonly SourceFile[], isKnown: Speller): st
   })
 }
 
-/** The sentences of a manual page, which is made of all `--help` texts: a line for each of its lines. */
+/** Extracts the prose of the manual page, which contains all `--help` texts. Line numbers are preserved. */
 export function sentencesOfManual(roff: string): string {
   return roff
     .replaceAll(/^\.nf$[^]*?^\.fi$/gm, (command) => command.replaceAll(/[^\n]/g, ''))

@@ -2,9 +2,8 @@ import path from 'node:path'
 import { importsOf, neighboursOf, resolveRelative, type Package, type SourceFile } from './source-files.js'
 
 /**
- * Source files that nothing leads to, starting from what a package offers: the files its package.json names (exports,
- * and folders such as the commands of oclif) and what its bin scripts import. A file that only tests import counts as
- * unused.
+ * Source files that are unreachable from a package's entry points: the files in its package.json (exports, and folders
+ * such as oclif's commands) and the imports of its bin scripts. A file that only tests import counts as unused.
  */
 export function unusedFiles(pkg: Package): string[] {
   const sources = new Map(pkg.sources.map((file) => [file.path, file]))
@@ -38,7 +37,7 @@ function targetsOf(file: SourceFile): string[] {
     .map((specifier) => resolveRelative(file.path, specifier))
 }
 
-/** packages/x/dist/a.js or a.d.ts: packages/x/src/a.ts */
+/** Maps packages/x/dist/a.js or a.d.ts to packages/x/src/a.ts. */
 function sourceOf(built: string): string {
   return built.replace(/^(packages\/[^/]+)\/dist\//, '$1/src/').replace(/(\.d\.ts|\.js)$/, '.ts')
 }

@@ -1,4 +1,4 @@
-/** A lone core with an operator, and a provider that takes a token for the JSON of the account. */
+/** A lone core with operator commands, and an account provider whose tokens are the account's JSON. */
 import type { AccessKind, SessionRule, Verdict } from '@jwp/protocol'
 import type { ServerEffect, ServerInput, StoredState } from '@jwp/server/core'
 import { LoneCore } from './lone-core.js'
@@ -22,7 +22,7 @@ export class AclCore {
     this.lone = new LoneCore({ outsideAccounts: true, ...options }, (effect) => this.#execute(effect))
   }
 
-  /** @returns `done`, or why not */
+  /** Sets an ACL rule. @returns `done`, or the error text */
   rule(
     verdict: Verdict,
     may: AccessKind,
@@ -52,7 +52,7 @@ export class AclCore {
   }
 }
 
-/** @returns whether it was published */
+/** @returns whether the message was accepted */
 export const publish = (say: Say, topic: string, more: object = {}): boolean =>
   !say({ command: 'ACTIVITY_MESSAGE', topic, activity: { topic }, ...more }).some(
     ({ command }) => command === 'NOT_PUBLISHED',

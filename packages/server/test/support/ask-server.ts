@@ -1,4 +1,4 @@
-/** Requests of an operator to a server of a test. */
+/** Operator HTTP requests to a test server. */
 import { request } from 'node:http'
 import type { RunningServer } from '@jwp/server'
 import type { Line } from './server-under-test.js'
@@ -8,7 +8,10 @@ export interface OperatorAnswer {
   readonly body: Line
 }
 
-/** @param body undefined: GET; a text goes as it is @param token empty: none is shown */
+/**
+ * @param body undefined for GET; a string is sent verbatim, anything else as JSON
+ * @param token empty to send no Authorization header
+ */
 export function askServer(
   server: RunningServer,
   path: string,

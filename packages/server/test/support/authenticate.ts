@@ -1,4 +1,4 @@
-/** How a server that has nothing yet asks the core called `me` for a place below it. */
+/** The join request that an empty server sends to the core named `me`. */
 import { asServerId, type Address, type ServerMessageOf } from '@jwp/protocol'
 
 export const authenticate = (

@@ -1,4 +1,4 @@
-/** A core without a shell: the turns it is put through, and what it wants done and written. */
+/** A server core without a shell. The test drives each turn, and inspects the effects and disk writes. */
 import { asClientId, asSessionToken, timestampAtUnixMs } from '@jwp/protocol'
 import {
   applyChange,
@@ -27,7 +27,7 @@ export class CoreAtHand {
     this.core = makeCore({ disk: restored === undefined ? {} : { restored }, ...options })
   }
 
-  /** These inputs as one turn; returns what it wants done. */
+  /** Handles the inputs in one turn, and returns the effects. */
   turn(...inputs: ServerInput[]): ServerEffect[] {
     this.effects = [...inputs, { type: 'turn-ended' } as const].flatMap((input) => [
       ...this.core.handle(input, ++this.#nowMs),
@@ -40,13 +40,13 @@ export class CoreAtHand {
     this.#nowMs += ms
   }
 
-  /** So long that the disk is given also what nobody waits for. */
+  /** Advances time until the core also writes its non-urgent changes to disk. */
   rest(): ServerEffect[] {
     this.pass(50)
     return this.turn({ type: 'tick' })
   }
 
-  /** The disk has everything that it was given. */
+  /** Confirms all pending disk writes. */
   stored(): ServerEffect[] {
     return this.turn({ type: 'stored', number: this.changes.at(-1)!.number })
   }
@@ -65,7 +65,7 @@ export class CoreAtHand {
     return this.#nowMs
   }
 
-  /** The clock answers what was asked last. */
+  /** Grants the last turn's clock request. */
   grant(unixMs = this.#nowMs): ServerEffect[] {
     const asked = this.effects.find((effect) => effect.type === 'ask-clock')
     if (asked?.type !== 'ask-clock') throw new Error('the clock was not asked')

@@ -1,4 +1,4 @@
-/** A lone core with a short log and a disk of limited size, and clients that leave work behind. */
+/** A lone core with a short log and a disk of limited size, with helpers that create backlogs. */
 import { writeFile } from 'node:fs/promises'
 import { asClientId, asSessionToken, type Verdict } from '@jwp/protocol'
 import {
@@ -38,7 +38,7 @@ export const connectPacket = (fields: Partial<mqtt.Connect>): mqtt.Connect => ({
 })
 
 export class HistoryCore {
-  /** `roomBytes`: what other programs leave to the history. */
+  /** `roomBytes` is the disk space that other programs leave for the history. */
   readonly disk = { diskBytes: 102_400 * mebibyte, roomBytes: 51_200 * mebibyte }
   readonly warnings: string[] = []
   readonly events: ServerEvent[] = []
@@ -117,7 +117,7 @@ export class HistoryCore {
     })
   }
 
-  /** The next run of this server, from its disk. */
+  /** Restarts the server from its stored state. */
   restarted(): HistoryCore {
     this.lone.pass(100)
     const state = this.#changes.reduce(applyChange, this.restored ?? nothingStored)
@@ -174,7 +174,7 @@ export class HistoryCore {
     return { numbers: numbersOf(lines), isShort: lines.some((line) => 'missed' in line || 'info' in line) }
   }
 
-  /** A durable group without members. @returns a function that adds a member, and gives its jobs */
+  /** Creates a durable group without members. @returns a function that adds a member and returns its jobs */
   idleGroup(filter: string, group = 'g'): () => number[] {
     const say = this.lone.connect({ features: ['topics', 'groups'] })
     const consume = { command: 'CONSUME', group, filter, concurrency: 1_000 }
@@ -183,7 +183,7 @@ export class HistoryCore {
     return () => numbersOf(say({ ...consume, id: 2 }))
   }
 
-  /** An offline MQTT session at QoS 1. @returns a function that resumes it, and gives what arrives above QoS 0 */
+  /** Creates an offline MQTT session at QoS 1. @returns a function that resumes it and returns its QoS 1 messages */
   offlineSession(filter: string): () => { isPresent: boolean; texts: string[] } {
     const subscriptions = [{ filter, qos: 1, retainHandling: 0 }] as const
     const send = this.#mqtt(filter, false)
@@ -222,7 +222,10 @@ export class HistoryCore {
     }
   }
 
-  /** `send` is one turn, and gives all that the client has received. The others add their input to the turn. */
+  /**
+   * Opens an MQTT connection. `send` runs one turn and returns all packets received so far. `close` and `tick` also add
+   * a close or a tick to that turn.
+   */
   openMqtt(): Record<'send' | 'close' | 'tick', (...packets: mqtt.ClientPacket[]) => mqtt.ServerPacket[]> {
     const client = asClientId(1_000 + this.#packets.size)
     const received: mqtt.ServerPacket[] = []

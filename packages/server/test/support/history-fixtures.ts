@@ -51,7 +51,7 @@ export const segmentFiles = (path: string): string[] =>
 export const segmentBytes = (path: string): number =>
   segmentFiles(path).reduce((sum, file) => sum + (statSync(file, { throwIfNoEntry: false })?.size ?? 0), 0)
 
-/** Bounded by the test's timeout. */
+/** Polls until the condition holds. Only the test's timeout limits the wait. */
 export async function until(isMet: () => boolean): Promise<void> {
   while (!isMet()) await setTimeout(10)
 }

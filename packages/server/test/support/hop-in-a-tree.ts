@@ -1,4 +1,4 @@
-/** A core with a parent and children that the test speaks for. */
+/** A core in the middle of a tree. The test plays its parent and children. */
 import {
   asClientId,
   asEpoch,
@@ -28,26 +28,26 @@ const marker: LogEntry = {
   ...{ epoch: term, timestamp: 1, publisher: noPublisher, n: 0, kind: 'marker', body: new Uint8Array(0) },
 }
 
-/** What a secret hashes to, in these tests. */
+/** The fake password hash used in these tests. */
 export const verifierOf = (secret: string, salt: string): string => platform.sha256Hex(`${salt} ${secret}`)
 
 export class Hop {
   readonly core: ServerCore
   parent!: LinkId
   nowMs = 1_800_000_000_000
-  /** Hashes are answered at once; else they wait here. */
+  /** Whether hash requests are answered at once or left pending. */
   hashes: 'answered' | 'wait' = 'answered'
   readonly answers: ServerCommand[] = []
-  /** All that it has wanted. */
+  /** All effects that the core has produced. */
   readonly effects: ServerEffect[] = []
-  /** Activities, as clients get them. */
+  /** The activities delivered to clients. */
   readonly delivered: string[] = []
   readonly #sent: { link: LinkId; message: ServerMessage }[] = []
   #closed: LinkId[] = []
   #clients = 0
   #links = 0
   #logged = 0
-  /** What another server has published. */
+  /** The last sequence number of the fake publisher `other`. */
   #learned = 0
 
   constructor(options: CoreOptions = {}) {
@@ -55,7 +55,7 @@ export class Hop {
     this.attach()
   }
 
-  /** Becomes the child of `p`, at first or again. */
+  /** Starts the core and attaches it to the parent `p`. */
   attach(): void {
     const dialled = [...this.turn({ type: 'start' })].find((effect) => effect.type === 'dial')
     if (dialled?.type !== 'dial') throw new Error('it asks nobody')
@@ -91,14 +91,14 @@ export class Hop {
     return link
   }
 
-  /** A registration comes down the log, and is committed; or a rule. */
+  /** Delivers a committed registration or ACL rule from the parent. */
   learns(what: RegisterBody | AccessBody): void {
     const kind = 'verdict' in what ? 'access' : 'register'
     const body = platform.encodeUtf8(JSON.stringify(what))
     this.#log({ ...marker, publisher: asPublisherId('other'), n: ++this.#learned, kind, body })
   }
 
-  /** What we sent up ourselves comes back down. */
+  /** Returns the entries that the core has sent to its parent as committed log entries. */
   logsWhatWentUp(): void {
     const batches = this.sentTo(this.parent, 'UP')
     for (const message of batches)
@@ -115,7 +115,7 @@ export class Hop {
     this.turn({ type: 'link-closed', link, info: 'gone' })
   }
 
-  /** A client that resumes, so that it need not wait for its own login to be logged. */
+  /** Logs in a client as a resumed session, so that it need not wait for its login entry. */
   logIn(username: string, secret: string, more: object = {}): ClientId {
     const client = asClientId(++this.#clients)
     const token = asSessionToken('0'.repeat(32))
@@ -152,7 +152,7 @@ export class Hop {
       .map((each) => each.message as Extract<ServerMessage, { type: Type }>)
   }
 
-  /** What of the flood has gone there since the last look. */
+  /** The login query messages sent on this link since the last call. */
   floodTo(link: LinkId): ServerMessage[] {
     const flood = this.sentTo(link, 'LOGIN_REQUEST', 'LOGIN_ALLOWED', 'LOGIN_DENIED')
     for (let i = this.#sent.length - 1; i >= 0; i--)

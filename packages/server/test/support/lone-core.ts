@@ -12,7 +12,7 @@ export class LoneCore {
   readonly #lines = new Map<number, Line[]>()
   #welcome: Line[] = []
 
-  /** @param answer gives the inputs that follow an effect */
+  /** @param answer returns the inputs with which the fake shell responds to an effect */
   constructor(
     options: CoreOptions = {},
     private readonly answer: (effect: ServerEffect) => ServerInput[] = () => [],
@@ -40,7 +40,7 @@ export class LoneCore {
     }
   }
 
-  /** The result sends commands as one turn, and returns the lines received since the last call. */
+  /** Opens a connection. The returned function sends commands in one turn, and returns the newly received lines. */
   open(): (...commands: object[]) => Line[] {
     const client = asClientId(this.#lines.size + 1)
     const lines: Line[] = []

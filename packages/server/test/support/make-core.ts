@@ -1,4 +1,4 @@
-/** A core as tests make it: alone, at its defaults, and called `me`, unless they say otherwise. */
+/** Creates a core for tests. By default it has no parent, default options and the name `me`. */
 import { asServerName, type Address } from '@jwp/protocol'
 import {
   defaultLimits,
@@ -12,7 +12,7 @@ import {
 export const platform = {
   encodeUtf8: (text: string) => new TextEncoder().encode(text),
   decodeUtf8: (bytes: Uint8Array) => new TextDecoder().decode(bytes),
-  /** What goes in can be read in what comes out. */
+  /** The identity function, so that tests can read what was hashed. */
   sha256Hex: (text: string) => text,
   isoTime: (unixMs: number) => new Date(unixMs).toISOString(),
 }
@@ -24,7 +24,7 @@ export const address = (name: string): Address => ({
   secret: name,
 })
 
-/** Where the clock is said to be. */
+/** The address of the fake clock server. */
 export const clock = { host: 'c', port: 3 }
 
 export interface CoreOptions extends Partial<Omit<ServerOptions, 'timing' | 'limits'>> {

@@ -23,7 +23,7 @@ export const publish = (
 export const retain = { retain: true }
 export const disconnect: Packet = { type: 'disconnect', reason: 0 }
 
-/** Its methods give the messages and PUBRELs that have arrived since the last call. */
+/** Connects an MQTT client, whose methods return the messages and PUBRELs received since the last call. */
 export function connect(s: HistoryCore, fields: Partial<mqtt.Connect> = {}, ...pipelined: Packet[]) {
   const client = s.openMqtt()
   const all = client.send(connectPacket(fields), ...pipelined)

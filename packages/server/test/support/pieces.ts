@@ -1,6 +1,6 @@
 /**
- * What many tests of single pieces stand on: the small real pieces that cost nothing to make, with a time that the test
- * sets, chance that always lands in the middle, and an outbox whose effects it reads.
+ * Fixtures for component tests: cheap real components, a manual clock, a random source that always returns the
+ * midpoint, and an outbox to inspect.
  */
 import {
   asClientId,
@@ -58,13 +58,13 @@ export { address, clock, platform } from './make-core.js'
 export const idOf = (name: string): Ancestor['id'] => serverId(address(name).name, '1')
 export const ancestor = (name: string): Ancestor => ({ id: idOf(name), address: address(name) })
 
-/** A child of this name, with the software of now. */
+/** A child with this name that supports the newest feature level. */
 export const childAt = (link: LinkId, name: string): Child => ({
   ...{ link, ...ancestor(name) },
   speaks: newestLevel,
 })
 
-/** The term of this number, with this server as its root. */
+/** The epoch with this term number and root. */
 export const term = (number: number, root = 'root'): LogEntry['epoch'] => epoch(number, idOf(root))
 
 export const bytes = (text: string): Uint8Array => platform.encodeUtf8(text)
@@ -81,17 +81,17 @@ export const pendingRun = (publisher: string, n: number, body?: string): EntryRu
   EntryRun.of(pending(publisher, n, body))
 
 const parse: <Shape>(json: string) => Shape = JSON.parse
-/** What a piece has written as JSON, read as this shape: whether it has it is for the test to say. */
+/** Parses a JSON body as `Shape`, without validation. */
 export const parsed = <Shape>(body: Uint8Array): Shape => parse(text(body))
 
 /** The body of a `gone` entry. */
 export const goneBody = (body: Uint8Array): GoneBody => parsed(body)
 
-/** As texts, which a failing test shows better than bytes. */
+/** Names an entry by publisher and sequence number, such as `a2`, for readable assertions. */
 export const named = ({ publisher, n }: { readonly publisher: PublisherId; readonly n: number }): string =>
   `${publisher}${n}`
 
-/** The entries of these runs, as texts. */
+/** The names of the entries in these runs. */
 export const namesIn = (runs: readonly EntryRun[]): string[] => pendingIn(runs).map(named)
 
 export type EffectOf<Type extends ServerEffect['type']> = Extract<ServerEffect, { readonly type: Type }>
@@ -103,7 +103,7 @@ export function effectsOf<Type extends ServerEffect['type']>(
   return effects.filter((effect): effect is EffectOf<Type> => effect.type === type)
 }
 
-/** A connection that has said nothing yet. */
+/** The state of a connection that has not sent anything yet. */
 export const clientState = (id: number, ...features: Feature[]): ClientState => ({
   id: asClientId(id),
   freshToken: asSessionToken(id.toString(16).padStart(32, '0')),
@@ -122,7 +122,7 @@ export const clientState = (id: number, ...features: Feature[]): ClientState => 
 
 type MessageOf<Type extends ServerMessage['type']> = Extract<ServerMessage, { readonly type: Type }>
 
-/** The first message of this type in what was sent, with the link that it left on. */
+/** The first message of this type among the effects, with its link. */
 export function sentOf<Type extends ServerMessage['type']>(
   effects: readonly ServerEffect[],
   type: Type,
@@ -144,7 +144,7 @@ export interface GroundOptions extends Partial<Omit<ServerOptions, 'timing' | 'l
   readonly limits?: Partial<Limits>
 }
 
-/** One server's small pieces: an orphan called `me` with an empty log, until the test says otherwise. */
+/** The basic components of one server, which starts as an orphan named `me` with an empty log. */
 export class Ground {
   readonly time = { nowMs: 0 }
   readonly random = { between: (low: number, high: number): number => (low + high) / 2 }
@@ -163,9 +163,9 @@ export class Ground {
   readonly retry: RetryBudget
   readonly clusterLevel = new ClusterLevel({ platform })
   readonly supportedLevels: SupportedLevels
-  /** What the listeners of the tree were told, in order. */
+  /** The `childJoined` notifications, in order. */
   readonly joined: ChildJoined[] = []
-  /** Told of children that are lost. */
+  /** Called when a child is lost. */
   onChildLost: Required<TreeListener>['childLost'] = () => undefined
 
   constructor({ timing, limits, ...options }: GroundOptions = {}) {
@@ -191,7 +191,7 @@ export class Ground {
     this.supportedLevels = new SupportedLevels({ self, options: all, role, children, clusterLevel })
   }
 
-  /** An open link to a parent, of which this server is a child from now on. */
+  /** Attaches this server to a parent, and returns the open link. */
   becomeChild(parent = 'parent'): LinkId {
     const link = this.openLink(parent, 'parent')
     this.role.attach(link, idOf(parent))
@@ -209,7 +209,7 @@ export class Ground {
     return link
   }
 
-  /** A child of this name hangs below this server. */
+  /** Attaches a child with this name and subtree size. */
   addChild(name: string, size = 1): LinkId {
     const link = this.openLink(name, 'child')
     this.children.add(childAt(link, name), size, {
@@ -219,7 +219,7 @@ export class Ground {
     return link
   }
 
-  /** Entries in the log, by number: `['a', 'b', 'a']` are a1, b1, a2. A `-` is the marker of a term. */
+  /** Appends one entry per publisher name: `['a', 'b', 'a']` gives a1, b1, a2. A `-` is a term marker. */
   write(publishers: readonly string[], number = 1, root = 'root'): void {
     for (const publisher of publishers) {
       const isMarker = publisher === '-'

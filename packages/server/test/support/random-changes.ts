@@ -1,4 +1,4 @@
-/** Changes as a core could make them: what they cut, drop and take out of the queue is there. */
+/** Random but valid store changes: they truncate, drop and dequeue only entries that exist. */
 import {
   accountKeyOf,
   asEpoch,
@@ -27,7 +27,7 @@ import {
 import { applyChange, nothingStored, type StoreChange, type StoredState } from '@jwp/server/core'
 import fc from 'fast-check'
 
-/** What one turn does, as dice; `changeFrom` makes it fit the state before. */
+/** The random choices for one turn. `changeFrom` turns them into a change that is valid for the current state. */
 export interface Turn {
   readonly restart: boolean
   readonly cut: number
@@ -124,7 +124,7 @@ function otherBase(before: StoredState, number: number): StoredState['base'] {
   }
 }
 
-/** One of a few, as it is since then. */
+/** A row for one of five accounts, as of change `number`. */
 const accountAt = (number: number): AccountRow => ({
   username: `user-${number % 5}`,
   account: `a${number % 4}`,
@@ -216,7 +216,7 @@ function newInQueue(queue: readonly EntryRun[], all: readonly Dice[], number: nu
   const entries = all.flatMap((each, place) => {
     const kind = kindOf(each.kind)
     if (kind === 'marker') return []
-    // Numbers come back in any order: what was cut off the log is queued again.
+    // Sequence numbers can be in any order, because truncated entries are requeued.
     const entry: PendingEntry = {
       publisher: publisherOf(each.publisher),
       n: 1 + (each.size % 40),
@@ -238,7 +238,7 @@ function kindOf(number: number): EntryKind {
 const bodyOf = ({ size, kind }: Dice, salt: number): Uint8Array =>
   kind < 2 ? new Uint8Array(0) : Uint8Array.from({ length: size }, (_, place) => (place * 7 + salt) % 256)
 
-/** In one form, for comparing: tables have no order, the queue has one per publisher only, and runs end anywhere. */
+/** Normalises a state for comparison, ignoring row order, queue order across publishers, and run boundaries. */
 export function canonical(state: StoredState): unknown {
   const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => (a < b ? -1 : 1)
   const bytes = <Entry extends { body: Uint8Array }>(entry: Entry): unknown => ({

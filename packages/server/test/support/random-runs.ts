@@ -1,4 +1,4 @@
-/** Runs of a few publishers for tests against plain models; each body tells which step made it. */
+/** Runs of a few publishers for model-based tests. Each body identifies the step that created it. */
 import { asPublisherId, EntryRun, type PendingEntry, type PublisherId } from '@jwp/protocol'
 import fc, { type Arbitrary } from 'fast-check'
 
@@ -9,7 +9,7 @@ export function runOf(publisher: PublisherId, firstN: number, count: number, mar
   return EntryRun.ofBodies(publisher, 'activity', firstN, bodies)
 }
 
-/** Some numbers of one of the publishers; ranges overlap often. */
+/** A range of one publisher's sequence numbers. Generated ranges often overlap. */
 export interface Span {
   readonly publisher: PublisherId
   readonly firstN: number
@@ -24,6 +24,6 @@ export const span: Arbitrary<Span> = fc.record({
 
 export const keyOf = ({ publisher, n }: PendingEntry): string => `${publisher}${n}`
 
-/** In one order. */
+/** Sorts entries by publisher and sequence number. */
 export const inOrder = <Entry extends PendingEntry>(entries: Iterable<Entry>): Entry[] =>
   [...entries].sort((a, b) => (a.publisher === b.publisher ? a.n - b.n : a.publisher < b.publisher ? -1 : 1))

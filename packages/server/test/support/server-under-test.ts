@@ -1,4 +1,4 @@
-/** Servers in this process, on free ports, with a runtime folder of their own; and clients that speak by hand. */
+/** In-process servers on free ports with their own runtime folder, and a raw protocol client. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -15,16 +15,16 @@ process.once('exit', () => {
 
 export const runtimeFolderOfTest = folder
 
-/** A server without a clock (hybrid time is good enough here). Ended after the test. */
+/** Starts a server that uses hybrid time instead of a clock server, and kills it after the test. */
 export async function serve(
   t: ExecutionContext,
   options: Partial<ServerProcessOptions> = {},
 ): Promise<RunningServer> {
   const server = await startServer({
-    // Not port 0: the system may give that one to a connection before a test listens on it again.
+    // Avoid port 0: the system could reuse an ephemeral port for a connection before a test listens on it again.
     listenPort: await freePort(),
     balance: false,
-    // Neither a busy machine nor a nearly full disk may change what it does.
+    // Neither a busy machine nor a nearly full disk may change the server's behaviour.
     silenceLimitMs: 15_000,
     historyMinFreeBytes: 16 * 1_048_576,
     clock: { host: 'localhost', port: 1 },
@@ -37,7 +37,7 @@ export async function serve(
   return server
 }
 
-/** One that joins another, attached. */
+/** Starts a child of `parent`, and waits until it has attached. */
 export async function serveBelow(
   t: ExecutionContext,
   parent: RunningServer,
@@ -52,7 +52,7 @@ export type Line = Readonly<Record<string, unknown>>
 
 export class Talker {
   readonly socket: Socket
-  /** Lines that nobody has taken yet. */
+  /** Received lines that the test has not read yet. */
   readonly lines: Line[] = []
   closed = false
   readonly #writeUtf: boolean

@@ -1,4 +1,4 @@
-/** The two ends of a snapshot: a root that a test joins, and a server whose parent the test speaks for. */
+/** The two ends of a snapshot transfer: a root that the test joins, and a child whose parent the test plays. */
 import {
   asEpoch,
   asLinkId,
@@ -41,7 +41,7 @@ export const entry = (publisher: string, n: number, kind: LogEntry['kind'], body
   body: new TextEncoder().encode(JSON.stringify(body)),
 })
 
-/** A log whose beginning is kept no more, and under it so many users; half of them are connected. */
+/** A stored state whose base snapshot has `count` users, half of them online. */
 export function storedWithUsers(count: number, entries: readonly LogEntry[] = []): StoredState {
   const marks: PublisherMark[] = []
   const users: RegisterBody[] = []
@@ -87,7 +87,7 @@ export function storedWithUsers(count: number, entries: readonly LogEntry[] = []
   }
 }
 
-/** A root with that state. */
+/** A root that starts from the given stored state. */
 export class SendingEnd {
   readonly server: CoreAtHand
   #links = 0
@@ -97,7 +97,7 @@ export class SendingEnd {
     this.server.turn({ type: 'start' })
   }
 
-  /** A server with nothing joins. What it is sent in that turn is in `server.effects`. */
+  /** Joins an empty server to the root. The messages of that turn are in `server.effects`. */
   join(name = 'child'): LinkId {
     const link = asLinkId(2 * ++this.#links)
     this.server.turn(
@@ -107,7 +107,7 @@ export class SendingEnd {
     return link
   }
 
-  /** Turns until nothing more is to be sent there; what that was, turn by turn, beginning with the last turn. */
+  /** Runs turns until the root is idle. Returns the messages on this link per turn, starting with the previous turn. */
   sendAll(link: LinkId): ServerMessage[][] {
     const turns = [sentTo(this.server.effects, link)]
     while (this.wantsTurn) turns.push(sentTo(this.server.turn({ type: 'tick' }), link))
@@ -135,13 +135,13 @@ export class ReceivingEnd {
     return this.server.turn({ type: 'link-message', link: this.link, message })
   }
 
-  /** The link breaks, and `p` is there again. */
+  /** Breaks the link, and reattaches to `p`. */
   attachAgain(): void {
     this.server.turn({ type: 'link-closed', link: this.link, info: 'gone' })
     this.link = this.#attach(this.server.effects)
   }
 
-  /** Somebody asks to be its child, and `p` has nothing against it: the answers. */
+  /** Delivers a join request that `p` approves, and returns the replies. */
   asked(): ServerMessage[] {
     const link = asLinkId(2 * ++this.#probes)
     this.server.turn({ type: 'link-accepted', link, remoteHost: 'new' })
@@ -183,7 +183,7 @@ export class ReceivingEnd {
   }
 }
 
-/** A server with nothing, which knows the secret of `me`. */
+/** The join request of an empty server that knows the secret of `me`. */
 function authenticate(name: string): ServerMessage {
   return {
     type: 'AUTHENTICATE',

@@ -1,4 +1,4 @@
-/** A process of its own for the test that kills it: stores changes, and prints the number of each that is stored. */
+/** Child process for the crash test: stores changes, and prints the number of each once it is stored. */
 import { writeSync } from 'node:fs'
 import fc from 'fast-check'
 import { asServerName } from '@jwp/protocol'
@@ -12,8 +12,8 @@ store.begin({ name: asServerName('me'), host: 'localhost', port: 1, secret: 'min
 })
 for (const change of changes) {
   store.store(change)
-  // A few at a time, so that there are many transactions to be killed in.
+  // Yield often, so that the kill can hit one of many transactions.
   if (change.number % 3 === 0) await new Promise((resolve) => setImmediate(resolve))
 }
-// Only the signal ends it: what was stored by then is what counts.
+// Stay alive until the test kills this process.
 setInterval(() => undefined, 1_000)

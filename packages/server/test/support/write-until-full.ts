@@ -1,6 +1,6 @@
 /**
- * A process of its own for the test that limits its disk: stores more and more, and prints what it is told. With a number
- * as its second argument it starts over after so many changes, from a snapshot that fills the disk by itself.
+ * Child process for the full-disk test: stores changes until a write fails, and prints each result. If the second
+ * argument is N, it installs a snapshot after N changes that is too large for the disk.
  */
 import { writeSync } from 'node:fs'
 import { asEpoch, asPublisherId, asServerName, LogRun } from '@jwp/protocol'
