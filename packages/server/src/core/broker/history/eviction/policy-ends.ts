@@ -26,6 +26,8 @@ interface End {
   /** While it is the same, the end only moves forwards. */
   readonly basis: string
   readonly revision: string
+  /** A copy from another server adds older messages, which changes only the archive's coverage. */
+  readonly coverage: ArchiveParts['archive']['coverage']
   readonly upTo: Timestamp
   readonly untilMs: number
 }
@@ -50,12 +52,14 @@ export class PolicyEnds {
     const { archive, commit, time } = this.needs
     const last = this.#last(policy)
     const revision = `${commit.applied} ${archive.revision}`
-    if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
+    const { coverage } = archive
+    const isCurrent = last?.revision === revision && last.coverage === coverage
+    if (last !== undefined && (isCurrent || time.nowMs < last.untilMs)) return last.upTo
     this.#steps = 0
     const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#byChunks(policy)
     const upTo = Math.max(last?.upTo ?? 0, found)
     const untilMs = time.nowMs + ((this.#steps - freeSteps) * this.#limited) / stepsPerMs
-    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, upTo, untilMs })
+    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, coverage, upTo, untilMs })
     return upTo
   }
 
