@@ -107,7 +107,9 @@ export class MqttDelivery extends MqttExcuses {
         .filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > (client.subscribedAtMs ?? Infinity))
         .filter((message) =>
           counter.checksUnless(
-            lostSubscription ??
+            (lostSubscription !== undefined && message.atMs <= lostSubscription.untilMs
+              ? lostSubscription.excuse
+              : undefined) ??
               this.#whyUnsubscribed(client, message, passed.get(message)!) ??
               (this.#survivesFork(message) ? undefined : byFork(message)),
           ),
@@ -134,14 +136,21 @@ export class MqttDelivery extends MqttExcuses {
   }
 
   /** A dead server acknowledged the subscription on an abandoned branch, and no other has ever delivered for it. */
-  #whySubscriptionLost(client: MqttClient): string | undefined {
+  #whySubscriptionLost(client: MqttClient): { excuse: string; untilMs: number } | undefined {
     const { connections, inbound, subscribedAtMs } = client
     if (subscribedAtMs === undefined) return undefined
     const subscribing = connections.findLastIndex(({ atMs }) => atMs <= subscribedAtMs)
     const { server } = connections[subscribing]!
-    if (server.isAlive || inbound.arrived.some(({ connection }) => connection > subscribing)) return undefined
+    // A SUBACK on a later connection restores the subscription.
+    const reconnectedMs = connections[subscribing + 1]?.atMs ?? Infinity
+    const untilMs = client.subackTimesMs.find((atMs) => atMs > reconnectedMs) ?? Infinity
+    if (
+      server.isAlive ||
+      inbound.arrived.some(({ connection, atMs }) => connection > subscribing && atMs < untilMs)
+    )
+      return undefined
     const fork = this.forkOf([client], subscribedAtMs, subscribedAtMs)
-    return fork?.servers.has(server) === true ? fork.excuse : undefined
+    return fork?.servers.has(server) === true ? { excuse: fork.excuse, untilMs } : undefined
   }
 
   /** The end of a session costs the messages that waited in it or were in flight, and those before the next SUBACK. */

@@ -111,7 +111,8 @@ export class PastDelivery extends StreamChecker {
       const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
       const from = mayBeReplayed ? late.since.index : index
-      const passed = index <= late.since.index ? 0 : reader.orderedWhenPassing(index)
+      // A repeated replay ends at the client's position, and the stream delivers the rest under later ACLs.
+      const passed = index <= late.since.index && late.asked === 1 ? 0 : reader.orderedWhenPassing(index)
       const verdict = rules.verdictWithin(topic!, from, Math.max(passed, mayBeReplayed ? replayedBefore : 0))
       wasReplayedWhileRulesChanged ||= verdict === 'changed' && index <= late.since.index
       return verdict === 'changed' ? had.has(key) : verdict === 'allowed'

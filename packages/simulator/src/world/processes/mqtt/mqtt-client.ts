@@ -65,6 +65,7 @@ export class MqttClient {
   #isPublishing = true
   /** Its last CONNECT was refused by a quota. The quota checker judges whether that was right. */
   #isOverQuota = false
+  readonly subackTimesMs: number[] = []
   #isSubscribed = false
   /** The last level of its newest filters. */
   #wildcard: '#' | '+' = '#'
@@ -196,6 +197,7 @@ export class MqttClient {
       case 'suback':
         this.#isSubscribed = true
         this.subscribedAtMs ??= queue.nowMs
+        this.subackTimesMs.push(queue.nowMs)
         for (const lost of this.lostSessions) lost.subscribedAtMs ??= queue.nowMs
         if (this.#replaced !== undefined && packet.reasons.every((code) => code < mqtt.reasons.unspecified))
           this.#send({ type: 'unsubscribe', id: 65_534, filters: this.#replaced })
