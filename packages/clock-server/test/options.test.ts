@@ -11,7 +11,7 @@ const table: readonly (readonly [options: object, says: string])[] = [
   [{ peers: { etcd, leaseMs: 199 } }, 'peers.leaseMs (--lease): 200 to 60000 ms, not 199'],
   [{ peers: { etcd, leaseMs: 60_001 } }, 'peers.leaseMs (--lease): 200 to 60000 ms, not 60001'],
   [{ peers: { etcd, leaseMs: '1s' } }, 'peers.leaseMs (--lease): a number of ms, 0 or more, not "1s"'],
-  [{ peers: { etcd: [] } }, 'replicated clocks need more than no etcd address given'],
+  [{ peers: { etcd: [] } }, 'cannot replicate the clock: no etcd address given'],
 ]
 
 for (const [options, says] of table) {

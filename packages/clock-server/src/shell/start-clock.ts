@@ -297,8 +297,7 @@ function hostOf(bindHost: string | undefined): string {
 function checkPeers(peers: ClockPeersOptions): void {
   const { etcd, key } = peers
   const fault = etcd.length === 0 ? 'no etcd address given' : key === '' ? 'the etcd key is empty' : undefined
-  if (fault !== undefined)
-    throw new CannotStartClock('bad-option', `replicated clocks need more than ${fault}`)
+  if (fault !== undefined) throw new CannotStartClock('bad-option', `cannot replicate the clock: ${fault}`)
   checkValues(clockPeersOptions, peers, ['etcd', 'advertised', 'tls'], 'peers.')
   const invalid = credentialsFault(peers, etcd)
   if (invalid !== undefined) throw new CannotStartClock('bad-option', invalid)

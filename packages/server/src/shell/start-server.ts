@@ -54,7 +54,8 @@ export interface RunningServer {
   warn(info: string): void
   /**
    * Replaces certificates, tokens, keys or limits at runtime.
-   * @throws Error if the certificate or key is invalid, or they do not match; the old ones then stay in use
+   * @throws Error if the certificate or key is invalid, or they do not match; the old ones then stay in use, but valid
+   * JWT keys from the same call are already in force
    */
   renew(renewal: Renewal): void
   /** Resolves when the server has stopped, for whatever reason. */

@@ -103,7 +103,7 @@ export class WatchApi {
     if (path === '/tree/pass') {
       const pass = passes.trade(String(body['code']))
       return pass === undefined
-        ? [403, { error: 'this code is already used or older than 30 seconds: request a new one' }]
+        ? [403, { error: 'this code is already used or has expired: request a new one' }]
         : [200, { pass }]
     }
     if (act === undefined) return [404, { error: 'this page is read-only' }]
