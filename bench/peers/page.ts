@@ -96,12 +96,13 @@ function lineOf(results: readonly RowResult[], [id, figure, system, peer, title]
   const of = (name: string, column = figure): Spread => spreadIn(results, id, name, column)
   const [ratio, peerName] = [of(`${system} ÷ ${peer}`), peerNames[peer]!]
   const isLoss = isRate(figure) ? ratio.median < 1 : ratio.median > 1
+  const isTie = ratio.min <= 1 && ratio.max >= 1
   const cells = [
     `${title} (\`${id}\`)`,
     rounded(of(system).median),
     `${peerName} ${rounded(of(peer).median)}`,
     `${rounded(ratio.median)} (${rounded(ratio.min)}–${rounded(ratio.max)})`,
-    isLoss ? peerName : 'JWP',
+    isTie ? 'Tie' : isLoss ? peerName : 'JWP',
     [system, peer].map((name) => Math.round(of(name, 'residentMb').median)).join(' / '),
   ]
   return `| ${cells.join(' | ')} |`
