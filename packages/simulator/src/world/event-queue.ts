@@ -1,4 +1,4 @@
-/** Invented time: what is to happen, in the order in which it happens. A binary heap over (time, arrival). */
+/** Simulated time: a queue of scheduled events, as a binary heap ordered by time and then by insertion. */
 
 interface ScheduledEvent {
   readonly atMs: number
@@ -16,7 +16,7 @@ export class EventQueue {
     this.#nowMs = startMs
   }
 
-  /** Unix milliseconds of the invented world, with fractions. */
+  /** The simulated time in Unix milliseconds, with fractions. */
   get nowMs(): number {
     return this.#nowMs
   }
@@ -35,7 +35,7 @@ export class EventQueue {
     heap[i] = event
   }
 
-  /** @returns what takes it back */
+  /** @returns a function that cancels the event */
   cancellableAt(atMs: number, run: () => void): () => void {
     let isWanted = true
     this.at(atMs, () => {
@@ -50,7 +50,7 @@ export class EventQueue {
     this.at(this.#nowMs + delayMs, run)
   }
 
-  /** Runs the next event if it happens no later than `untilMs`; else time stands at `untilMs`. */
+  /** Runs the next event if it is due by `untilMs`. Otherwise advances the time to `untilMs` and returns false. */
   step(untilMs: number): boolean {
     const next = this.#heap[0]
     if (next === undefined || next.atMs > untilMs) {

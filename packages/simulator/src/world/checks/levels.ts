@@ -1,6 +1,7 @@
 /**
- * No server applies an entry of a kind that its software does not know; the level of a network never falls, and in the end
- * all servers name the same. A cluster without old servers needs no operator to raise its level; one with them does.
+ * Checks feature levels: no server applies an entry kind that its software does not know, the cluster's level never
+ * falls, and all servers agree on it in the end. Raising the level needs an operator only if the cluster has had old
+ * servers.
  */
 import { EntryRun, levelNeededBy, newestLevel, type ClientId, type ServerCommand } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
@@ -12,24 +13,24 @@ import { Checker } from './checker.js'
 interface Seen {
   readonly applied: number
   readonly level: number
-  /** When it had come to that level. */
+  /** When the server reached that feature level. */
   readonly sinceMs: number
 }
 
-/** An answer that was under way when the level rose is no longer on its way by then. */
+/** A reply that was in flight when the feature level rose has arrived after this time. */
 const underWayMs = 1_000
 
 export class Levels extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Seen>()
   /** Publisher ids of servers that had an old neighbour before any account change was requested. */
   readonly #warned = new Set<string>()
-  /** Servers that had come to a newer level at the end. */
+  /** The number of servers that ended above feature level 1. */
   raised = 0
-  /** Old ones that were refused. */
+  /** The number of servers that were refused as outdated. */
   refused = 0
 
   serverTurnEnded(server: ServerProcess, inspection: Inspection): void {
-    // Where all have one software from the beginning to the end there is nothing to look for.
+    // There is nothing to check in a run without upgrades.
     if (!this.world.plan.faults.some(({ kind }) => kind === 'install' || kind === 'raise-level')) return
     const { applied, levels, entryAt } = inspection
     const { now } = levels()

@@ -30,7 +30,7 @@ const growsBack = 'the in-sync set grows back within 10 s'
 interface Period {
   readonly connectivity: Connectivity
   readonly fromMs: number
-  /** It began with the failure of one server in a healthy cluster. */
+  /** The period began with the failure of one server in a healthy cluster. */
   readonly isFailover: boolean
   /** Added to the bounds: a hung disk is noticed only at `--disk-timeout`, and so is its recovery. */
   readonly extraMs: number
@@ -42,7 +42,7 @@ export class Liveness extends Checker implements Observer {
   #period: Period | undefined
   /** When a disk was last seen to hang. */
   #hungMs = -Infinity
-  /** By probe and message number. */
+  /** Publish times, by probe client and message number. */
   readonly #publishedMs = new Map<string, number>()
   /** By server name: when the latest message that has come back to its probe was published. */
   readonly #servedMs = new Map<string, number>()
@@ -74,7 +74,7 @@ export class Liveness extends Checker implements Observer {
 
   #sample(): void {
     const { queue, plan, elapsedMs } = this.world
-    // The probes stop publishing then.
+    // The probe clients stop publishing when the fault phase ends.
     if (elapsedMs >= plan.harmMs) return
     queue.after(sampleEveryMs, () => this.#sample())
     for (const [server, parent] of this.#starting)

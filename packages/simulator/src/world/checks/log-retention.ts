@@ -77,7 +77,7 @@ export class LogRetention implements Observer {
     // A term's marker goes only with the entries after it, and counts until they have gone.
     const markers = entries.slice(this.#dropped.get(server), dropped).filter(({ kind }) => kind === 'marker')
     let bytes = markers.length * entryOverheadBytes
-    // The turn may have dropped before it truncated.
+    // The server may have applied retention before it truncated in this turn, so the truncated entries count too.
     for (const { body } of justCut) bytes += body.length + entryOverheadBytes
     for (let index = entries.length; index > 0; index--) {
       const { key, body } = entries[index - 1]!

@@ -1,8 +1,7 @@
 /**
- * A second book-keeping of every server's log, read after each turn through `inspect()`. On the way it checks what
- * must hold for logs at any moment: the same epoch and index mean the same entry everywhere, every publisher's
- * numbers have no gap, timestamps rise. What a server has dropped, or never had because it began with a snapshot, is
- * filled in from what others held at that place.
+ * Keeps a complete copy of every server's log, updated after each turn through `inspect()`, and checks the log
+ * invariants: an epoch and index identify one entry, each publisher's sequence numbers have no gap, and timestamps
+ * rise. Entries that a server has dropped, or skipped with a snapshot, are filled in from other servers' logs.
  */
 import { epochAt, type Lineage, type LogEntry, type RegisterBody } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -17,33 +16,33 @@ interface ShadowEntry {
   readonly timestamp: number
   readonly publisher: string
   readonly n: number
-  /** Of a `skip` entry: whose numbers up to which it accounts for. */
+  /** For a `skip` entry: the publishers, each with the last sequence number that is skipped. */
   readonly skips: readonly (readonly [string, number])[]
-  /** Of an `expire` entry: the publisher that is forgotten, unless it went beyond this number. */
+  /** For an `expire` entry: the publishers that expire, unless they have published beyond the given sequence number. */
   readonly expires: readonly (readonly [string, number])[]
   readonly registers: RegisterBody | undefined
   readonly kind: LogEntry['kind']
   readonly body: Uint8Array
   readonly isActivity: boolean
-  /** Of an activity that is not for everybody. */
+  /** The message's topic. Undefined for broadcasts and other kinds of entry. */
   readonly topic: string | undefined
-  /** It is to be the last one of its topic for who comes later; or there is to be none. */
+  /** Whether the entry sets or clears its topic's retained message. */
   readonly retain: LogEntry['retain']
 }
 
 export interface ShadowLog {
   readonly entries: ShadowEntry[]
-  /** The first position of each: a publisher that was forgotten, and begins again at 1, sends the same once more. */
+  /** The first index of each entry. A key can repeat if an expired publisher starts again at sequence number 1. */
   readonly indexByKey: Map<string, number>
   readonly numbers: Map<string, number>
-  /** By index of a `skip` or `expire` entry: the numbers before it. */
+  /** By index of a `skip` or `expire` entry: the publishers' sequence numbers before it. */
   readonly beforeJumps: Map<number, readonly (readonly [string, number])[]>
   applied: number
-  /** The server keeps no entries up to here. */
+  /** The server has dropped all entries up to this index. */
   dropped: number
   /** `dropped` has risen in the server's last turn. */
   hasJustDropped: boolean
-  /** What that turn has truncated. */
+  /** The entries that the server truncated in its last turn. */
   justCut: readonly ShadowEntry[]
 }
 
@@ -54,15 +53,15 @@ export class LogShadow implements Observer {
   /** What was seen at each (epoch, index), by any server or client. */
   readonly #written = new Map<string, ShadowEntry>()
   readonly #accuse: Accuse
-  /** Applied entries that some server had to cut: harmless after a partition, telling otherwise. */
+  /** The number of applied entries that servers truncated, which is expected only after a partition. */
   cutApplied = 0
-  /** Publishers forgotten, counted at every server. */
+  /** The number of publisher expiries, summed over all servers. */
   forgotten = 0
-  /** What stands twice in some log: its publisher was forgotten in between, and came back with it. */
+  /** Entries that appear twice in some log, because their publisher expired and then resent them. */
   readonly loggedAgain = new Set<string>()
   /** The policy changes and purges of all terms, including those that a merge has skipped or that died with a log. */
   readonly policyChanges: ShadowEntry[] = []
-  /** What a log that gave way to another had dropped, and whose publisher it had forgotten: no `skip` can name it. */
+  /** Entries that a merge's losing side had dropped and whose publisher had expired, so no `skip` can report them. */
   readonly goneWithoutTrace = new Set<string>()
   /** Called when an entry appears at a position at which no log has had it. */
   onNewEntry: ((key: string) => void) | undefined
@@ -95,7 +94,7 @@ export class LogShadow implements Observer {
     return this.of(server).indexByKey.has(key)
   }
 
-  /** What stood at this index of such a log, whatever has become of that log. */
+  /** The key of the entry at this index in a log with this lineage, even if that log was truncated since. */
   keyAt(lineage: Lineage, index: number): string | undefined {
     return this.#written.get(`${epochAt(lineage, index)} ${index}`)?.key
   }
@@ -116,7 +115,7 @@ export class LogShadow implements Observer {
       this.#noteApplied(server, log, inspection)
       return
     }
-    // Where do the two part? Epochs at an index settle it.
+    // Find the common prefix of the server's log and its shadow by comparing epochs.
     let same = Math.min(entries.length, last)
     while (same > 0 && epochAt(inspection.lineage, same) !== entries[same - 1]!.epoch) same--
     if (same < log.applied) this.cutApplied += log.applied - same
@@ -142,7 +141,7 @@ export class LogShadow implements Observer {
     log.hasJustDropped = log.dropped > before
   }
 
-  /** The log is about to be cut to `end`. */
+  /** Records the entries that vanish without a trace. Call before truncating the log to `end`. */
   #noteGone(log: ShadowLog, end: number): void {
     const forgotten = new Set<string>()
     for (; log.dropped > end; log.dropped--) {
@@ -233,9 +232,7 @@ function shadowOf({ publisher, n, epoch, timestamp, kind, body, topic, retain }:
   }
 }
 
-/**
- * All positions of each, rising. Only what a publisher sent again that was forgotten in between has more than one.
- */
+/** All indexes of each entry, ascending. Only an entry that an expired publisher resent has more than one. */
 export function positionsByKey(log: ShadowLog): Map<string, number[]> {
   const places = new Map<string, number[]>()
   log.entries.forEach(({ key }, k) => {
@@ -246,7 +243,7 @@ export function positionsByKey(log: ShadowLog): Map<string, number[]> {
   return places
 }
 
-/** What the entry at `index` passes over, if it is one that does. */
+/** The keys that the `skip` entry at `index` declares lost. Empty for other kinds of entry. */
 export function skippedKeys(log: ShadowLog, index: number): string[] {
   const keys: string[] = []
   for (const [publisher, upTo] of log.entries[index - 1]?.skips ?? []) {

@@ -1,7 +1,6 @@
 /**
- * Nothing piles up. While faults go on the queue, the contacts and the children stay within their limits; when
- * everything is whole again nothing is left of what went by: no client that is gone, no publisher that never was, and
- * of the log no more than the retention asks to keep.
+ * Checks for memory leaks. During faults, the outbound queue, contacts and children stay within their limits. After
+ * recovery, servers hold no departed clients, no phantom publishers, and no more log than retention requires.
  */
 import { maxContacts, type LogIndex } from '@jwp/protocol'
 import type { Inspection, ServerEvent } from '@jwp/server/core'
@@ -10,14 +9,14 @@ import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
 import { Checker } from './checker.js'
 
-/** What a server takes in before it stops reading its publishers, and as much again that was under way to it. */
+/** The queue length at which a server applies backpressure, doubled to allow for entries in flight. */
 const mostPending = 2 * 16_384
-/** The tail of the log is looked at once a second. What servers say themselves may have come since. */
+/** Retention runs once a second, and servers may have logged entries of their own since. */
 const dropLagMs = 2_500
 const latestBytes = 4_000
 const lookEveryMs = 1_000
 
-/** By then a server had the entries up to there. */
+/** Records that a server had the log up to `index` at `atMs`. */
 interface Sighting {
   readonly index: LogIndex
   readonly atMs: number
@@ -47,7 +46,7 @@ export class MemoryBounds extends Checker implements Observer {
   readonly #bases = new Map<ServerProcess, LogIndex>()
   #terms = 0
 
-  /** Of what was cut, others have the places now. */
+  /** Forgets the ages of truncated entries, since new entries reuse their indexes. */
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'became-root') this.#terms++
     if (event.event !== 'entries-cut') return
@@ -55,7 +54,10 @@ export class MemoryBounds extends Checker implements Observer {
     if (kept !== undefined) this.#seen.set(server, kept)
   }
 
-  /** A snapshot may begin before what the server had dropped. It gets those places anew, and ages count from then. */
+  /**
+   * A snapshot may begin before the server's oldest entry. The server then gets dropped entries again, and their ages
+   * restart.
+   */
   serverTurnEnded(server: ServerProcess, { base }: Inspection): void {
     if (base < (this.#bases.get(server) ?? 0)) this.#seen.delete(server)
     this.#bases.set(server, base)
@@ -68,7 +70,7 @@ export class MemoryBounds extends Checker implements Observer {
     })
   }
 
-  /** To be called when the world has been whole for a while; where little is kept, for longer than `dropLagMs`. */
+  /** Call after the cluster has been converged for a while: with a short retention, for longer than `dropLagMs`. */
   judge(isOneHistory: boolean): void {
     const world = this.world
     const { servers, roomClients } = world
@@ -81,10 +83,10 @@ export class MemoryBounds extends Checker implements Observer {
     const processes =
       servers.length + programs.length + world.counters.length + world.leaseClients.length + sessions + runs
     const { limits } = world.plan
-    // Where silent sessions are kept by entries now and then, the latest of those has not been dropped yet; and after a
-    // clock that was behind it is old from the beginning.
+    // With a session lifetime, idle sessions log periodic keep-alive entries. The latest is not dropped yet, and looks
+    // old at once if the clock was behind, so retention is not checked.
     const isJudged = limits?.sessionLifetimeMs === undefined
-    // The backlog of users who are away is kept longer there.
+    // A backlog age keeps entries longer for offline users.
     const isInBacklogLonger = (limits?.backlogMs ?? 0) > 0
     const isRetentionDrawn =
       isJudged &&
@@ -105,7 +107,9 @@ export class MemoryBounds extends Checker implements Observer {
     if (why !== undefined) this.accuse('memory is bounded', why)
   }
 
-  /** Publishers that the log names and has not forgotten, and no others. Each is a server, a session or a `skip`. */
+  /**
+   * Checks that a server tracks exactly the unexpired publishers of its log. Each is a server, a session or a `skip`.
+   */
   #judgePublishers(server: ServerProcess, processes: number): void {
     const { publishers } = server.core.status()
     const { numbers, entries } = this.run.shadow.of(server)

@@ -1,6 +1,6 @@
 /**
- * What clients were told that they have missed, since it is kept no longer: which messages those were, as far as the
- * server that said so had them in its log. Nothing else may be missing, and nothing that is still kept may be on the list.
+ * Records which messages each reported gap covered, according to the reporting server's log. Clients may miss only
+ * those messages, and a gap may cover no entry that is still retained.
  */
 import type { ClientId, LinePosition, LogIndex, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -17,7 +17,7 @@ interface ToldGap {
   readonly host: string
   readonly from: LogIndex
   readonly to: LogIndex
-  /** How many activities that were, as the client was told. */
+  /** The number of missed messages that the client was told. */
   readonly missed: number
   keys: readonly string[]
 }
@@ -25,26 +25,23 @@ interface ToldGap {
 export const expiredWithGap = 'the message had outlived the retention, and the subscriber got a gap'
 
 export class Missed extends Checker implements Observer {
-  /** Told, and not heard yet. */
+  /** Gaps that a server has sent and their client has not received yet. */
   #underWay: ToldGap[] = []
-  /** Told in the turn that is not over: the book-keeping of logs is brought up to date after it. */
+  /** Gaps sent in the current turn. They are checked at its end, when the log shadow is up to date. */
   #fresh: ToldGap[] = []
-  /**
-   * A client that has logged in with a name may have been away before: with a session that was lost, or in another
-   * visit.
-   */
+  /** Hosts of named users, which may have a backlog from a lost session or an earlier client process. */
   readonly #named = new Set<string>()
   /** What was in the gaps that a client was told of. */
   readonly #told = new Map<ClientProcess, Set<string>>()
   readonly #untakeable = new Map<ClientProcess, Set<string>>()
   /** By host: what was in the gaps that servers sent, whether or not they arrived. */
   readonly #sent = new Map<string, Set<string>>()
-  /** Gaps that clients have heard of. */
+  /** The number of gaps that clients have received. */
   count = 0
 
-  /** To be called after the shadow in the list of observers. */
+  /** This observer must come after the log shadow in the list of observers. */
 
-  /** Whether this client knows that it will not get this one. */
+  /** Whether the client knows that it will not get this message. */
   has(client: ClientProcess, key: string): boolean {
     return this.excuse(client, key) !== undefined
   }
@@ -61,7 +58,7 @@ export class Missed extends Checker implements Observer {
     return this.#sent.get(host)?.has(key) === true
   }
 
-  /** Whether a server has told this client that this one is kept no longer. */
+  /** Whether a server has told the client that this message has expired. */
   wasTold(client: ClientProcess, key: string): boolean {
     return this.#told.get(client)?.has(key) === true
   }
@@ -74,7 +71,7 @@ export class Missed extends Checker implements Observer {
       this.#named.add(server.peerOfClient(client))
     if (command.command !== 'GAP') return
     const { from, to, missed } = command
-    // Over what was sent while this user was away: it is judged where backlogs are.
+    // This gap only skips messages published while the user was offline. `Backlog` checks those.
     if (
       missed === 0 &&
       to >= server.core.status().log.first &&
@@ -97,11 +94,11 @@ export class Missed extends Checker implements Observer {
       const log = this.run.shadow.of(server)
       const entries = log.entries.slice(gap.from - 1, gap.to)
       const count = entries.filter((entry) => entry.isActivity).length
-      // What a server passes over for others is counted by the server that dropped it. What went by while a user was
-      // away is not missed, nor is what the ACLs deny when it would be read.
+      // Messages behind a `skip` are counted by the server that dropped them. Messages published while a user was
+      // offline do not count as missed, nor do those that the ACLs deny at the time of reading.
       const rules = new RoomRules(log)
       const { applied, first } = server.core.status().log
-      // It must also pass the rules at its own index, or the oldest ones that the server knows.
+      // A message must also pass the ACLs at its own index, or the oldest ones that the server knows.
       const isDenied = (topic: string, index: number): boolean =>
         [applied, first - 1, index].some((at) => rules.isForbidden(topic, at))
       const least = this.#mayHaveBeenAway(gap.host)
@@ -142,18 +139,23 @@ export class Missed extends Checker implements Observer {
     const told = this.#told.get(client) ?? new Set<string>()
     this.#told.set(client, told)
     for (const key of this.#underWay[at]!.keys) told.add(key)
-    // A socket keeps its order: what was told before that one to the same client will not be heard any more.
+    // Sockets deliver in order, so earlier gaps for this client will never arrive.
     this.#underWay = this.#underWay.filter((gap, k) => k > at || gap.host !== client.host)
   }
 
-  /** It says so itself, which is judged elsewhere. */
+  /**
+   * Records a message that exceeded the client's line limit. A separate checker verifies that the client reports it.
+   */
   clientCannotTake(client: ClientProcess, { publisher, n }: LinePosition): void {
     const untakeable = this.#untakeable.get(client) ?? new Set<string>()
     this.#untakeable.set(client, untakeable)
     untakeable.add(entryKey(publisher, n))
   }
 
-  /** A gap need not count other topics. Filters that change may not be the ones that the server knows. */
+  /**
+   * Whether a gap must count this topic for this host. False if its filters change, since the server may know other
+   * ones.
+   */
   #takes(host: string, topic: string | undefined): boolean {
     const { clients, topicClients, roomClients, plan } = this.world
     if (roomClients.some(({ options }) => options.name === host)) return isRoom(topic)
@@ -162,7 +164,7 @@ export class Missed extends Checker implements Observer {
     return topics?.changes.length === 0 && topics.subscribe.some((filter) => takes(filter, topic))
   }
 
-  /** Also those that broke the connection while they were held. */
+  /** Whether the host may have a backlog. `?` is a client that disconnected while the server was holding it. */
   #mayHaveBeenAway(host: string): boolean {
     return host === '?' || this.#named.has(host)
   }

@@ -10,7 +10,7 @@ import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
 import { MqttExcuses } from './mqtt-excuses.js'
 import { jsonOf } from './read-bytes.js'
 
-/** By then a client has acknowledged a message, and its server has logged that. */
+/** Within this time, a client acknowledges a message and its server logs the acknowledgement. */
 const settledWithinMs = 2_000
 
 export class MqttAcknowledgements extends MqttExcuses {
@@ -51,7 +51,10 @@ export class MqttAcknowledgements extends MqttExcuses {
     }
   }
 
-  /** At QoS 1. `MqttDelivery` checks QoS 2, and equal payloads cannot be told apart. */
+  /**
+   * Checks that acknowledged QoS 1 messages do not repeat, unless the sender's payloads are all equal. `MqttDelivery`
+   * checks QoS 2.
+   */
   #judgeAcknowledged(client: MqttClient, sender: MqttClient): void {
     const guarantee = 'an acknowledged QoS 1 message does not repeat'
     if (sender.plan.publishes?.text !== undefined) return
@@ -71,7 +74,9 @@ export class MqttAcknowledgements extends MqttExcuses {
     }
   }
 
-  /** An acknowledgement is logged when its connection ends in order, and otherwise within an undisturbed period. */
+  /**
+   * An acknowledgement is logged when its connection closes gracefully, and otherwise within a period without faults.
+   */
   #whyUnlogged({ connections, plan }: MqttClient, { connection, atMs }: Received): string | undefined {
     const { faults } = this.world.plan
     const { lastHeardMs, endedBy, server } = connections[connection]!

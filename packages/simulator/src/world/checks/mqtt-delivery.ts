@@ -162,7 +162,7 @@ export class MqttDelivery extends MqttExcuses {
     return lost && this.whySessionMayEnd(client, lost)
   }
 
-  /** Of first arrivals, across both QoS levels. */
+  /** Checks that messages first arrive in their sender's order, across QoS 1 and 2. */
   #judgeOrder(client: MqttClient, published: readonly Published[]): void {
     const places = new Map(published.map(({ text }, k) => [text, k]))
     let last = -1
@@ -171,7 +171,8 @@ export class MqttDelivery extends MqttExcuses {
       // A subscriber may miss the first copy of a message that is older than its subscription, or sent at QoS 0.
       if (place === undefined || qos === 0 || published[place]!.atMs <= (client.subscribedAtMs ?? Infinity))
         continue
-      // So it may if the message is older than the subscription of a new session, which then gets the sender's resend.
+      // The first copy may also be missed if it precedes a new session's subscription, which then gets the sender's
+      // resend.
       if (this.#whyUnsubscribed(client, published[place]!, atMs) !== undefined) continue
       places.delete(text)
       if (place < last)

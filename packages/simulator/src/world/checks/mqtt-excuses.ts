@@ -43,7 +43,7 @@ export abstract class MqttExcuses extends Checker {
     return this.forkOf([client], beganMs ?? client.connections[0]!.atMs, lost.atMs)?.excuse
   }
 
-  /** By message: when the subscriber had it, or had a later one of the same sender in its place. */
+  /** By message: when the subscriber received it or, failing that, a later message from the same sender. */
   protected passedTimes({ inbound }: MqttClient, { outbound }: MqttClient): Map<Published, number> {
     const arrivals = new Map(inbound.arrived.toReversed().map(({ text, atMs }) => [text, atMs]))
     let passedMs = Infinity

@@ -15,9 +15,9 @@ import type { ShadowLog } from './log-shadow.js'
 import { countsOf } from './mqtt-delivery.js'
 import { grantedQos } from './mqtt-excuses.js'
 
-/** A CONNECT has reached every server by then. */
+/** A CONNECT is replicated to every server within this time. */
 const loggedWithinMs = 1_000
-/** The end of a socket has reached its server by then. */
+/** A server learns of a closed socket within this time. */
 const closedWithinMs = 250
 
 export class MqttWills extends Checker implements Observer {
@@ -28,7 +28,7 @@ export class MqttWills extends Checker implements Observer {
   /** When each strict server last stopped serving, which closes its connections. */
   readonly #stalledMs = new Map<ServerProcess, number>()
 
-  /** Each server's last turn, and the long times without one. */
+  /** The time of each server's last turn, used to detect pauses. */
   readonly #turnMs = new Map<ServerProcess, number>()
   readonly #pauses: { readonly server: ServerProcess; readonly fromMs: number; readonly toMs: number }[] = []
 
@@ -88,7 +88,7 @@ export class MqttWills extends Checker implements Observer {
       }
   }
 
-  /** The log names a connection by its will. */
+  /** Checks that an abandoned CONNECT is not logged. Its unique will text identifies it in the log. */
   #judgeAbandoned({ plan, connections }: MqttClient, { entries }: ShadowLog): void {
     const guarantee = 'a CONNECT that was abandoned during a pause has no effect'
     if (plan.willDelaySeconds === undefined) return

@@ -1,4 +1,6 @@
-/** No core ever throws, gives up or turns a decent peer away, and clients never hear what the protocol does not say. */
+/**
+ * Checks that no core throws, exits unexpectedly or refuses a valid peer, and that servers follow the client protocol.
+ */
 import { oldLevel } from '../faults/upgrade-fault.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -21,14 +23,17 @@ export class NoCrash extends Checker implements Observer {
     if (stop === undefined || stop.exitCode === 0) return
     const isOwed =
       (options.disk?.isFull === true && stop.exitCode === 1) ||
-      // Judged in `foreign-versions.ts`.
+      // `foreign-versions.ts` checks exits for a version mismatch.
       stop.code === 'version' ||
       (options.newestLevel === oldLevel && stop.code === 'outdated') ||
       (stop.code === 'outdated' && this.#hasRisenApart(server))
     if (!isOwed) this.accuse('no server gives up', `${id} ${endInfo}`)
   }
 
-  /** The level rose on its side of a partition, and its configured parent is on the side that has old servers. */
+  /**
+   * Whether the feature level rose on this server's side of a partition, while its configured parent's side has old
+   * servers.
+   */
   #hasRisenApart({ host }: ServerProcess): boolean {
     return (
       this.world.alive().some(({ options }) => options.newestLevel === oldLevel) &&

@@ -1,8 +1,7 @@
 /**
- * When one order for all clients is promised (docs/reference/guarantees.md): nothing lasting that separates living
- * servers, and of {the root, its in-sync children} at least one survives each burst of crashes. One more exception: a
- * further crash inside an election. A pause of one server may last any time.
- * Each violation of these conditions suspends the guarantee for a limited period.
+ * Decides when total order is guaranteed (docs/reference/guarantees.md): no long partition separates live servers, the
+ * root or one of its in-sync children survives each burst of crashes, and no further server crashes during an election.
+ * A single server may pause for any length of time. Each violation suspends the guarantee for a limited period.
  */
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -20,7 +19,7 @@ export type OrderPromise =
   | 'partitioned too long'
   | 'two trees founded'
 
-/** An election that begins in a partition, or is surprised by one, is over by then. */
+/** An election that overlaps a partition finishes within this time. */
 const electionMs = 2_000
 
 /** A server that is no heir waits up to three grace periods before it takes over. */
@@ -44,16 +43,16 @@ export const orderExcuses: Readonly<Record<Cause, string>> = {
 
 export class OrderPrecondition implements Observer {
   readonly #world: () => World
-  /** Core and root at the time when the root was lost; empty while there is one. */
+  /** The surviving in-sync children of the lost root. Empty while no election is running. */
   #electors: ServerProcess[] = []
-  /** What is left of the cores of roots that were lost inside the election. */
+  /** For each new root that died during the election: its surviving in-sync children. */
   #briefInSync: ServerProcess[][] = []
   readonly #inSyncDeathsMs: number[] = []
-  /** By each server's own clock. */
+  /** Start times, on each server's own clock. */
   readonly #startedMs = new Map<ServerProcess, number>()
   readonly #endsMs: number[] = []
   readonly #crashesInElectionMs: number[] = []
-  /** Trees that began from nothing: servers that found no other for long enough. They have no order in common. */
+  /** The number of clusters founded with an empty log by servers that found no peer. They share no order. */
   #founded = 0
 
   constructor(world: () => World) {
@@ -65,7 +64,7 @@ export class OrderPrecondition implements Observer {
   }
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
-    // A server that leaves takes over nothing: for the election it is as if it had died.
+    // A server that is shutting down cannot take over, so the election treats it as dead.
     if (event.event === 'leaving' && this.#electors.length > 0) this.#lostElector(server)
     if (event.event === 'became-root' && server.core.inspect().lineage.length === 1 && this.#mayFound(server))
       this.#founded++
@@ -83,7 +82,7 @@ export class OrderPrecondition implements Observer {
   serverEnded(server: ServerProcess): void {
     const alive = this.#world().alive()
     this.#endsMs.push(this.#world().elapsedMs)
-    // A new root may order, and die with all of its own in-sync children, before the last elector has come home.
+    // A new root may append entries and die with all its in-sync children before the last orphan has reattached.
     const newInSync = server.core.inspect().role === 'root' ? heirsOf(server, alive) : undefined
     this.#briefInSync = this.#briefInSync.map((inSync) => inSync.filter((heir) => heir !== server))
     if (this.#electors.length > 0) {
@@ -98,7 +97,7 @@ export class OrderPrecondition implements Observer {
       if (role === 'orphan') this.#crashedInElection()
       return
     }
-    // A server is still away from this root, and may be about to take over, or has: an election is not over.
+    // An election is still running if a server outside this root's tree has taken over, or may be about to.
     const isAway = (other: ServerProcess): boolean => {
       const { role: otherRole, lastIndex } = other.core.inspect()
       return otherRole === 'root' || (otherRole === 'orphan' && lastIndex > 0)
@@ -108,12 +107,12 @@ export class OrderPrecondition implements Observer {
     if (this.#electors.length === 0) this.#inSyncDied()
   }
 
-  /** Of a root and its in-sync children none was left. */
+  /** Whether a root and all its in-sync children have died, outside strict mode. */
   get hasCoreDied(): boolean {
     return this.#inSyncDeathsMs.length > 0 && this.#world().plan.minInSync === undefined
   }
 
-  /** Some tree began from nothing beside another one. */
+  /** Whether a second cluster was founded independently of the first. */
   get isFoundedApart(): boolean {
     return this.#founded > 1
   }
@@ -189,7 +188,7 @@ export class OrderPrecondition implements Observer {
     this.#inSyncDeathsMs.push(this.#world().elapsedMs)
   }
 
-  /** One server stands still, and nothing else happens to the servers from just before until just after. */
+  /** Whether this is a pause of one server, with no other server fault shortly before, during or after it. */
   #isLonePause(partition: Partition): boolean {
     const { plan, servers } = this.#world()
     const hosts = new Set(servers.map((server) => server.host))

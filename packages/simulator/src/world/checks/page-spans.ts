@@ -1,4 +1,4 @@
-/** The timestamps that each page of a walk answers for. */
+/** The range of timestamps that each page of a paged history read covers. */
 import type { Page, Walk } from '../processes/history-reader.js'
 import { entryKey } from './log-shadow.js'
 

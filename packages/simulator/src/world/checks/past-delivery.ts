@@ -1,8 +1,7 @@
 /**
- * Who subscribes late gets what was said before, as far back as it has asked, and then what is new: each message once,
- * in the order of the log, with none missing between the two. It also gets the last retained message of each topic.
- * Worked out from the log that all servers have in the end and from what the program has asked; servers and library are
- * not believed in anything but where it began.
+ * Checks that a late subscriber gets the history that it requested and then live messages: each once, in log order, and
+ * with no gap between the two. It must also get each topic's retained message. Expectations come from the final log and
+ * the request; the servers and the library are trusted only for the subscription's start position.
  */
 import { timestampAtUnixMs } from '@jwp/protocol'
 import type { LateDelivery, LateSubscription } from '../processes/late-subscriptions.js'
@@ -17,7 +16,7 @@ type Entries = ShadowLog['entries']
 type Begun = LateSubscription & { readonly since: { readonly index: number } }
 
 export class PastDelivery extends StreamChecker {
-  /** Messages of the past that some subscription had to get. */
+  /** The number of replayed messages that subscriptions had to get. */
   replayed = 0
   retained = 0
 
@@ -89,7 +88,8 @@ export class PastDelivery extends StreamChecker {
         continue
       }
       if (had.has(key)) this.accuse('late subscribers get each message once', `${name} has got ${key} again`)
-      // What its server did not have yet, and the program had, may come among what is new; its order is judged below.
+      // Only retained messages must precede live ones. A replayed message may come later if the server lagged behind
+      // the client; `#judgeOrder` checks its order.
       if (past === 'retained' && isNew)
         this.accuse('history precedes live messages', `${name} has got ${key} after what is new`)
       had.set(key, gaps)
@@ -146,9 +146,9 @@ export class PastDelivery extends StreamChecker {
     // The subscriber is not told by which ACLs the last N messages were counted.
     if (wasReplayedWhileRulesChanged && late.from !== undefined && 'last' in late.from)
       due = due.slice(due.includes(came[0] ?? '') ? due.indexOf(came[0]!) : dueBefore)
-    // Another server may not be as far yet, and begins with what comes there next.
+    // After a reconnect, the new server may lag, and then starts the subscription earlier.
     if (late.asked > 1) came = came.slice(Math.max(0, came.indexOf(due[0] ?? '')))
-    // Who has ended it need not have got the rest.
+    // A subscription that was ended need not have received the remaining messages.
     if (late.hasEnded) due.length = Math.min(due.length, came.length)
     const k = due.findIndex((key, place) => came[place] !== key)
     if (k === -1 && came.length === due.length) return
@@ -162,7 +162,7 @@ export class PastDelivery extends StreamChecker {
   #judgeRetained(name: string, late: Begun, entries: Entries, rules: RoomRules): void {
     const { since, begunBefore, hasEnded, got } = late
     if (begunBefore === undefined) return
-    // What was ordered before it had got all may have been there already when the server looked at what is retained.
+    // A message logged before the replay finished may have replaced a retained value before the server read it.
     const last = new Map<string, number>()
     const replacedEarly = new Set<string>()
     let haveRulesChanged = false
@@ -203,7 +203,7 @@ const hasSince = (late: LateSubscription): late is Begun => late.since !== undef
 const isTaken = ({ filters }: LateSubscription, topic: string): boolean =>
   filters.some((filter) => takes(filter, topic))
 
-/** The first place from which on it has asked for what it takes. */
+/** The first log index that the subscription has requested. */
 function firstOf({ from, since }: Begun, entries: Entries, isDue: (index: number) => boolean): number {
   if (from === undefined) return since.index + 1
   if ('time' in from) {

@@ -1,14 +1,13 @@
 /**
- * What a client of the old protocol is promised, within one connection: no message twice, and each sender's messages
- * in order; of senders that number their messages not one is
- * missing for who has no name.
+ * Checks the guarantees for a plain client, within one connection: no duplicates, and each sender's messages in order.
+ * An anonymous client also misses no message from a sender with a session.
  */
 import type { Observer } from '../observers.js'
 import type { PlainClient } from '../processes/plain-client.js'
 import type { Accuse } from './violation.js'
 
 export class PlainDelivery implements Observer {
-  /** Per client the connection that it is about, and the last number of each voice heard in it. */
+  /** For each client: its current connection, and the last message number received from each sender on it. */
   readonly #heard = new Map<PlainClient, { life: number; last: Map<string, number> }>()
   readonly #accuse: Accuse
   deliveries = 0
@@ -27,8 +26,8 @@ export class PlainDelivery implements Observer {
     const last = heard.last.get(voice)
     heard.last.set(voice, n)
     if (last === undefined) return
-    // A plain sender's number only shows its order: what its server lost with it is not sent again. And a user who
-    // comes back under this name gets first what it missed while it was connected, and not what was sent in between.
+    // Numbers may skip in two cases: a plain sender does not resend what a crashed server lost, and a returning named
+    // user gets its backlog but not what was published while it was offline.
     const mayJump = voice.includes('/') || client.options.username !== undefined
     const isFine = mayJump ? n > last : n === last + 1
     if (!isFine) {

@@ -1,6 +1,6 @@
 /**
- * What the table of presence should be, worked out from a whole log from its first entry on, in the plainest way: nothing
- * is taken back, nothing is thrown away, nothing is shared with the server's own code but the words in the entries.
+ * A deliberately naive reference model of the presence table. It replays a log from its first entry, never undoes or
+ * discards anything, and shares only the entry format with the server's code.
  */
 import { AccountModel } from './account-model.js'
 import type { ShadowLog } from './log-shadow.js'
@@ -16,9 +16,9 @@ interface ModelConnection {
 
 export interface ModelUser {
   connections: ModelConnection[]
-  /** Sent elsewhere from there, with no other connection left: it has not gone. */
+  /** The user's last connection, if it was redirected. The user counts as online during the move. */
   onTheWayFrom?: string | undefined
-  /** Every time in which the user was connected, the first to the last: after the one index, up to the other. */
+  /** The log ranges in which the user was connected, oldest first. */
   readonly windows: { readonly after: number; upTo: number }[]
   /** The offline periods that a repeated login entry has made part of a window. */
   reopened?: { readonly after: number; readonly upTo: number }[]
@@ -26,13 +26,13 @@ export interface ModelUser {
   cursor: number
   /** The cursor before a durable subscription moved it back. The windows that it had passed stay delivered. */
   rewoundFrom?: number
-  /** What was sent up to here is owed to it no more: its first login, or the first since it was forgotten. */
+  /** The index of the user's first login, or the first since it expired. No earlier message is pending for it. */
   since: number
-  /** When its last connection ended, by the log's time. */
+  /** The log timestamp at which the user's last connection ended. */
   wentAt: number
-  /** What it has subscribed to for good: each filter, and after which place. */
+  /** The durable subscriptions: each filter, and the log index after which it applies. */
   readonly durable: Map<string, number>
-  /** Those of them that do not follow the device's cursor. */
+  /** The durable filters that do not follow the device's cursor. */
   readonly held: Set<string>
 }
 
@@ -68,7 +68,10 @@ const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable'
 
 const mostWindows = 16
 
-/** Of too many times with something undelivered the two oldest become one: what lay between them is owed, too. */
+/**
+ * If too many connected periods have undelivered messages, merges the two oldest. Messages between them become pending
+ * too.
+ */
 function joinOldestWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUser): void {
   const owed = windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
   if (owed.length <= mostWindows) return
@@ -77,11 +80,11 @@ function joinOldestWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUse
 }
 
 export class PresenceModel {
-  /** By user, and by device. */
+  /** The presence of each user and of each device. */
   readonly users = new Map<string, ModelUser>()
-  /** Devices that were forgotten and have not come back: when they were there. */
+  /** The connected periods of devices that have expired. */
   readonly #forgotten = new Map<string, ModelUser['windows']>()
-  /** How often one was. */
+  /** The number of device expiries. */
   forgettings = 0
   #timestamp = 0
   /** By log index: the name whose account was deleted there. */
@@ -93,7 +96,7 @@ export class PresenceModel {
     readonly name: string
     readonly index: number
   }[] = []
-  /** Where it first says that a connection is over, by server and number. */
+  /** The index of each connection's first logout entry, by server and connection number. */
   readonly #logouts = new Map<string, number>()
   readonly #homes = new Map<string, ModelHome>()
   readonly #lastOfEpoch = new Map<string, number>()
@@ -122,14 +125,14 @@ export class PresenceModel {
     return [...new Set(there.map(([name]) => userOf(name)))]
   }
 
-  /** How far this connection has got the log, as the log tells. */
+  /** The index up to which this connection has received messages, according to the log. */
   positionOf({ home, number, from }: ModelConnection): number {
     const said = this.#homes.get(home)
     if (said === undefined || number > said.covers) return from
     return Math.max(from, said.behind.get(number) ?? said.delivered)
   }
 
-  /** Where the log tells that this connection is over; Infinity: it does not, or only that its server is gone. */
+  /** The index of this connection's logout entry. Infinity if there is none, even if its server was declared gone. */
   logoutOf({ home, number }: { readonly home: string; readonly number: number }): number {
     return this.#logouts.get(`${home} ${number}`) ?? Infinity
   }
@@ -147,7 +150,7 @@ export class PresenceModel {
         ({ home, number }) => home === publisher && number === said.connection,
         said.moving,
       )
-      // Its server was declared gone meanwhile: what was delivered counts.
+      // The delivered position counts even if the connection's server was declared gone in the meantime.
       const user = this.users.get(said.recipient ?? '')
       if (user !== undefined) user.cursor = Math.max(user.cursor, at)
     } else if (kind === 'gone' && said.connections !== undefined) {
@@ -160,7 +163,7 @@ export class PresenceModel {
     else this.#delivered(publisher, said)
   }
 
-  /** Whoever has this name next is somebody else. */
+  /** Forgets a deleted account, so that the name's next owner starts afresh. */
   #free(username: string): void {
     for (const name of this.users.keys()) if (userOf(name) === username) this.users.delete(name)
     const homes = new Set(this.#all().map(({ home }) => home))
@@ -287,7 +290,7 @@ export class PresenceModel {
     return [...this.users.values()].flatMap(({ connections }) => connections)
   }
 
-  /** The end of what that place and this log have in common. */
+  /** The last index that the given lineage has in common with this log. */
   #resolve(place: Place): number {
     for (const [epoch, last] of [...place].reverse()) {
       const ours = this.#lastOfEpoch.get(epoch)

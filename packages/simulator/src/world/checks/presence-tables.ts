@@ -1,6 +1,6 @@
 /**
- * The table of presence is a function of the log: whatever a server went through (cuts, snapshots, its disk), at every
- * place of its log it holds what that log tells from its beginning on. And it takes no more than that needs.
+ * Checks that the presence table is a function of the log: despite truncations, snapshots and restarts, each server's
+ * table equals a replay of its log. Also bounds the table's memory.
  */
 import type { HomeRow, PresenceTable, PublisherId } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -14,9 +14,9 @@ interface Row {
   readonly cursor: number
   readonly windows: readonly (readonly [number, number])[]
   readonly connections: readonly (readonly [string, number, number])[]
-  /** On its way from there. */
+  /** The connection from which the user is being redirected. */
   readonly from: string | undefined
-  /** Of a device: when it went. */
+  /** For an offline device: when it disconnected. */
   readonly away: number | undefined
   readonly durable: readonly (readonly [string, number])[]
   readonly held: readonly string[]
@@ -42,7 +42,7 @@ export class PresenceTables extends Checker {
   #judge(server: ServerProcess): void {
     const { applied, presence, presenceSteps, lastIndex } = server.core.inspect()
     const log = this.run.shadow.of(server)
-    // Not in the middle of its turn: the book-keeping lags behind then.
+    // Skip a server in the middle of a turn, when the log shadow lags behind.
     if (log.entries.length !== lastIndex || log.applied !== applied) return
     this.compared++
     const { first } = server.core.status().log
@@ -62,7 +62,7 @@ export class PresenceTables extends Checker {
   }
 }
 
-/** As it counts: where each connection is, and the windows that matter yet. */
+/** Normalises a server's presence table for comparison with the model. */
 function rowsOf({ users, homes }: PresenceTable): Map<string, Row> {
   const said = new Map<PublisherId, HomeRow>(homes)
   const rows = new Map<string, Row>()

@@ -1,10 +1,8 @@
 /**
- * A user who is sent to another server, and arrives there, has not gone: between the two no client is told that it is
- * offline.
+ * Checks that no client is told that a user is offline while that user follows a redirect to another server.
  *
- * Judged by what was written to clients and by where users were connected, as seen from outside; of the log it asks
- * only where the login at the other server is. While a server dies the move is not judged: its users count as offline
- * then.
+ * The check uses what servers wrote to clients, and takes only the index of the new login from the log. Moves around a
+ * server crash are excused, since that server's users count as offline.
  */
 import type { ClientId, LogIndex, ServerCommand } from '@jwp/protocol'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
@@ -17,14 +15,14 @@ import type { ShadowLog } from './log-shadow.js'
 import { PresenceModel, userOf } from './presence-model.js'
 import { asciiOf } from './read-bytes.js'
 
-/** What happened to a server, or to another connection of this user, within this may still be on its way into the log. */
+/** A server failure, or a change to another connection of the user, may take this long to reach the log. */
 const settledAfterMs = 3_000
 
 interface Move {
   readonly username: string
   readonly from: ServerProcess
   readonly sentMs: number
-  /** What the server that sent it had applied. */
+  /** The redirecting server's applied index. */
   readonly after: LogIndex
 }
 
@@ -36,12 +34,12 @@ interface Arrival extends Move {
 export class QuietMoves extends Checker implements Observer {
   /** By user: the hosts that are logged in under this name, and where. */
   readonly #connected = new Map<string, Map<string, ServerProcess>>()
-  /** By user: when a connection ended in any other way. */
+  /** By user: when a connection last ended other than by a redirect. */
   readonly #leftMs = new Map<string, number>()
   readonly #underWay = new Map<string, Move>()
   readonly #arrivals: Arrival[] = []
   readonly #offline: { readonly username: string; readonly index: LogIndex; readonly to: string }[] = []
-  /** Moves that were judged. */
+  /** The number of moves that were checked. */
   judged = 0
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -53,7 +51,7 @@ export class QuietMoves extends Checker implements Observer {
 
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void {
     for (const line of lines) {
-      // {"command":"PRESENCE"…: the most of what is written is something else.
+      // Most lines are not {"command":"PRESENCE"…, so test for its P before decoding.
       if (line[12] !== 0x50) continue
       const text = asciiOf(line)
       if (!text.startsWith('{"command":"PRESENCE"')) continue
@@ -68,7 +66,7 @@ export class QuietMoves extends Checker implements Observer {
       if (hosts.delete(host)) this.#leftMs.set(username, this.world.queue.nowMs)
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge(log: ShadowLog): void {
     if (this.#arrivals.length === 0) return
     const { logins, freed } = new PresenceModel(log, log.entries.length)
@@ -97,7 +95,7 @@ export class QuietMoves extends Checker implements Observer {
     const hosts = this.#connected.get(username) ?? new Map<string, ServerProcess>()
     this.#connected.set(username, hosts)
     const nowMs = this.world.queue.nowMs
-    // No server has sent it here: its last connection has broken.
+    // A new login without a redirect means that the previous connection broke.
     if (hosts.has(host)) this.#leftMs.set(username, nowMs)
     hosts.set(host, server)
     const move = this.#underWay.get(username)
@@ -125,7 +123,9 @@ export class QuietMoves extends Checker implements Observer {
       : this.run.forks.during(...period)?.excuse
   }
 
-  /** A client that leaves in order was logged out in the log before. */
+  /**
+   * Whether a server crashed in this period. A graceful shutdown does not count, since it first logs its clients out.
+   */
   #hasAnyDied(fromMs: number, toMs: number): boolean {
     const { servers } = this.world
     return servers.some(

@@ -1,4 +1,7 @@
-/** A greedy user stays within the limits and leaves room for others, and every server counts what users really hold. */
+/**
+ * Checks that a greedy user stays within the quotas and leaves capacity for others, and that every server counts usage
+ * correctly.
+ */
 import type { mqtt } from '@jwp/server/core'
 import { greedyUser, isReserveUsed } from '../processes/mqtt/greedy-client.js'
 import type { MqttClient } from '../processes/mqtt/mqtt-client.js'
@@ -9,13 +12,16 @@ import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
 const quotaExceeded = 0x97
-/** As `--retained-bytes` documents it. */
+/** The overhead per retained message, as documented for `--retained-bytes`. */
 const overheadBytes = 256
 
 export class Quotas extends Checker implements Observer {
   /** Refusals of the greedy user. */
   judged = 0
-  /** Rightful refusals of `anonymous` that are on their way, by server and reason. Room may be freed before they arrive. */
+  /**
+   * Justified refusals of `anonymous` that are in flight, by server and reason. Capacity may be freed before they
+   * arrive.
+   */
   readonly #rightful: string[] = []
 
   /** A user is refused only if it holds more than 15 times what is free, and a reserve is a sixteenth. */
@@ -47,7 +53,8 @@ export class Quotas extends Checker implements Observer {
       this.judged += refused
       if (visit.user !== greedyUser && refused > refusedBeyondReserve)
         this.accuse('the heaviest user leaves a reserve', `${visit.name} of ${visit.user} is refused`)
-      // Other visits may have cleared or shortened topics meanwhile, and a message needs no room if it replaces one.
+      // Allow twice the quota: other connections may have cleared or shortened retained messages, and a replacement
+      // needs no extra space.
       if (
         accepted * (visit.retains.bytes + overheadBytes) > 2 * plan.limits!.retainedBytes! &&
         visit.retains.bytes > 50

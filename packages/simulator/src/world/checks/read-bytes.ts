@@ -1,6 +1,6 @@
-/** Bytes as checkers read them. What they look for is ASCII in every world, and a checker has no platform. */
+/** Decodes bytes for checkers, which have no `Platform`. Everything that they look for is ASCII. */
 
-/** Not by spreading them, which takes an iterator's step for each byte. */
+/** Avoids spread syntax, which costs an iterator step per byte. */
 export const asciiOf = (bytes: Uint8Array): string =>
   Reflect.apply(String.fromCharCode, undefined, bytes) as string
 

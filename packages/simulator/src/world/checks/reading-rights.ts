@@ -1,6 +1,6 @@
 /**
- * Subscribers get nothing that is forbidden at the message's index. They get all else, unless it was forbidden before
- * their stream came to it.
+ * Checks that subscribers get no message that the ACLs deny at its index. They must get every other message, unless it
+ * was denied before their stream reached it.
  */
 import { isRoom, type RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'

@@ -1,8 +1,7 @@
 /**
- * Balance does no harm: no client is sent to a server that has been dead for a while, no client with a session is
- * sent around, and once loads are even only clients that have just come are sent elsewhere. A server that leaves in
- * order sends all its clients away, and only one thing is judged: none is sent to a server that has been dead, or has
- * been leaving, for a while.
+ * Checks redirects: no client is sent to a server that has been dead for a while, no client with a session is bounced
+ * between servers, and once loads are even, only newly connected clients are redirected. For a graceful shutdown, the
+ * only check is that the target has not been dead or shutting down for a while.
  */
 import type { ClientId, ServerCommand } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -11,28 +10,33 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { simulatedTiming } from '../simulated-timing.js'
 import { Checker } from './checker.js'
 
-/** A death is noticed within this, and the answer of a server that died just then was under way. */
+/** How long a server may still redirect to a peer that has died, perhaps with its reply in flight. */
 const noticedWithinMs = simulatedTiming.silenceLimitMs
-/** A leaving server waits so long for the answers of others, and each may begin to leave after its own. */
+/**
+ * A server that shuts down waits this long for its peers' replies, and a peer may begin its own shutdown after
+ * replying.
+ */
 const answersWithinMs = simulatedTiming.leaveWaitMs / 2
-/** At its login, perhaps once more, and once more if what was sent there is found to be too many. */
+/**
+ * Redirects allowed in quick succession: one at login, one further, and one if the target turns out to be overloaded.
+ */
 const mostInARow = 3
-/** When servers die or come back just then, twice more. */
+/** Two more redirects are allowed while servers are crashing or restarting. */
 const mostInAStorm = 5
 const rowMs = 1_000
 
 export class Redirects extends Checker implements Observer {
   /** When the last server at this endpoint ended. */
   readonly #endedMs = new Map<string, number>()
-  /** Since when the server at this endpoint leaves. */
+  /** When the server at each endpoint began to shut down. */
   readonly #leavingMs = new Map<string, number>()
   readonly #toldMs = new Map<string, number[]>()
   #isCalm = false
-  /** When it was calm: came by themselves, and were sent somewhere. */
+  /** Clients that logged in without a redirect during the idle period. `#sent` has those redirected in it. */
   readonly #came = new Set<string>()
   readonly #sent = new Set<string>()
 
-  /** Clients are spread evenly, and nothing happens any more. */
+  /** Starts the idle period, in which the load is balanced and no faults occur. */
   expectCalm(): void {
     this.#isCalm = true
   }
@@ -51,7 +55,7 @@ export class Redirects extends Checker implements Observer {
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const name = server.peerOfClient(client)
-    // A connection may break even now, by what was done to it before. Who logs in is sent on where two loads are two apart.
+    // An earlier fault may still break a connection. The new login may be redirected if two loads differ by two.
     if (this.#isCalm && command.command === 'LOGIN_SUCCESS' && !this.#sent.delete(name)) this.#came.add(name)
     if (command.command !== 'REDIRECT') return
     if (server.isAskedToLeave) return this.#judgeLeaver(server, name, command)
@@ -90,9 +94,8 @@ export class Redirects extends Checker implements Observer {
   }
 
   /**
-   * With its session, wherever it is sent: by this it is known there. Who has nothing to be known by finds its place
-   * taken by the client that comes first, and may be sent on as often as that happens; and visitors follow no
-   * redirect.
+   * Whether the client resumes a session, by which the target recognises it. Other clients can lose their reserved slot
+   * to a newcomer and be redirected any number of times, and visitors follow no redirects.
    */
   #goesOn(name: string): boolean {
     const program = this.world.plan.clients.find((client) => client.name === name)?.program

@@ -1,6 +1,6 @@
 /**
- * What servers have refused to publish reaches nobody, wherever its client goes on and whatever dies meanwhile. That
- * the client goes on is seen by its later messages: each must end, too.
+ * Checks that a message which a server refused is never logged or delivered, despite reconnects and crashes. The
+ * client's later messages must still complete, which shows that it has continued.
  */
 import type { RoomClient } from '../processes/room-client.js'
 import { Checker } from './checker.js'
@@ -8,7 +8,7 @@ import type { ShadowLog } from './log-shadow.js'
 import { asciiOf } from './read-bytes.js'
 
 export class Refusals extends Checker {
-  /** Messages that nobody may have got. */
+  /** The number of refused messages that were checked. */
   judged = 0
 
   judge({ entries }: ShadowLog, clients: readonly RoomClient[]): void {

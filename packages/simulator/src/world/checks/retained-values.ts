@@ -37,7 +37,7 @@ export class RetainedValues extends Checker {
     }
   }
 
-  /** In log order. */
+  /** The values that the topic has retained, in log order. */
   #valuesOf(topic: string, clients: readonly LeaseClient[], { entries }: ShadowLog): Value[] {
     const writes = new Map(clients.flatMap((client) => client.writes.map((write) => [write.text, write])))
     const values: Value[] = []

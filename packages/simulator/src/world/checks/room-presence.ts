@@ -87,7 +87,7 @@ export class RoomPresence extends Checker implements Observer {
   }
 }
 
-/** It had to begin a new session, or was away for too long. */
+/** Whether the member had to begin a new session, or was offline for longer than its grace period. */
 const mayHaveLeft = ({ ids, absences, plan }: Occupant, atMs: number): boolean =>
   ids.size > 1 ||
   absences
@@ -98,7 +98,7 @@ const mayHaveLeft = ({ ids, absences, plan }: Occupant, atMs: number): boolean =
         Math.min(backMs, atMs) - heardMs >= failoverGraceMs,
     )
 
-/** Undefined: all rooms are right. */
+/** Describes the first wrong room membership, or returns undefined if all are correct. */
 export function whyRoomsAreWrong({ occupants, servers }: World): string | undefined {
   const textOf = (members: Iterable<readonly [unknown, unknown]>): string =>
     Array.from(members, (member) => JSON.stringify(member))

@@ -1,4 +1,4 @@
-/** Who may read rooms, worked out from the log alone, change by change, without the table that servers keep. */
+/** A reference model of the ACLs on `room/` topics, derived from the log alone, without the servers' ACL table. */
 import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
@@ -12,11 +12,11 @@ interface Change {
   readonly knows: readonly (readonly [string, number])[]
 }
 
-/** For anonymous readers. */
+/** The ACLs that apply to anonymous subscribers. */
 export class RoomRules {
-  /** Places of messages that they must not get. */
+  /** The indexes of the messages that anonymous subscribers must not get. */
   readonly forbiddenAt = new Set<number>()
-  /** What was forbidden from each change on, oldest first. */
+  /** For each ACL change, oldest first: its index, and all changes up to it. */
   readonly #stages: { readonly index: number; readonly changes: readonly Change[] }[] = []
 
   constructor({ entries }: ShadowLog) {
@@ -34,8 +34,8 @@ export class RoomRules {
   }
 
   /**
-   * What the ACLs say of a topic at every index from `from` to `to`. A server reads the past by the ACLs that it has
-   * applied at that moment, and only such a range is known of them.
+   * The ACL verdict for a topic over the indexes `from` to `to`. A server replays history under its currently applied
+   * ACLs, and the checker knows its applied index only within such a range.
    */
   verdictWithin(topic: string, from: number, to: number): 'allowed' | 'forbidden' | 'changed' {
     const first = this.isForbidden(topic, from)
@@ -45,14 +45,14 @@ export class RoomRules {
     return hasChanged ? 'changed' : first ? 'forbidden' : 'allowed'
   }
 
-  /** What is said there at this place, or was said before and is still shown there. */
+  /** Whether the ACLs at this index deny the topic, for both new and replayed messages. */
   isForbidden(topic: string, index: number): boolean {
     const stage = this.#stages.findLast((each) => each.index <= index)
     return stage !== undefined && isForbidden(topic, stage.changes)
   }
 }
 
-/** A change stands unless somebody who knew it has changed the rule since. */
+/** A change is in effect unless a later change to the same rule was made with knowledge of it. */
 function isForbidden(topic: string, changes: readonly Change[]): boolean {
   return changes.some(
     (change) =>

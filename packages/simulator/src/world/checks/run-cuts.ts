@@ -1,4 +1,7 @@
-/** Counts where runs of the log are cut in their middle: nothing is wrong with that, but worlds in which it never happens show little. */
+/**
+ * Counts how often a run of log entries is split in the middle. That is no violation; the counts show that the
+ * simulation exercises this case.
+ */
 import { placesContinue, type LinkId, type LogRun, type ServerMessage } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
@@ -6,11 +9,11 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 export interface CutsInRuns {
-  /** By the most that goes into one message. */
+  /** Runs split by the batch size limit. */
   batches: number
-  /** By truncation. */
+  /** Runs split by truncation. */
   truncation: number
-  /** By retention. */
+  /** Runs split by retention. */
   retention: number
 }
 
@@ -18,7 +21,7 @@ export class RunCuts extends Checker implements Observer {
   readonly counts: CutsInRuns = { batches: 0, truncation: 0, retention: 0 }
   readonly #lastSent = new Map<string, LogRun>()
 
-  /** @param shadow observes before this does, but for reports of a turn, which come before its end */
+  /** Counts runs that continue from one LOG message into the next. */
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     if (message.type !== 'LOG') return
@@ -31,7 +34,7 @@ export class RunCuts extends Checker implements Observer {
   }
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
-    // The shadow still has what was cut in this turn.
+    // The log shadow still has the entries truncated in this turn.
     if (event.event === 'entries-cut' && this.#isInsideRun(server, event.from)) this.counts.truncation++
   }
 

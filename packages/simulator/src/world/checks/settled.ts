@@ -1,7 +1,6 @@
 /**
- * What all living servers have applied at one moment is settled: it keeps its log position for ever, in runs of any
- * kind, however long partitions last afterwards, while one of those servers lives. So in runs where one order for
- * everything is not promised it is judged for what was settled before.
+ * An entry that all live servers have applied is settled. Checks that it keeps its index for as long as one of those
+ * servers lives, however long later partitions last. This also holds in runs where total order is not guaranteed.
  */
 import { epochAt, type Lineage, type LogIndex } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -30,8 +29,7 @@ export class Settled extends Checker implements Observer {
   }
 
   /**
-   * What no living server has any more is no longer settled: it may be on a disk, or with a server that never applied
-   * it.
+   * Entries that no live server has applied are no longer settled, even if a disk or an unapplied log still has them.
    */
   serverEnded(): void {
     let most = 0
@@ -44,7 +42,7 @@ export class Settled extends Checker implements Observer {
     this.#entries.length = Math.min(this.#entries.length, most)
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge({ entries, indexByKey }: ShadowLog): void {
     const counter = this.run.coverage.of('an entry that all servers have applied keeps its index', 'entries')
     for (const [k, { key, epoch }] of this.#entries.entries()) {
@@ -69,7 +67,7 @@ export class Settled extends Checker implements Observer {
     return cameBackApart ? 'servers returned from an outage more than a grace period apart' : undefined
   }
 
-  /** Dead, but with a disk: they may come back with what they had. */
+  /** Dead servers with a disk, which may return with their logs. */
   #sleepers(): ServerProcess[] {
     return this.world.servers.filter(
       ({ isAlive, continuedBy, options }) =>

@@ -8,7 +8,7 @@ import { expiredWithGap, type Missed } from './missed.js'
 export interface StreamExcuses {
   /** The subscriber followed an abandoned branch, which had other messages and ACLs at these indexes. */
   byFork(key: string, index: LogIndex | undefined): string | undefined
-  /** The same, or the message was in a gap. */
+  /** Like `byFork`, but also excuses a message that was in a reported gap. */
   of(key: string, index: LogIndex | undefined): string | undefined
 }
 
@@ -20,7 +20,7 @@ export abstract class StreamChecker extends Checker {
     this.#missed = missed
   }
 
-  /** @param hasGap the subscriber's program has heard of a gap */
+  /** @param hasGap whether the subscriber was notified of a gap */
   protected excusesOf(host: string, hasGap: boolean): StreamExcuses {
     const forks = this.run.forks.seenBy(host)
     const byFork: StreamExcuses['byFork'] = (key, index) => excuseOnEitherSide(forks, key, index)
@@ -31,7 +31,7 @@ export abstract class StreamChecker extends Checker {
     }
   }
 
-  /** The index of the final log after which a subscription holds that was confirmed at this position. */
+  /** Maps the position at which a subscription was confirmed to its start index in the final log. */
   protected startOf(position: Position): LogIndex {
     const fork = this.run.forks.at(position)
     return fork === undefined ? position.index : fork.first - 1

@@ -1,15 +1,15 @@
-/** Whether a filter takes a topic, written apart from the servers' own code. */
+/** Topic filter matching, implemented independently of the server's code. */
 
-/** The words of docs/reference/client-protocol.md, level by level. */
+/** Matches level by level, as specified in docs/reference/client-protocol.md. */
 function isChosen([chosen, ...others]: readonly string[], [level, ...rest]: readonly string[]): boolean {
   if (chosen === '#') return true
   if (chosen === undefined || level === undefined) return chosen === level
   return (chosen === '+' || chosen === level) && isChosen(others, rest)
 }
 
-/** Without a filter: what has no topic. */
+/** An undefined filter matches only broadcasts, which have no topic. */
 export function takes(filter: string | undefined, topic: string | undefined): boolean {
   if (filter === undefined || topic === undefined) return filter === topic
-  // At the beginning a wildcard does not stand for what begins with a dollar.
+  // A leading wildcard does not match a topic that begins with `$`.
   return !(topic.startsWith('$') && /^[+#]/.test(filter)) && isChosen(filter.split('/'), topic.split('/'))
 }

@@ -1,6 +1,7 @@
 /**
- * While a clock answers, each entry has a timestamp that the clock has granted to the root that ordered it, a moment ago, by the world's own
- * time: whatever happened to that root meanwhile. And no granted timestamp is given to two entries, in whatever histories they are.
+ * Checks that, while the clock answers, each entry has a timestamp that its root was granted only milliseconds earlier
+ * in simulated real time, even if the root was paused. No granted timestamp may be used twice, on any branch of the
+ * log.
  */
 import type { Timestamp } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
@@ -11,28 +12,28 @@ import { Checker } from './checker.js'
 interface Grant {
   readonly start: Timestamp
   readonly end: Timestamp
-  /** When the root got to handle it. */
+  /** When the root processed the grant. */
   readonly atMs: number
 }
 
 /** How long a root may keep a granted timestamp: docs/reference/guarantees.md. */
 const reserveMs = 5
-/** Watches of servers show whole milliseconds. */
+/** Servers read their clocks in whole milliseconds. */
 const roundingMs = 1
-/** Older ones are too old for any entry. */
+/** How many grants are kept per server. Earlier ones are too old for any entry. */
 const remembered = 16
 
 export class TimestampAges extends Checker implements Observer {
   readonly #grants = new Map<ServerProcess, Grant[]>()
   readonly #lookedUpTo = new Map<ServerProcess, number>()
-  /** The place of the entry that has it. */
+  /** For each timestamp, the epoch and index of the entry that has it. */
   readonly #given = new Map<Timestamp, string>()
   /** Entries with a timestamp of a clock. */
   count = 0
-  /** Those among them that had their timestamp from before the turn in which they were ordered. */
+  /** Entries whose timestamp was granted before the turn in which they were appended. */
   fromReserve = 0
 
-  /** @param shadow observes before this does */
+  /** Records a grant. This observer must come after the log shadow in the list of observers. */
 
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void {
     const grants = this.#grants.get(server) ?? []
@@ -49,7 +50,7 @@ export class TimestampAges extends Checker implements Observer {
     const { entries } = this.run.shadow.of(server)
     for (let index = from + 1; index <= lastIndex; index++) {
       const entry = entries[index - 1]
-      // A marker only continues the log.
+      // A term marker derives its timestamp from the log, not from a grant.
       if (entry?.epoch.endsWith(`.${server.id}`) !== true || entry.kind === 'marker') continue
       this.#judge(server, `${entry.epoch} ${index}`, entry.timestamp)
     }

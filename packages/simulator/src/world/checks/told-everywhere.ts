@@ -1,6 +1,7 @@
 /**
- * `everywhere` is said within a bounded time: once all living servers have applied a message, and nothing happens to the tree any more, the
- * reports about it need a heartbeat for each level up and one for each level down, even if the wish for it was lost with a link.
+ * Checks that `everywhere` acknowledgements arrive in bounded time. Once all live servers have applied a message and
+ * the tree is stable, the reports need one heartbeat per level up and one per level down, even if the request for them
+ * was lost with a link.
  */
 import type { Inspection } from '@jwp/server/core'
 import { delayedByFault, isDisturbed } from '../faults/disturbances.js'
@@ -17,7 +18,7 @@ interface Step {
   readonly index: number
 }
 
-/** What a client and its server need for the last word, and what the processes need in between. */
+/** Allowance for the last hop to the client, and for processing time. */
 const slackMs = 300
 
 const guarantee = 'an "everywhere" acknowledgement comes soon after all servers have the message'
@@ -25,14 +26,14 @@ const guarantee = 'an "everywhere" acknowledgement comes soon after all servers 
 export class ToldEverywhere extends Checker implements Observer {
   readonly #applied = new Map<ServerProcess, number>()
   readonly #told = new Map<ClientProcess, number>()
-  /** Rising in both. */
+  /** The progress of the lowest applied index, ascending in time and index. */
   #steps: Step[] = []
   /** When something last happened to the tree or the network. */
   #troubleMs = 0
   #isOver = false
-  /** Messages that were judged. */
+  /** The number of acknowledgements that were checked. */
   judged = 0
-  /** The longest that one took, as a share of what it may. */
+  /** The longest wait for an acknowledgement, as a fraction of its limit. */
   most = 0
 
   harmIsOver(): void {
@@ -78,7 +79,7 @@ export class ToldEverywhere extends Checker implements Observer {
     if (ackLevel !== 'everywhere' || n <= told || client.publisher === undefined) return
     const server = client.endpoint === undefined ? undefined : this.world.serverAt(client.endpoint)
     if (server === undefined) return
-    // Of a few that are told at once the first has waited longest.
+    // In a cumulative acknowledgement, the first message has waited longest.
     const index = this.run.shadow.of(server).indexByKey.get(entryKey(client.publisher, told + 1))
     const step = this.#steps.find((other) => index !== undefined && other.index >= index)
     if (step === undefined) return
@@ -87,7 +88,7 @@ export class ToldEverywhere extends Checker implements Observer {
     const excuse = isDisturbed(lasting, step.atMs, elapsedMs) ? delayedByFault : undefined
     if (!this.run.coverage.of(guarantee, 'acknowledgements').checksUnless(excuse)) return
     this.judged++
-    // A slow line holds up what follows until its last slow frame has arrived, which may be after the harm.
+    // A slowed link delays later frames until its last slow frame has arrived, which may be after the faults end.
     const waitedMs = Math.min(
       elapsedMs - Math.max(step.atMs, this.#troubleMs),
       queue.nowMs - this.#slowedUntilMs(client, server),

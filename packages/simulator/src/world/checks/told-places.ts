@@ -1,6 +1,6 @@
 /**
- * A publisher is told where its message is. At that index and of that epoch there is no other message in any log, and it has
- * that timestamp, whatever is cut later.
+ * Checks the log position in a publish acknowledgement: the entry at that epoch and index is this message, with that
+ * timestamp, regardless of later truncations.
  */
 import type { LogPlace } from '@jwp/client/core'
 import type { Observer } from '../observers.js'
@@ -17,7 +17,7 @@ interface Told {
 export class ToldPlaces extends Checker implements Observer {
   readonly watchesTopics = true
   readonly #told: Told[] = []
-  /** Places that were in the log in the end. */
+  /** The number of acknowledged positions found in the final log. */
   judged = 0
 
   clientAcknowledged({ publisher, options }: ClientProcess, n: number, place?: LogPlace): void {
@@ -25,7 +25,7 @@ export class ToldPlaces extends Checker implements Observer {
       this.#told.push({ by: options.name, key: entryKey(publisher, n), place })
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge({ entries }: ShadowLog): void {
     for (const { by, key, place } of this.#told) {
       const entry = entries[place.index - 1]

@@ -1,7 +1,6 @@
 /**
- * Who chooses topics gets exactly what its filters match after their places, in the order of the log: nothing is lost, nothing comes
- * twice, and nothing comes that was not asked for. Judged by what each client has said and heard on its connections, and by the log
- * that all servers have in the end.
+ * Checks that a subscriber gets exactly the messages that its filters match while they are active, in log order and
+ * without duplicates. The check uses the commands that each client sent and received, and the final log.
  */
 import type { ClientCommand, ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -19,34 +18,36 @@ interface Place {
   readonly index: number
 }
 
-/** A filter held from after the one place up to the other. Without a filter: what has no topic. */
+/** The log range in which a filter was active. An undefined filter stands for broadcasts. */
 interface Span {
   readonly filter: string | undefined
   readonly from: Place
   /**
-   * The last number that it had had of each publisher. Where the log was cut, or is another one, what is older may come after the
-   * place, and is dropped by who had what is newer.
+   * The last sequence number received from each publisher at the start. After a truncation or merge, older messages may
+   * be logged again later, and the client discards them.
    */
   readonly had: ReadonlyMap<string, number>
   to: Place | undefined
 }
 
 interface Record {
-  /** What the LOGIN under way has said. */
+  /** The filters requested in the pending LOGIN. */
   asked: readonly string[]
   readonly open: Map<string | undefined, Span>
   readonly spans: Span[]
-  /** What it has had, and the last number of each publisher. */
+  /** The keys of the received messages. `last` has each publisher's last sequence number. */
   readonly got: Set<string>
   readonly last: Map<string, number>
-  /** What was in those gaps: after a cut it may get a later place, and is dropped by who had what is newer. */
+  /**
+   * The messages in reported gaps. A merge may log them again later, and a client that has newer ones discards them.
+   */
   readonly missed: Set<string | undefined>
 }
 
 export class TopicDelivery extends Checker implements Observer {
   readonly watchesTopics = true
   readonly #records = new Map<ClientProcess, Record>()
-  /** Messages that some client had to get, and got. */
+  /** The number of required deliveries that were checked. */
   judged = 0
 
   clientSays(client: ClientProcess, command: ClientCommand): void {
@@ -94,7 +95,7 @@ export class TopicDelivery extends Checker implements Observer {
     record.got.add(entryKey(publisher, n))
   }
 
-  /** To be called when the world is whole, with the log that all servers have. */
+  /** Call after the cluster has converged, with the final log. */
   judge({ entries }: ShadowLog): void {
     const { coverage, forks, retention } = this.run
     const counter = coverage.of('a subscriber gets the messages that its filters match', 'messages')

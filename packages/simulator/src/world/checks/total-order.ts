@@ -11,11 +11,12 @@ import { entryKey, positionsByKey, type ShadowLog } from './log-shadow.js'
 
 interface Seen {
   /**
-   * A new one begins where topics hold from a place on behind which it had been: of those, what is older comes late.
+   * Sequences of deliveries that must each be in order. A new one begins when a filter starts before the client's
+   * position, since older messages then follow.
    */
   stretches: Delivery[][]
   last: number
-  /** Its filters, and from where on each has held. */
+  /** The client's filters, each with its start index. */
   chosen: ReadonlyMap<string, number>
   asked: readonly string[]
 }

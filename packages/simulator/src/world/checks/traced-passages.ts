@@ -1,6 +1,6 @@
 /**
- * What a server tells an operator of a message has happened there: in the order in which it must, and to the message
- * that is at that place of the log.
+ * Checks message traces: a server reports the steps in the right order, and for the message that is at that log
+ * position.
  */
 import type { Passage, TraceWord } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
@@ -10,7 +10,7 @@ import { entryKey, type ShadowLog } from './log-shadow.js'
 
 export class TracedPassages extends Checker implements Observer {
   readonly #told: { readonly by: string; readonly passage: Passage }[] = []
-  /** Passages of messages that were in the log in the end. */
+  /** The number of trace records whose message is in the final log. */
   judged = 0
 
   serverTraces(server: ServerProcess, word: TraceWord): void {
@@ -25,7 +25,7 @@ export class TracedPassages extends Checker implements Observer {
       this.accuse('messages traced as delivered are applied', `${server.id} tells of ${index} at ${applied}`)
   }
 
-  /** To be called when the world is whole. */
+  /** Call after the cluster has converged. */
   judge({ entries }: ShadowLog): void {
     for (const { by, passage } of this.#told) {
       const { epoch, index, publisher, n, timestamp } = passage

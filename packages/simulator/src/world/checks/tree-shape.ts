@@ -1,4 +1,4 @@
-/** No ring of servers, at any moment. */
+/** Checks that parent links never form a cycle. */
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'

@@ -1,7 +1,6 @@
 /**
- * A reader that meets a line it cannot take passes it once, and says that it missed one: it does not come back to the
- * same place again and again, for any server would give it the same line. That all others get it is judged with all
- * other deliveries.
+ * Checks that a subscriber skips a message above its line limit once and reports one missed message. It must not keep
+ * retrying, since every server would send the same line. The delivery checkers cover the other subscribers.
  */
 import type { LinePosition, LogIndex } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -10,21 +9,21 @@ import { Checker, type CheckedRun } from './checker.js'
 import { entryKey } from './log-shadow.js'
 import type { Missed } from './missed.js'
 
-/** It may get the same place again after a reconnection in the middle of it, or when it had no room: now and then. */
+/** A client may meet the same line a few times: after a reconnect in the middle of it, or when its buffer was full. */
 const oftenAtOnePosition = 5
 
 interface Told {
-  /** Lines that it could not take, and how often it has said that it missed them. */
+  /** For each oversized message, how often the client has reported it as missed. */
   readonly missed: Map<string, number>
   readonly places: Map<string, number>
-  /** The message last seen at each such index. */
+  /** The oversized message last seen at each index. */
   readonly keys: Map<LogIndex, string>
 }
 
 export class Untakeable extends Checker implements Observer {
   readonly #told = new Map<ClientProcess, Told>()
   readonly #missed: Missed
-  /** Lines that were passed. */
+  /** The number of oversized lines that clients skipped. */
   count = 0
 
   constructor(run: CheckedRun, missed: Missed) {
@@ -36,7 +35,7 @@ export class Untakeable extends Checker implements Observer {
     const told = this.#of(client)
     const key = entryKey(publisher, n)
     told.keys.set(index, key)
-    // Who has had a newer one of the same publisher has no claim to this one: a log that was cut brings it late.
+    // A client that has a newer message from this publisher need not report this one, which a merge has logged again.
     if (!told.missed.has(key) && n > client.highestSeen(publisher)) told.missed.set(key, 0)
     const place = `${epoch}:${index}`
     const times = (told.places.get(place) ?? 0) + 1
@@ -62,8 +61,8 @@ export class Untakeable extends Checker implements Observer {
   }
 
   /**
-   * To be called when the world is whole. A reader without room throws such a line away, and fetches it again later.
-   * By then it may be kept no longer: the server says so, and the reader does not meet the line again.
+   * Call after the cluster has converged. A client with a full buffer discards a line and fetches it again later. If
+   * the message has expired by then, the server reports the gap instead.
    */
   judge(): void {
     for (const [client, { missed }] of this.#told)

@@ -1,7 +1,7 @@
-/** A promise that was broken, and where in the run. */
+/** A violated guarantee, and when it was detected. */
 export interface Violation {
   readonly promise: string
-  /** Milliseconds since the world began. */
+  /** Milliseconds since the start of the run. */
   readonly atMs: number
   readonly what: string
 }

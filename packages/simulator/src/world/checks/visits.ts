@@ -1,7 +1,7 @@
 /**
- * J7: a registered user gets in everywhere, no other does. A server may say that it cannot decide (it lags, it is cut
- * off, the network heals); it never says that a right secret is wrong, and it says that a registered user is not
- * registered only while nothing connects it to a root that knows the user.
+ * J7: a registered user can log in at every server, and no other user can. A lagging or partitioned server may answer
+ * with a temporary error. It never rejects a correct password as wrong, and calls a user unregistered only while it is
+ * not attached to a root that knows the user.
  */
 import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
@@ -10,9 +10,9 @@ import type { Visit, VisitorClient } from '../processes/visitor-client.js'
 import { Checker } from './checker.js'
 
 export class Visits extends Checker implements Observer {
-  /** The root that knew this visitor when it asked below it, by visitor. */
+  /** By visitor: the root that already knew its account when the login began. */
   readonly #knewAtFirst = new Map<VisitorClient, ServerProcess>()
-  /** Answers that were judged. */
+  /** The number of login replies that were checked. */
   count = 0
 
   visitBegins(visit: Visit): void {

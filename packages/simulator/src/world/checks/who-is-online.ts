@@ -1,13 +1,11 @@
-/**
- * The connected users, as the log says, when the network has been one tree for a while: those who are, and no others.
- */
+/** Checks that, once the cluster is stable, the presence table lists exactly the connected users. */
 import { LibraryClient } from '../processes/library-client.js'
 import { PlainClient } from '../processes/plain-client.js'
 import { VisitClient } from '../processes/visit-client.js'
 import type { World } from '../world.js'
 import { recipientOf, userOf } from './presence-model.js'
 
-/** What is wrong, in words; undefined: nothing. */
+/** Describes the first mismatch, or returns undefined if presence is correct. */
 export function whyPresenceIsWrong(world: World): string | undefined {
   const [server] = world.alive()
   const told = server!.core

@@ -9,11 +9,11 @@ import { afterLastWords } from './last-words-fault.js'
 export interface BlackoutFault {
   readonly kind: 'blackout'
   readonly atMs: number
-  /** After how long each comes back, in the order of the names of those that died; used again from the start if need be. */
+  /** Each server's downtime, in order of name. The list repeats if it is too short. */
   readonly backAfterMs: readonly number[]
   /**
-   * It strikes the moment after this client was told that a message is safe, and this client never comes back: no
-   * process is left that could send the message again. Absent: at the time given, and all clients live.
+   * The power fails right after this client's next acknowledgement, and the client dies too, so it cannot resend. If
+   * absent, the power fails at `atMs` and all clients survive.
    */
   readonly lastWordsOf?: string
 }
@@ -24,7 +24,7 @@ export function drawBlackouts(random: Random, ground: FaultGround): BlackoutFaul
     const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
     const mostMs = random.pick([20, 300, 3_000])
     const backAfterMs = ground.servers.map(() => Math.floor(random.between(1, mostMs)))
-    // Without their disks there would be nothing to check.
+    // The fault is used only if all servers have disks, since otherwise nothing would survive to be checked.
     const mortal = random.chance(0.75) ? clientsWithLastWords(ground) : []
     const lastWordsOf = mortal.length > 0 ? { lastWordsOf: random.pick(mortal).name } : {}
     if (ground.disks === 'all') blackouts.push({ kind: 'blackout', atMs, backAfterMs, ...lastWordsOf })

@@ -1,6 +1,6 @@
 /**
- * The calendar of a server's machine is set, by seconds or by days, forward or back; or the machine sleeps: nothing runs
- * meanwhile, its watch stands, and its calendar has gone on when it wakes up.
+ * A server's wall clock is set forward or back, by seconds or days. Or its machine is suspended: nothing runs, the
+ * monotonic clock stops, and the wall clock has advanced when it wakes.
  */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
@@ -9,9 +9,9 @@ import { drawTarget, wordsOf, type Target } from './target.js'
 export interface CalendarFault {
   readonly kind: 'calendar'
   readonly atMs: number
-  /** So far the calendar goes, beside what passes. */
+  /** How far the wall clock jumps, in addition to the elapsed time. */
   readonly byMs: number
-  /** So long the machine sleeps first; 0: its calendar is set. */
+  /** How long the machine is suspended first. With 0, only the wall clock is set. */
   readonly sleepsMs: number
   readonly target: Target
 }

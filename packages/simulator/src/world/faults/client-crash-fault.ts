@@ -9,7 +9,7 @@ export interface ClientCrashFault {
 }
 
 export function drawClientCrashes(random: Random, ground: FaultGround): ClientCrashFault[] {
-  // At least one client lives, to see what the others have left.
+  // The first client always survives, to receive the others' messages.
   const faults: ClientCrashFault[] = []
   for (const { name } of ground.clients.slice(1)) {
     if (!random.chance(0.3)) continue

@@ -1,7 +1,6 @@
 /**
- * The clock server dies, and perhaps comes back, perhaps on a machine whose own time is off; it sleeps for a while;
- * or it is no good clock any more and hands out numbers that it gave before, or from the past. Or the connection to it dies
- * without a word, for ever.
+ * Faults of the clock server: it crashes and may restart with a skewed wall clock, it pauses, it grants duplicate or
+ * past timestamps, or its connections hang silently for ever.
  */
 import type { Random } from '@jwp/protocol'
 import type { Lie } from '../processes/clock-process.js'
@@ -12,7 +11,7 @@ export type ClockFault = ClockEnd | ClockPause | ClockLie | ClockHang
 export interface ClockEnd {
   readonly kind: 'clock-crash' | 'clock-start'
   readonly atMs: number
-  /** The clock that starts: how far its machine's own time is off then, in milliseconds. Default 0. */
+  /** For `clock-start`: the offset of the machine's wall clock, in milliseconds. Default 0. */
   readonly skewMs?: number
 }
 
@@ -35,7 +34,10 @@ export interface ClockHang {
 }
 
 const dayMs = 86_400_000
-/** The ceiling must outlast a machine's time that went back; a clock may refuse what is a day ahead of it. */
+/**
+ * Negative skews test the clock's persisted ceiling. The largest exceeds one day, beyond which a clock may refuse
+ * timestamps.
+ */
 const skewsMs = [0, 0, 0, -3_000, 2_000, -60_000, 60_000, 1.5 * dayMs]
 
 export function drawClockFaults(random: Random, ground: FaultGround): ClockFault[] {
@@ -57,7 +59,7 @@ export function drawClockFaults(random: Random, ground: FaultGround): ClockFault
   return faults
 }
 
-/** Apart from the others, so that their worlds are what they were. */
+/** Drawn separately from the other clock faults, so that the rest of a seed's plan does not depend on it. */
 export function drawClockHangs(random: Random, ground: FaultGround): ClockHang[] {
   return Array.from({ length: 1 + random.below(3) }, () => ({
     kind: 'clock-hang',

@@ -36,8 +36,8 @@ export function drawCrashes(random: Random, ground: FaultGround): CrashFault[] {
 }
 
 /**
- * The servers that are left have to account for others that they cannot ask any more. The root last: it names its
- * heirs.
+ * Crashes the root and all heirs, so the survivors must hold an election without them. The root dies last, since the
+ * heirs are looked up there.
  */
 function rootAndAllHeirs(atMs: number): CrashFault[] {
   const heirs = Array.from({ length: mostHeirs }, (_, place): Target => ({ part: 'heir', place }))
@@ -46,6 +46,6 @@ function rootAndAllHeirs(atMs: number): CrashFault[] {
 
 export function strikeCrash(scene: FaultScene, fault: CrashFault): void {
   const server = scene.find(fault.target)
-  // The last one lives: when all copies are gone there is nothing left to check.
+  // The last server is spared: with all copies gone, nothing is left to check.
   if (server !== undefined && isAnyLeft(scene, server)) server.crash()
 }

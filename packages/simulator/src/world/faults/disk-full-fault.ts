@@ -1,4 +1,4 @@
-/** A server's disk takes nothing more: it says so and leaves in order. */
+/** A server's disk runs full. The server reports the error and shuts down gracefully. */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 import { isAnyLeft } from './last-server.js'
@@ -22,6 +22,6 @@ export function drawFullDisks(random: Random, ground: FaultGround): DiskFullFaul
 
 export function strikeDiskFull(scene: FaultScene, fault: DiskFullFault): void {
   const server = scene.find(fault.target)
-  // The last one goes on: when all have left there is nothing to check.
+  // The last server is spared: with all servers gone, nothing is left to check.
   if (server !== undefined && isAnyLeft(scene, server)) server.fillDisk()
 }

@@ -10,7 +10,7 @@ export interface DiskHangFault {
   readonly target: Target
 }
 
-/** It has its own random numbers, so that the rest of a seed's plan does not depend on it. */
+/** Uses its own random generator, so that the rest of a seed's plan does not depend on it. */
 export function drawDiskHangs(seed: number, { servers, fromMs, toMs }: FaultGround): DiskHangFault[] {
   const random = new Random(Math.imul(seed, 0x85ebca6b) ^ 0xd15c)
   const names = servers.map(({ name }) => name)

@@ -1,4 +1,4 @@
-/** An operator drains a server, and perhaps thinks better of it. Else it stays drained, and is judged at the end. */
+/** An operator drains a server, and may cancel the drain. A drain that is not cancelled must be complete at the end. */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 import { drawTarget, wordsOf, type Target } from './target.js'
@@ -7,7 +7,7 @@ export interface DrainFault {
   readonly kind: 'drain'
   readonly atMs: number
   readonly target: Target
-  /** Undefined: for good. */
+  /** The time until the drain is cancelled. If absent, it never is. */
   readonly forMs?: number
 }
 
@@ -18,7 +18,7 @@ export function drawDrains(
   const names = servers.map((server) => server.name)
   return Array.from({ length: 1 + random.below(3) }, (): DrainFault => {
     const atMs = Math.floor(random.between(fromMs, toMs))
-    // 0: for good.
+    // 0 means that the drain is never cancelled.
     const forMs = random.pick([0, 0, 50, 2_000])
     const target = drawTarget(random, names)
     return forMs === 0 ? { kind: 'drain', atMs, target } : { kind: 'drain', atMs, target, forMs }

@@ -38,7 +38,7 @@ const draws = {
   blackout: drawBlackouts,
   thin: drawThinLines,
   calendar: drawCalendars,
-  // Not a fault: it makes every world one with users who come and go (draw-users.ts).
+  // Not a fault: this family adds intermittently connected users to every run (draw-users.ts).
   visits: () => [],
   tokens: () => [],
   absences: () => [],
@@ -49,15 +49,15 @@ const draws = {
   rooms: () => [],
   outages: () => [],
   strict: () => [],
-  // Nor is this: it makes every world one with long lines (draw-lines.ts).
+  // Not a fault: this family gives every run high-latency links (draw-lines.ts).
   far: () => [],
 } satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>
 
 export type FaultFamily = keyof typeof draws
 
-/** Processes that die, leave and come back. */
+/** Processes crash, shut down and restart. */
 export const processFaults: readonly FaultFamily[] = ['crash', 'restart', 'leave', 'clock', 'client']
-/** And a network that fails silently, and processes that sleep. */
+/** Process faults, plus silent network failures, pauses, clock jumps and disk faults. */
 export const allFaults: readonly FaultFamily[] = [
   ...processFaults,
   'partition',
@@ -70,16 +70,16 @@ export const allFaults: readonly FaultFamily[] = [
   'blackout',
   'thin',
 ]
-/** Nothing but deaths right after an acknowledgement: what was said to be safe must be safe. */
+/** Crashes right after an acknowledgement, which test that acknowledged messages survive. */
 export const lastWordsFaults: readonly FaultFamily[] = ['last-words', 'restart', 'clock']
 
-/** What only disks survive: all servers die at once, disks fill up, and the usual deaths. */
+/** Process faults, plus full disks and power failures of the whole cluster. */
 export const diskFaults: readonly FaultFamily[] = [...processFaults, 'disk-full', 'blackout']
 
 export function drawFaults(random: Random, ground: FaultGround, families: readonly FaultFamily[]): Fault[] {
   const faults: Fault[] = []
   for (const family of families) {
-    // Swarm: each family is off in some seeds.
+    // Swarm testing: each fault family is disabled in some seeds.
     const isOn = random.chance(family === 'crash' ? 0.9 : family === 'blackout' ? 0.6 : 0.5)
     const drawn = draws[family](random, ground)
     if (isOn) faults.push(...drawn)
@@ -89,11 +89,11 @@ export function drawFaults(random: Random, ground: FaultGround, families: readon
   return withBriefPartitions(faults, new Set(ground.servers.map((server) => server.name)), longestPartitionMs)
 }
 
-/** Lines from one to many hundred milliseconds long, with jitter and loss, and processes that die, and partitions. */
+/** Process faults and partitions, on links with jitter, loss and latencies of up to several hundred milliseconds. */
 export const farFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'far']
 
-/** Clients log in with short-lived tokens, while servers die and pause and the network parts. */
+/** Process faults, pauses and partitions, while clients log in with short-lived tokens. */
 export const tokenFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'pause', 'tokens']
 
-/** Users come and go in every world, servers die under them, and the network parts. */
+/** Process faults and partitions, while users connect and disconnect. */
 export const userFaults: readonly FaultFamily[] = [...processFaults, 'partition', 'visits']

@@ -1,6 +1,6 @@
 /**
- * Worlds in which much is published at a time. In the middle of it something strikes that cuts runs there, that the root's reserve of
- * timestamps must not outlive, or that loses acknowledgements and reports that ride along.
+ * Generates publish bursts with a fault in the middle. The fault splits runs of entries, makes the root's prefetched
+ * timestamps stale, or loses piggybacked acknowledgements and reports.
  */
 import type { Random } from '@jwp/protocol'
 import type { Limits } from '@jwp/server/core'
@@ -8,7 +8,7 @@ import type { Fault } from './fault.js'
 import type { FaultGround } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
-/** @param isHarsh machines may sleep, and processes may be stopped */
+/** @param isHarsh whether to include pauses, partitions and suspended machines */
 export function drawRushes(random: Random, ground: FaultGround, isHarsh: boolean): Fault[] {
   const clients = ground.clients.filter(({ publishEveryMs }) => publishEveryMs !== undefined)
   if (clients.length === 0) return []
@@ -26,7 +26,7 @@ export function drawRushes(random: Random, ground: FaultGround, isHarsh: boolean
   return faults
 }
 
-/** What strikes a server: the root, mostly. */
+/** Draws a fault to inject during a burst, usually at the root. */
 function drawStrike(random: Random, atMs: number, names: readonly string[], isHarsh: boolean): Fault[] {
   const target: Target = random.chance(0.6) ? { part: 'root' } : drawTarget(random, names)
   switch (random.below(isHarsh ? 8 : 4)) {
@@ -48,7 +48,7 @@ function drawStrike(random: Random, atMs: number, names: readonly string[], isHa
       return [{ kind: 'pause', atMs, forMs: random.pick([4, 8, 30, 100]), target }]
     case 5:
     case 6: {
-      // Mostly the first server, which is the root at first: it goes on alone with what its children have got in part.
+      // Usually isolates the initial root, which continues alone with a burst that its children have received in part.
       const side = [random.chance(0.6) ? names[0]! : random.pick(names)]
       return [{ kind: 'partition', atMs, forMs: random.pick([400, 750, 2_000]), side, direction: 'both' }]
     }
@@ -57,7 +57,7 @@ function drawStrike(random: Random, atMs: number, names: readonly string[], isHa
   }
 }
 
-/** Where much is published, limits of a few entries fall into the middle of runs. */
+/** Draws small batch and retention limits, which split the runs of entries in a burst. */
 export function drawRushLimits(random: Random): Partial<Limits> {
   return {
     batchEntries: random.pick([2, 3, 7, 1_000]),

@@ -11,10 +11,10 @@ export interface EmptiedFault {
   readonly atMs: number
   readonly target: Target
   readonly downMs: number
-  /** Both must be in the cluster's log by then. */
+  /** The user's registration and the rule for `deniedTopic` must be logged before the fault. */
   readonly username: string
   readonly deniedTopic: string
-  /** Messages that the cluster allows. */
+  /** The number of permitted messages with which to flood the new log. */
   readonly flood: number
 }
 

@@ -1,4 +1,4 @@
-/** Named mixes of faults, for the command line. A seed tells another story in every mix. */
+/** Named mixes of faults, for the command line. The same seed gives a different run in each mix. */
 import {
   allFaults,
   diskFaults,
@@ -27,15 +27,15 @@ type BasicMix =
   | 'outages'
   | 'all'
 
-/** `strict-`: the same in a strict cluster, whose clock may also delay requests and lose answers. */
+/** The prefix `strict-` runs a mix in strict mode, with a clock that may also delay requests and lose answers. */
 export type FaultMix = BasicMix | `strict-${BasicMix}`
 
 const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   /** Nothing goes wrong: joins, load and leaving clients only. */
   none: [],
-  /** Processes die, leave and come back; so does the clock. */
+  /** Servers, clients and the clock crash, shut down and restart. */
   processes: processFaults,
-  /** As `processes`, in a network that parts, and in every world users come and go. */
+  /** As `processes`, with partitions, while users connect and disconnect. */
   people: userFaults,
   /** As `processes`, with partitions and pauses, and clients log in with tokens that expire. */
   tokens: tokenFaults,
@@ -43,9 +43,9 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   'last-words': lastWordsFaults,
   /** Clients and a server are away for longer than the session lifetime. */
   absences: ['absences'],
-  /** As `processes`, and all die at once and come back with their disks; disks fill up. */
+  /** As `processes`, with full disks and power failures of the whole cluster. */
   disk: diskFaults,
-  /** As `processes`, in a network that parts, over lines of which some are a second long and lose packets. */
+  /** As `processes`, with partitions, on links with packet loss and latencies of up to a second. */
   far: farFaults,
   /** As `processes`, with partitions and power loss, while a flood, policies, purges and damage change the history. */
   history: [...processFaults, 'partition', 'blackout', 'history'],
@@ -59,7 +59,7 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   rooms: [...processFaults, 'partition', 'pause', 'blackout', 'rooms'],
   /** Long partial partitions, pauses and crashes in quick succession, during which the cluster must go on. */
   outages: ['outages'],
-  /** As `disk`, and the network parts and dawdles, and processes sleep. */
+  /** As `disk`, with partitions, slow links and paused processes. */
   all: allFaults,
 }
 

@@ -1,4 +1,4 @@
-/** What a fault may do to a world. */
+/** The operations that a fault can perform on the simulated world. */
 import type { Network } from '../network/network.js'
 import type { EventQueue } from '../event-queue.js'
 import type { Observer } from '../observers.js'
@@ -16,14 +16,14 @@ export interface FaultScene {
   readonly queue: EventQueue
   readonly network: Network
   readonly clock: ClockProcess
-  /** Names of the servers of `startNewcomer`. */
+  /** The names of the servers that `startNewcomer` has started. */
   readonly newcomers: ReadonlySet<string>
   /** Servers that are not dead (paused ones included). */
   alive(): readonly ServerProcess[]
   find(target: Target): ServerProcess | undefined
   /**
-   * Starts a dead server as a new incarnation; `order` picks among the dead. `losesDisk`: whatever it had kept is gone.
-   * `moves`: under another host and port.
+   * Restarts the dead server that `order` selects: with an empty disk if `losesDisk`, and at a new host and port if
+   * `moves`.
    */
   restartDead(
     order: number,
@@ -31,35 +31,40 @@ export interface FaultScene {
   ): string | undefined
   /** Starts the server of that name, with its disk, unless it lives. */
   startAgain(host: string): void
-  /** Starts it empty and without a parent, unless it lives. The result sends commands over a new client connection. */
+  /**
+   * Restarts a dead server without data or a parent. The returned function sends commands over a new client connection.
+   */
   startEmptied(host: string): ((commands: readonly object[]) => void) | undefined
-  /** Something that speaks another version listens where the dead server of that name did, until the returned function is called. */
+  /**
+   * Runs a server with an incompatible protocol version at this dead server's address, until the returned function is
+   * called.
+   */
   startForeign(
     host: string,
     how: { readonly era: ForeignEra; readonly knockEveryMs: number | undefined },
   ): () => void
   /**
-   * An unknown server is started, and configured to join the one of that name.
-   * @param speaks the newest level that its software speaks; default: the newest that there is
+   * Starts a new server that is configured to join `remote`.
+   * @param speaks the highest feature level that it supports; the newest by default
    */
   startNewcomer(remote: string, speaks?: number): ServerProcess
-  /** From its next start on, the server of that name has software that speaks levels up to this one. */
+  /** Sets the highest feature level that this server supports from its next start on. */
   install(host: string, speaks: number): void
-  /** It is drained until the returned function is called. */
+  /** Drains the server until the returned function is called. */
   drain(server: ServerProcess): () => void
   startGreedy(visit: GreedyVisit): void
   crashClient(name: string): void
   /** The client of that name publishes this text, if it can. */
   publish(client: string, text: (n: number) => string): void
-  /** It publishes so many activities in one piece, if it can. */
+  /** Makes the client publish `count` messages in one batch, if it can. */
   publishAtOnce(client: string, count: number): void
-  /** Another program shows the session of this client, if it has one, at these servers. */
+  /** Starts a second client that resumes the session of client `of`, if it has one, at these servers. */
   startTwin(name: string, of: string, servers: readonly string[]): void
   /** The client of that name stops reading, or the server's links fill up, until the returned function is called. */
   stall(host: string): () => void
-  /** Called when the harm ends, and no later: whatever lasts must end then. */
+  /** Registers a callback that ends a lasting fault when the fault phase is over. */
   atHeal(end: () => void): void
-  /** Strikes that wait for something to happen look out for it. */
+  /** Adds an observer, for faults that wait for an event. */
   observe(observer: Observer): void
   say(text: string): void
 }
@@ -70,23 +75,22 @@ export interface ClientOnGround {
   readonly publishEveryMs: number | undefined
 }
 
-/** Clients that may die while there is one left to look, and that are told when what they said is safe. */
+/** The publishers that get acknowledgements and may be crashed. The first client is spared, to observe deliveries. */
 export function clientsWithLastWords(ground: FaultGround): readonly ClientOnGround[] {
   return ground.clients
     .slice(1)
     .filter((client) => client.program !== 'plain' && client.publishEveryMs !== undefined)
 }
 
-/** What a schedule is drawn for. */
+/** The inputs from which a fault schedule is generated. */
 export interface FaultGround {
   readonly servers: readonly { readonly name: string }[]
   readonly clients: readonly ClientOnGround[]
-  /** Faults strike between these, in milliseconds since the beginning. */
+  /** Faults occur between `fromMs` and `toMs`, counted from the start of the run. */
   readonly fromMs: number
   readonly toMs: number
   /**
-   * How long servers may be partitioned at a stretch. `brief`: never so long that a root is given up and wakes beside
-   * its heir. `long`: tens of seconds, too.
+   * How long a partition may last. `brief`: too short for a second root to take over. `long`: up to tens of seconds.
    */
   readonly partitions: 'brief' | 'any' | 'long'
   /** Servers with a disk. */

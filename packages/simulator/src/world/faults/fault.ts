@@ -1,4 +1,4 @@
-/** Everything that can go wrong on purpose, one union of plain data. */
+/** The union of all injectable faults, as plain data. */
 import type { BlackoutFault } from './blackout-fault.js'
 import type { CalendarFault } from './calendar-fault.js'
 import type { ClockFault } from './clock-fault.js'

@@ -1,7 +1,7 @@
 /**
- * A server dies, and what is started in its place speaks another version of the protocol, none in common with the
- * others: all know its address, it knows the secrets of others and knocks, and perhaps a server is configured to join
- * it. In the end the right one is started again.
+ * A server crashes and is replaced by one with an incompatible protocol version. The others know its address, it has
+ * their secrets and tries to connect, and a new server may be configured to join it. Finally the correct version is
+ * restarted.
  */
 import type { Random } from '@jwp/protocol'
 import type { ForeignEra } from '../processes/foreign-server.js'
@@ -15,9 +15,9 @@ export interface ForeignFault {
   readonly forMs: number
   readonly target: Target
   readonly era: ForeignEra
-  /** Absent: it does not knock. */
+  /** The interval between the incompatible server's connection attempts. If absent, it makes none. */
   readonly knockEveryMs?: number
-  /** A new server is configured to join it, so long after it was started. Absent: none is. */
+  /** The delay after which a new server tries to join the incompatible one. If absent, none does. */
   readonly joinedAfterMs?: number
 }
 

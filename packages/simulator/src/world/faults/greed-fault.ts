@@ -5,7 +5,7 @@ import type { FaultScene } from './fault-scene.js'
 
 export type GreedFault = { readonly kind: 'greed'; readonly atMs: number } & (
   | { readonly visit: GreedyVisit }
-  /** `server`: which of the living ones is told. */
+  /** `server` selects the live server that gets the operator's request. */
   | { readonly clears: 'sessions' | 'retained'; readonly server: number }
 )
 

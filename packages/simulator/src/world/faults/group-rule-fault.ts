@@ -11,7 +11,7 @@ export const groupRules = {
   'other users': { verdict: 'deny', may: 'subscribe', filter: 'jobs/#', who: 'users' },
 } as const
 
-/** The one that must not affect the workers. */
+/** The rule that must not affect the workers. */
 export const harmlessRule = groupRules['other users']
 
 export interface GroupRuleFault {
@@ -19,7 +19,7 @@ export interface GroupRuleFault {
   readonly does: 'rule'
   readonly atMs: number
   readonly rule: keyof typeof groupRules
-  /** Which of the living servers is told. */
+  /** Selects the live server that gets the operator's request. */
   readonly order: number
   readonly forMs: number
 }

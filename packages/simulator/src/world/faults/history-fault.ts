@@ -15,7 +15,7 @@ export type HistoryFault = { readonly atMs: number; readonly target: Target } & 
   | { readonly kind: 'dip'; readonly freeBytes: number; readonly forMs: number }
 )
 
-/** The fault `hide` denies it to all readers. */
+/** The topic that the `hide` fault denies to all subscribers. */
 export const secretTopic = 'secret'
 
 const filters = ['team/#', 'team/red', 'flood/+']
@@ -64,7 +64,7 @@ export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: Faul
   }))
 }
 
-/** Just below the floor of 512 MiB, far below it, and nothing. */
+/** Free bytes during a dip: just below the minimum of 512 MiB, far below it, and none. */
 const dips = [536_860_000, 536_860_000, 100_000_000, 0]
 
 export function drawDips(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {

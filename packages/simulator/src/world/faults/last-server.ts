@@ -1,4 +1,4 @@
-/** Whether the world continues without this server: another one lives and is not about to leave, or to be refused. */
+/** Whether another server is alive that is neither shutting down nor about to be refused. */
 import type { ServerProcess } from '../processes/server-process.js'
 import type { FaultScene } from './fault-scene.js'
 

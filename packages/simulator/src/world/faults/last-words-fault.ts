@@ -8,13 +8,13 @@ import { clientsWithLastWords, type FaultGround, type FaultScene } from './fault
 
 export interface LastWordsFault {
   readonly kind: 'last-words'
-  /** The first acknowledgement after this is the last one. */
+  /** The crash follows the first acknowledgement after this time. */
   readonly atMs: number
   readonly client: string
 }
 
 export function drawLastWords(random: Random, ground: FaultGround): LastWordsFault[] {
-  // One crash at a time: `held` promises no more.
+  // Only one crash, since the ack level `held` tolerates no more.
   const mortal = clientsWithLastWords(ground)
   if (mortal.length === 0) return []
   const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
@@ -37,7 +37,7 @@ export function afterLastWords(scene: FaultScene, name: string, then: (server: S
     serverTells: (server, client, command) => {
       if (!isArmed || command.command !== 'ACTIVITY_ACK' || server.peerOfClient(client) !== name) return
       isArmed = false
-      // Not in the middle of the turn: its batches leave first, as far as the crash lets them.
+      // Crash after the current turn, so that its output is sent first, although the crash may still lose some.
       scene.queue.after(0, () => {
         scene.crashClient(name)
         then(server)

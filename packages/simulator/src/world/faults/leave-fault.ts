@@ -1,4 +1,4 @@
-/** SIGTERM: a server leaves in order. */
+/** SIGTERM: a server shuts down gracefully. */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 import { isAnyLeft } from './last-server.js'
@@ -22,6 +22,6 @@ export function drawLeaves(random: Random, ground: FaultGround): LeaveFault[] {
 
 export function strikeLeave(scene: FaultScene, fault: LeaveFault): void {
   const server = scene.find(fault.target)
-  // The last one lives: when all copies are gone there is nothing left to check.
+  // The last server is spared: with all copies gone, nothing is left to check.
   if (server !== undefined && isAnyLeft(scene, server)) server.askToLeave()
 }

@@ -1,4 +1,4 @@
-/** A client publishes what is a longer line than some readers take (`mostLineBytes` of their plans). */
+/** A client publishes a message that exceeds some subscribers' line limit (`mostLineBytes` in their plans). */
 import type { Random } from '@jwp/protocol'
 import type { FaultScene } from './fault-scene.js'
 
@@ -6,11 +6,11 @@ export interface LongLineFault {
   readonly kind: 'long-line'
   readonly atMs: number
   readonly client: string
-  /** Of its text. */
+  /** The length of the message's text. */
   readonly bytes: number
 }
 
-/** @param clients that publish, and say what they are told to */
+/** @param clients the publishers that can send an arbitrary text */
 export function drawLongLineFaults(
   random: Random,
   clients: readonly { readonly name: string }[],

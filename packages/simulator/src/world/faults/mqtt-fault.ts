@@ -9,11 +9,11 @@ export interface MqttFault {
   readonly kind: 'mqtt'
   readonly atMs: number
   readonly client: string
-  /** How it ends its connection. Absent: it does not. */
+  /** How the client ends its connection. If absent, it stays connected. */
   readonly parts?: Parting
-  /** Absent: it never returns. */
+  /** The time until the client reconnects. If absent, it never does. */
   readonly awayMs?: number
-  /** Its server crashes at the same moment. Default false. */
+  /** Whether the client's server crashes at the same moment. Default false. */
   readonly crashesServer?: boolean
 }
 
@@ -38,7 +38,7 @@ export function drawMqttFaults(
     })
   for (let k = mayCrash ? random.below(3) : 0; k > 0; k--)
     faults.push({ ...draw(random.pick(clients)), crashesServer: true })
-  // The first lives, to see the wills.
+  // The first client survives, to receive the wills.
   for (const client of clients.slice(1))
     if (random.chance(0.25))
       faults.push({ ...draw(client), parts: drawParting(), crashesServer: mayCrash && random.chance(0.4) })

@@ -1,6 +1,6 @@
 /**
- * A silent cut: some hosts receive nothing from others (or, one way, the others nothing from them) for a while.
- * Several at once make partitions of any shape: three groups are two of these with sides that share no host.
+ * A partition silently blocks traffic between two sets of hosts, in one or both directions. Partitions combine into any
+ * shape: two with disjoint sides make three groups.
  */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
@@ -9,7 +9,7 @@ export interface PartitionFault {
   readonly kind: 'partition'
   readonly atMs: number
   readonly forMs: number
-  /** Hosts on one side; clients count. */
+  /** The hosts on one side, which may include clients. */
   readonly side: readonly string[]
   /** Hosts on the other side. Absent: all that are not on this one, the clock too. */
   readonly against?: readonly string[]
@@ -18,7 +18,7 @@ export interface PartitionFault {
 
 type Cut = Omit<PartitionFault, 'kind' | 'atMs' | 'forMs'>
 
-/** Shorter than the silence limit, about it, and longer than every grace. */
+/** Partition durations: below the heartbeat timeout, around it, and beyond every grace period. */
 const durationsMs = {
   brief: [50, 100, 400, 600, 750],
   any: [100, 400, 1_000, 4_000],
@@ -41,7 +41,7 @@ function drawCuts(random: Random, ground: FaultGround): Cut[] {
   const direction = random.chance(0.7) ? 'both' : random.pick(['out', 'in'] as const)
   switch (random.below(5)) {
     case 0: {
-      // Many groups: each host is in one of them, and the last group is all hosts in none of these.
+      // A multi-way partition. The hosts that join none of these groups form one more.
       const groups: string[][] = Array.from({ length: 2 + random.below(3) }, () => [])
       for (const host of hosts) random.pick([...groups, []]).push(host)
       return groups.filter((side) => side.length > 0).map((side) => ({ side, direction: 'both' }))

@@ -1,6 +1,6 @@
 /**
- * When living servers cannot hear each other, or sleep: how long at a stretch decides what may be promised then. Told
- * from the schedule alone, so that no mistake of a core can excuse itself.
+ * Computes the periods in which live servers are partitioned or paused, whose length decides what is guaranteed. It
+ * uses only the fault schedule, so that a bug in a core cannot excuse itself.
  */
 import { simulatedTiming } from '../simulated-timing.js'
 import type { Fault } from './fault.js'
@@ -11,13 +11,13 @@ export interface Partition {
 }
 
 /**
- * What was under way when a cut ended comes with the next retransmission, and a connection attempt that was begun in a
- * cut is made again only a second later: the lost root may be missing in a poll that began before the cut was over.
+ * How long a partition's effects outlast it. Frames wait for a retransmission, and a blocked connection attempt is
+ * retried only a second later, so a poll that began during the partition may still miss the root.
  */
 const afterCutMs = simulatedTiming.attachTimeoutMs
 /** Slowest frame of a simulated link at its normal pace: latency 20 ms, and jitter. */
 const slowestFrameMs = 80
-/** Partitions that follow each other this soon leave no time to come home in between. */
+/** Partitions this close together count as one, since servers cannot reattach in between. */
 const healingMs = 500
 
 export function partitionOf(fault: Fault, servers: ReadonlySet<string>): Partition | undefined {
@@ -44,7 +44,7 @@ export function partitionOf(fault: Fault, servers: ReadonlySet<string>): Partiti
   }
 }
 
-/** Stretches of time with a partition, in their order, none touching another. */
+/** The periods with a partition, in order and merged where they overlap. */
 export function partitionsOf(faults: readonly Fault[], servers: ReadonlySet<string>): Partition[] {
   const stretches: { fromMs: number; toMs: number }[] = []
   for (const fault of [...faults].sort((a, b) => a.atMs - b.atMs)) {
@@ -58,7 +58,7 @@ export function partitionsOf(faults: readonly Fault[], servers: ReadonlySet<stri
   return stretches
 }
 
-/** The faults without those that would make a stretch longer than this. */
+/** Removes the faults that would make a partition last longer than `longestMs`. */
 export function withBriefPartitions(
   faults: readonly Fault[],
   servers: ReadonlySet<string>,
@@ -74,7 +74,7 @@ export function withBriefPartitions(
   return kept
 }
 
-/** A cut from clients or from the clock alone parts no servers. */
+/** Whether a partition separates any two servers, and not only clients or the clock. */
 function partsServers(
   side: readonly string[],
   against: readonly string[] | undefined,

@@ -5,7 +5,7 @@ import type { FaultGround, FaultScene } from './fault-scene.js'
 export interface RestartFault {
   readonly kind: 'restart'
   readonly atMs: number
-  /** Picks among those that are dead then. */
+  /** Selects one of the servers that are dead at that time. */
   readonly order: number
   /** Its disk, if it has one, was replaced by an empty one. Default false. */
   readonly losesDisk?: boolean

@@ -1,15 +1,15 @@
-/** A client publishes many activities in one piece, again and again: they are runs of many entries on their way. */
+/** A client publishes a burst of batches, which travel as long runs of entries. */
 import type { FaultScene } from './fault-scene.js'
 
 export interface RushFault {
   readonly kind: 'rush'
   readonly atMs: number
   readonly client: string
-  /** So many pieces… */
+  /** The number of batches. */
   readonly times: number
-  /** …of so many activities… */
+  /** The number of messages per batch. */
   readonly atOnce: number
-  /** …so long after one another. */
+  /** The interval between batches. */
   readonly everyMs: number
 }
 

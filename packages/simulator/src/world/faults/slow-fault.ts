@@ -1,4 +1,4 @@
-/** A host far away for a while: everything that it sends and gets takes many times longer. */
+/** Multiplies the latency of all traffic to and from a host for a while. */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 

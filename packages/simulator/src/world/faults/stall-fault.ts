@@ -1,6 +1,6 @@
 /**
- * A process does not read for a while, and sockets fill up: a client whose user has walked away, or a server whose
- * links are full. Processes that write to it learn of it and must neither lose nor pile up anything.
+ * A client or server stops reading for a while, and its sockets fill up. Writers get backpressure, and must neither
+ * lose data nor buffer without limit.
  */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'

@@ -97,7 +97,7 @@ export function strikeFault(scene: FaultScene, fault: Fault): void {
   strike(scene, fault)
 }
 
-/** One fault in words, for transcripts and for the schedule of a failing seed. */
+/** Describes a fault, for transcripts and for the schedule of a failing seed. */
 export function describeFault(fault: Fault): string {
   const [, describe] = handlersOf(fault)
   return describe(fault)

@@ -1,4 +1,4 @@
-/** The line of a host carries little for a while: a long frame takes seconds, and others wait behind it. */
+/** Limits a host's bandwidth for a while, so that a long frame takes seconds and delays those behind it. */
 import type { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
 

@@ -1,6 +1,6 @@
 /**
- * Two programs hold one session: the token of a client was copied, and is shown at other servers. If those are cut
- * off from the server of the client, no server can know it before the trees are one again.
+ * Two clients hold one session: a copy of a client's session token is used at other servers. Across a partition, no
+ * server can detect that until the trees merge.
  */
 import { Random } from '@jwp/protocol'
 import type { FaultGround, FaultScene } from './fault-scene.js'
@@ -9,25 +9,28 @@ import type { PartitionFault } from './partition-fault.js'
 export interface TwinFault {
   readonly kind: 'twin'
   readonly atMs: number
-  /** Whose session it is. */
+  /** The client whose session is copied. */
   readonly client: string
-  /** Where it is shown: names of servers, tried in this order. */
+  /** The servers that the second client tries, in order. */
   readonly servers: readonly string[]
 }
 
-/** What else goes wrong there. */
+/** Any other fault in the plan. */
 interface OtherFault {
   readonly kind: string
 }
 
 const isPartition = (fault: OtherFault): fault is PartitionFault => fault.kind === 'partition'
 
-/** Of the worlds of any mix. */
+/** The share of runs, in any mix, that get a duplicate session holder. */
 const share = 0.15
-/** Shorter cuts leave one tree. */
+/** Shorter partitions do not split the tree. */
 const shortestPartitionMs = 1_000
 
-/** Drawn apart, so that the other worlds are what they were without. Where the network parts: on the other side, mostly. */
+/**
+ * Uses its own random generator, so that the rest of the plan does not depend on it. If there is a partition, the
+ * second client usually connects to the other side.
+ */
 export function drawTwins(seed: number, ground: FaultGround, faults: readonly OtherFault[]): TwinFault[] {
   const random = new Random(seed ^ 0x7215)
   if (!random.chance(share)) return []
@@ -58,7 +61,7 @@ function drawAcross(random: Random, { clients, servers }: FaultGround, cut: Part
   const outside = names.filter((server) => !inside.has(server))
   const first = random.pick(outside)
   const atMs = Math.floor(cut.atMs + random.between(0.1, 0.9) * cut.forMs)
-  // Those inside last: they may be all that live in the end.
+  // The servers on the client's own side come last, in case only they survive.
   return { kind: 'twin', atMs, client: name, servers: beginningWith([first, ...outside], names) }
 }
 
@@ -66,7 +69,7 @@ const beginningWith = (first: readonly string[], names: readonly string[]): stri
   ...new Set([...first, ...names]),
 ]
 
-/** A client with a session and a server on this side, and a server on the other. */
+/** Whether the partition separates a server and a client with a session from another server. */
 function partsAny(fault: PartitionFault, { clients, servers }: FaultGround): boolean {
   if (fault.direction !== 'both' || fault.against !== undefined) return false
   const inside = new Set(fault.side)

@@ -1,6 +1,6 @@
 /**
- * Servers get other software, one after the other: each leaves in order and is started again. Some go back to the old one
- * first. When all have the newest, an operator raises the level of the network; then an old server may still come along.
+ * A rolling upgrade: each server shuts down gracefully and restarts with other software, and some are rolled back in
+ * between. Then an operator raises the cluster's feature level, after which an old server may still try to join.
  */
 import { newestLevel, type Random } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -8,7 +8,7 @@ import type { FaultGround, FaultScene } from './fault-scene.js'
 import { isAnyLeft } from './last-server.js'
 
 export type UpgradeFault =
-  /** Software that speaks levels up to `speaks` is installed at this server. */
+  /** Installs software that supports feature levels up to `speaks` on this server. */
   | { readonly kind: 'install'; readonly atMs: number; readonly server: string; readonly speaks: number }
   /** An operator asks one of the living servers to raise the level. */
   | { readonly kind: 'raise-level'; readonly atMs: number; readonly order: number }
@@ -54,7 +54,7 @@ export function strikeUpgrade(scene: FaultScene, fault: UpgradeFault): void {
   if (fault.kind === 'raise-level') server.receive({ type: 'raise-level', request: 0, level: newestLevel })
   else if (alive.every(({ core }) => core.inspect().levels().now > oldLevel)) {
     const newcomer = scene.startNewcomer(server.host, oldLevel)
-    // Where it finds nobody at all, it founds a network of its own, which nobody knows.
+    // If the newcomer reaches no server, it founds a separate cluster that would never merge.
     scene.atHeal(() => newcomer.crash())
   }
 }
@@ -67,7 +67,7 @@ function install(scene: FaultScene, host: string, speaks: number): void {
 
 function restart(scene: FaultScene, running: ServerProcess): void {
   if (!running.isAlive) return
-  // The last one waits for another: when all copies are gone there is nothing left to check.
+  // The last server waits until another is up: with all copies gone, nothing is left to check.
   if (!isAnyLeft(scene, running)) return void scene.queue.after(installMs, () => restart(scene, running))
   scene.observe({
     serverEnded: (ended) => {

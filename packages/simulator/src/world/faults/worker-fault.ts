@@ -12,7 +12,7 @@ interface ProcessFault {
   readonly atMs: number
   readonly worker: string
   readonly does: 'hang' | 'stop' | 'crash' | 'close' | 'lose-server'
-  /** How long it hangs or is away, at most until the world heals. */
+  /** How long the worker hangs or is offline, at most until the fault phase ends. */
   readonly forMs: number
 }
 

@@ -1,4 +1,4 @@
-/** How long activities are under way, from the publisher's client to every other client. */
+/** Measures the latency of messages from their publisher to every other client. */
 import type { EventQueue } from '../event-queue.js'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -21,7 +21,7 @@ export class DeliveryTimes implements Observer {
 
   clientPublished(client: ClientProcess, n: number): void {
     this.published++
-    // As plain clients say it; each of them connects once in these worlds.
+    // The text that a plain client publishes on its first connection, which is its only one in these runs.
     this.#sentMs.set(`${client.options.name}/1 says ${n}`, this.#queue().nowMs)
   }
 
@@ -31,7 +31,7 @@ export class DeliveryTimes implements Observer {
   }
 }
 
-/** @param share 0.5: the median */
+/** @param share the quantile, such as 0.5 for the median */
 export function quantile(values: readonly number[], share: number): number {
   const sorted = [...values].sort((a, b) => a - b)
   return sorted[Math.min(sorted.length - 1, Math.floor(share * sorted.length))] ?? Number.NaN

@@ -1,4 +1,4 @@
-/** A network of many servers, in one tree and healthy: what grows with their number is measured in it. */
+/** Builds a large, healthy cluster for measuring how costs scale with the number of servers. */
 import { Random, type Platform } from '@jwp/protocol'
 import type { Timing } from '@jwp/server/core'
 import type { ClientPlan, ServerPlan } from '../plan/world-plan.js'
@@ -6,16 +6,16 @@ import { simulatedTiming } from '../simulated-timing.js'
 import { World } from '../world.js'
 import type { Observer } from '../observers.js'
 
-/** One link, one way, in milliseconds: the unit of all times that are told. */
+/** The one-way latency of a link, which is the unit of all reported times. */
 export const linkLatencyMs = 10
 
 export interface GrowthSettings {
   readonly seed: number
   readonly servers: number
   readonly maxChildren: number
-  /** Clients that publish, each at a server of its own choice… */
+  /** The number of publishing clients, each at a random server. */
   readonly publishers: number
-  /** …one message each in this time, on average. */
+  /** The mean interval between one publisher's messages. */
   readonly publishEveryMs: number
   /** Clients that only listen. */
   readonly listeners: number
@@ -33,7 +33,7 @@ const joinEveryMs = 5
 /** The first server is up before the others look for it. */
 const firstJoinMs = 100
 
-/** All servers are told to join the first one, which sends them on when it is full. */
+/** All servers are configured to join the first one, which redirects them when it has no free child slot. */
 export function growthWorld(
   settings: GrowthSettings,
   platform: Platform,
@@ -63,7 +63,7 @@ export function growthWorld(
   )
 }
 
-/** Longest time that a settled network of this size needs to be settled, in milliseconds from its beginning. */
+/** The time limit for a cluster of this size to settle, in milliseconds from the start of the run. */
 export function settledWithinMs(servers: number): number {
   return clientsStartMs(servers) + 600_000
 }

@@ -1,4 +1,4 @@
-/** What it costs that servers tell each other of their clients, while clients come and go. */
+/** Measures the traffic of load announcements between servers, while clients connect and disconnect. */
 import { Random, type LinkId, type Platform, type ServerMessage } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -6,14 +6,14 @@ import type { World } from '../world.js'
 import { growthWorld, nameOf, settledWithinMs } from './growth-world.js'
 import { isOneTree } from './tree-shape.js'
 
-/** Messages of the whole network per second, by type. */
+/** Messages per second in the whole cluster, by type. */
 export interface AnnouncementFigures {
   readonly servers: number
   readonly clients: number
-  /** Clients that come, and as many that go, per second in the whole network. */
+  /** Connects per second in the whole cluster, with as many disconnects. */
   readonly comePerSecond: number
   readonly perSecond: Readonly<Record<Announcement, number>>
-  /** In the end: the most clients of a server, and the least. */
+  /** The highest client count of any server at the end. */
   readonly mostClients: number
   readonly leastClients: number
 }
@@ -23,7 +23,7 @@ export type Announcement = (typeof announcements)[number]
 
 const clientsPerServer = 3
 const forMs = 20_000
-/** Longer than any change still has effects. */
+/** Long enough for the effects of any change to die down. */
 const calmMs = 30_000
 
 export function measureAnnouncements(
@@ -59,7 +59,7 @@ export function measureAnnouncements(
   }
 }
 
-/** Each new client comes to a server of its own choice; any client may leave. */
+/** Repeatedly crashes a random client and connects a new one to a random server. */
 function comeAndGo(world: World, comePerSecond: number): void {
   const random = new Random(world.plan.seed)
   const servers = world.plan.servers.length

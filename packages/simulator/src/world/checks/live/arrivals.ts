@@ -1,6 +1,6 @@
 /**
- * Every client gets every message once, looked at while messages keep coming. What a client has not got counts as lost
- * when the next one of the same publisher has come, or when the network has been whole for long enough.
+ * Checks continuously that every client gets every message once. A message counts as lost when its publisher's next one
+ * arrives first, or when it is still missing after the cluster has been healthy for long enough.
  */
 import type { LogIndex, PublisherId } from '@jwp/protocol'
 import type { Observer } from '../../observers.js'
@@ -8,12 +8,12 @@ import type { ClientProcess } from '../../processes/client-process.js'
 import type { Delivery } from '../../processes/delivery.js'
 import { kept, type Lamp } from './lamp.js'
 
-/** In a whole network a message is everywhere long before. */
+/** A healthy cluster delivers a message to every client well within this time. */
 const patienceMs = 3_000
 
 interface Publisher {
   readonly name: string
-  /** Not with everybody yet, oldest first. */
+  /** Messages that some client has not received yet, oldest first. */
   readonly underWay: { readonly n: number; readonly atMs: number }[]
 }
 
@@ -22,7 +22,7 @@ export class Arrivals implements Observer {
   readonly #publishers = new Map<PublisherId, Publisher>()
   readonly #last = new Map<ClientProcess, Map<PublisherId, number>>()
   readonly #since = new Map<ClientProcess, number>()
-  /** Was told that something is kept no longer: gaps are no secret to it. */
+  /** Clients that were told of expired messages, and may therefore have gaps. */
   readonly #told = new Set<ClientProcess>()
   published = 0
   delivered = 0
@@ -68,7 +68,10 @@ export class Arrivals implements Observer {
     last.set(publisher, Math.max(n, before ?? 0))
   }
 
-  /** @param wholeSinceMs since when nothing has kept messages from arriving; undefined: something does now */
+  /**
+   * Reports overdue messages as lost.
+   * @param wholeSinceMs since when the cluster has been healthy, or undefined if it is not
+   */
   look(wholeSinceMs: number | undefined): void {
     const dueMs = wholeSinceMs === undefined ? -Infinity : this.#nowMs() - patienceMs
     for (const [publisher, { underWay }] of this.#publishers)

@@ -1,8 +1,8 @@
-/** What a checker says while a world goes on, and not at its end only. */
+/** The current status of a guarantee, while a simulation is still running. */
 export interface Lamp {
-  /** `open`: not so at the moment, or in a way that nobody promises otherwise. */
+  /** `open` means that the property does not hold at the moment, but that no guarantee is violated. */
   readonly state: 'kept' | 'open' | 'broken'
-  /** For people; empty: there is nothing to say. */
+  /** A human-readable explanation, or the empty string. */
   readonly why: string
 }
 

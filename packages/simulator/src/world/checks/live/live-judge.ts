@@ -1,6 +1,6 @@
 /**
- * Four promises, judged while a world goes on for as long as somebody looks. What is promised depends on what was done to
- * the network (docs/reference/guarantees.md): when it has been whole again for a while, an account of that begins anew.
+ * Checks four guarantees continuously in an open-ended simulation. What is guaranteed depends on the injected faults
+ * (docs/reference/guarantees.md), which are forgotten once the cluster has been healthy for a while.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import type { Fault } from '../../faults/fault.js'
@@ -20,9 +20,9 @@ export interface Lamps {
 }
 
 const lookEveryMs = 50
-/** What a client still gets in another order after a partition, it has got by then. */
+/** Messages that a partition has reordered are delivered within this time after it heals. */
 const settledAfterMs = 4_000
-/** A network that nothing holds apart has one root by then. */
+/** A cluster without partitions must have exactly one root within this time. */
 const rootWithinMs = 10_000
 
 const whyNotPromised: Readonly<Record<Exclude<OrderPromise, 'holds'>, string>> = {
@@ -44,8 +44,8 @@ export class LiveJudge implements Observer {
   #notOneRootSinceMs: number | undefined
 
   /**
-   * @param faults those of the world's plan: emptied when they are of no consequence any more
-   * @param isDisturbed something lasts that keeps messages from arriving, such as a cut line
+   * @param faults the plan's fault list, which this class clears once the faults have no more effect
+   * @param isDisturbed whether a current fault, such as a partition, keeps messages from arriving
    */
   constructor(world: () => World, faults: Fault[], isDisturbed: () => boolean) {
     this.#world = world

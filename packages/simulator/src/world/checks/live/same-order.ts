@@ -1,12 +1,12 @@
 /**
- * All clients see one order, looked at while messages keep coming: each message gets its place when the first client has
- * it, and no client may go back to a lower place than it had.
+ * Checks continuously that all clients see one order. Each message gets a rank when the first client receives it, and
+ * no client may then receive a lower rank after a higher one.
  */
 import type { Observer } from '../../observers.js'
 import type { ClientProcess } from '../../processes/client-process.js'
 import type { Delivery } from '../../processes/delivery.js'
 
-/** Clients that are further behind are not judged. */
+/** How many messages are remembered. Clients that lag further behind are not checked. */
 const mostPlaces = 50_000
 
 export class SameOrder implements Observer {
