@@ -18,9 +18,9 @@ export interface StartOptions {
   readonly remote?: string
   /** Its disk was replaced by an empty one. */
   readonly losesDisk?: boolean
-  /** It is given no server to join. */
+  /** The server starts without a configured parent or contacts. */
   readonly isAlone?: boolean
-  /** It gets another host and port. */
+  /** The server gets a new host and port. */
   readonly moves?: boolean
 }
 
@@ -33,7 +33,7 @@ export class Hosts {
   readonly #serverPlans = new Map<string, ServerPlan>()
   readonly #runs = new Map<string, number>()
   readonly #disks = new Map<string, Disk>()
-  /** Undefined: no server starts others. */
+  /** Starts servers for autoscaling. Undefined if the plan has none. */
   readonly #provisioner: Provisioner | undefined
   /** How often a server has got another address. */
   readonly #moves = new Map<string, number>()
@@ -83,24 +83,25 @@ export class Hosts {
     if (plan === undefined) throw new Error(`no server is called ${name}`)
     const run = (this.#runs.get(name) ?? 0) + 1
     this.#runs.set(name, run)
-    // Only one can listen there.
+    // The address can have only one listener.
     this.#foreign.get(name)?.end()
     const joins = remote ?? plan.remote
     const before = this.servers.findLast((server) => server.host === name)
     if (losesDisk === true) this.#disks.delete(name)
-    // The first server stays where it is: clients that know no other address any more ask there.
+    // The first server never moves, since clients fall back to its address.
     if (moves === true && name !== this.#plan.servers[0]?.name)
       this.#moves.set(name, (this.#moves.get(name) ?? 0) + 1)
     const disk = plan.disk === true ? this.diskOf(name) : undefined
     const isContinued = disk !== undefined && before?.options.disk === disk && !disk.isFull
     const { minInSync } = this.#plan
-    // Servers that are all told to join wait for each other.
+    // Before a strict cluster's first term, the founder must not get a parent, or all servers would wait for each
+    // other.
     const mustFound = before?.core.status().strict?.term === 0
     const server = new ServerProcess(this.#parts, {
       address: this.addressOf(name),
       run,
-      // In some worlds the founder is started again by the line that it was first started by, and founds a second tree
-      // that its contacts must lead home; in the others its operator names a server that it knew.
+      // In some runs the founder restarts with its original command line and founds a second tree, which merges through
+      // its contacts. In the others it is configured to join a server that it knew.
       remote:
         isAlone === true || this.#plan.peers !== undefined
           ? undefined
@@ -117,7 +118,7 @@ export class Hosts {
       seed: Math.imul(this.#plan.seed, 31) + this.servers.length,
       timing: { ...simulatedTiming, ...this.#plan.timing },
       balance: this.#plan.balance === true,
-      // The backlog of absent users keeps no entry longer, unless the plan says so.
+      // Offline users' backlogs extend retention only if the plan sets `backlogMs`.
       limits: {
         ...defaultLimits,
         backlogMs: 0,
@@ -148,11 +149,11 @@ export class Hosts {
     return server
   }
 
-  /** `ServerProcess` passes them on to its core. */
+  /** The options that decide which server founds the cluster. `ServerProcess` passes them to its core. */
   #foundingOptions(): Pick<ServerOptions, 'peers' | 'startedAtMs'> {
     return {
       peers: this.#plan.peers?.map((name) => this.addressOf(name)),
-      // Only the order matters.
+      // Only the order of start times matters, so the index stands in for the time.
       startedAtMs: (id) => this.servers.findIndex((server) => server.id === id),
     }
   }

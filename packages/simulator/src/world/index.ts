@@ -1,4 +1,4 @@
-/** Worlds of real cores on invented time. */
+/** Runs the real server, clock and client cores on simulated time and a simulated network. */
 export { faultMixes, type FaultMix } from './faults/fault-mixes.js'
 export { describeFault } from './faults/strike-fault.js'
 export type { Fault } from './faults/fault.js'

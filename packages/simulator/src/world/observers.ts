@@ -27,78 +27,75 @@ import type { ForeignServer } from './processes/foreign-server.js'
 import type { OperatorAnswer, ServerProcess } from './processes/server-process.js'
 
 export interface Observer {
-  /** It looks at clients that choose topics, too. Others do not: those clients do not get everything. */
+  /** Also observe clients that subscribe to topics. They are hidden by default, since they do not get every message. */
   readonly watchesTopics?: true
   serverStarted?(server: ServerProcess): void
   serverTurnBegins?(server: ServerProcess): void
-  /** `inspection`: of its core now. It is made once for all, since turns are many. */
+  /** All observers share one `inspection` of the core, since turns are frequent. */
   serverTurnEnded?(server: ServerProcess, inspection: Inspection): void
-  /** It begins to handle a grant of the clock. */
+  /** A server is about to process a timestamp grant from the clock. */
   serverGranted?(server: ServerProcess, start: Timestamp, count: number): void
   serverSends?(server: ServerProcess, link: LinkId, message: ServerMessage): void
-  /** It begins to handle a snapshot at this index. */
+  /** A server is about to process a snapshot at this index. */
   serverGetsSnapshot?(server: ServerProcess, index: LogIndex): void
-  /** A ticket has vouched for a password. */
+  /** A server has accepted a login ticket instead of hashing the password. */
   serverSkipsHash?(server: ServerProcess, isPasswordRight: boolean): void
   serverTells?(server: ServerProcess, client: ClientId, command: ServerCommand): void
-  /** To what an operator has asked of it. */
+  /** A server answers an operator's request. */
   serverAnswersOperator?(server: ServerProcess, answer: OperatorAnswer): void
-  /** Writes lines of activities, or of presence, into the socket of this client. */
+  /** A server writes messages or presence updates to a client's socket. */
   serverDelivers?(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void
   serverReports?(server: ServerProcess, event: ServerEvent): void
-  /** It tells an operator of a message. */
+  /** A server sends a message trace record to an operator. */
   serverTraces?(server: ServerProcess, word: TraceWord): void
-  /** It crashed, left or stopped; `server.endInfo` tells how. */
+  /** A server has crashed or stopped. `server.endInfo` gives the cause. */
   serverEnded?(server: ServerProcess): void
   serverThrew?(server: ServerProcess, error: unknown): void
   clockStarted?(): void
   clockCrashed?(): void
   clockGranted?(start: Timestamp, count: number): void
-  /** A client that chooses topics has said this, or heard it. */
+  /** A client has sent this command. */
   clientSays?(client: ClientProcess, command: ClientCommand): void
   clientHears?(client: ClientProcess, command: ServerCommand): void
   clientStarted?(client: ClientProcess): void
   clientEnded?(client: ClientProcess): void
-  /** It has a session at a server, for the first time or again. */
+  /** A client has logged in, for the first time or again. */
   clientLoggedIn?(client: ClientProcess): void
-  /** Servers lack more of its logged messages than the library keeps to resend, so it has given its session up. */
+  /** A client has given up its session, because the servers lost more of its messages than the library can resend. */
   clientLostSession?(client: ClientProcess): void
   clientPublished?(client: ClientProcess, n: number): void
   clientDelivered?(client: ClientProcess, delivery: Delivery): void
-  /** `place`: where its message is, as it was told. */
+  /** `place` is the message's log position, as given in the acknowledgement. */
   clientAcknowledged?(client: ClientProcess, n: number, place?: LogPlace): void
-  /** It was told that these positions of the log are kept no longer. */
+  /** A client was told that this range of the log has expired. */
   clientMissed?(client: ClientProcess, from: LogIndex, to: LogIndex): void
-  /** It has got a line that it cannot take, of the activity at this place; it may have got it before. */
+  /** A client has received a message above its line limit, perhaps not for the first time. */
   clientCannotTake?(client: ClientProcess, place: LinePosition): void
-  /** It has told its program that it missed that one. */
+  /** The client library has reported an oversized message as missed. */
   clientPassedOver?(client: ClientProcess, index: LogIndex, missed: number): void
   /** A plain client has got this text. */
   plainDelivered?(client: PlainClient, text: string): void
   serverSendsMqtt?(server: ServerProcess, packets: readonly mqtt.ServerPacket[]): void
   mqttSends?(client: MqttClient, packet: mqtt.ClientPacket): void
   mqttReceives?(client: MqttClient, packet: mqtt.ServerPacket): void
-  /** What a member of a consumer group does, in words. */
+  /** Describes an action of a consumer group member, for transcripts. */
   workerReports?(worker: Worker, text: string): void
-  /** What a watcher of a room sees, in words. */
+  /** Describes a change that a room's watcher sees, for transcripts. */
   occupantSees?(name: string, text: string): void
   /** The worker knows that its server has read the outcome of this run. */
   workerSettled?(run: JobRun): void
   accountOwned?(client: AccountHolder): void
   accountLost?(client: AccountHolder, info: string): void
-  /** A visitor has sent its LOGIN; it has got this answer. */
+  /** A visitor has sent its LOGIN. `visitAnswered` reports the reply. */
   visitBegins?(visit: Visit): void
   visitAnswered?(visit: Visit, answer: ServerCommand): void
-  /** Within one connection, and without a cut, a message has come whose number is not above all of its publisher. */
+  /** A client got a duplicate or out-of-order message within one connection, although the log was not truncated. */
   clientGotAgain?(client: ClientProcess, key: string): void
   clientComplains?(client: ClientProcess, info: string): void
-  /**
-   * One of another version was asked by the server at that host; it has got these answers at that address, until its
-   * link was closed.
-   */
+  /** An incompatible server got a request from `host`. `foreignAnswered` reports the replies to its own requests. */
   foreignAsked?(foreign: ForeignServer, host: string, message: ServerMessage): void
   foreignAnswered?(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void
-  /** A fault of the schedule strikes, in words. */
+  /** A scheduled fault is injected. `text` describes it. */
   faultStruck?(text: string): void
 }
 

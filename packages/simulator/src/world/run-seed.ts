@@ -1,4 +1,4 @@
-/** One run from beginning to end: harm, heal, verdict. */
+/** Runs one simulation from start to end: the fault phase, recovery, and the final checks. */
 import type { Platform } from '@jwp/protocol'
 import { introduceUnknownServers } from './acquaintance.js'
 import { Judge, type Verdict } from './checks/judge.js'
@@ -21,22 +21,21 @@ export interface RunResult extends Verdict {
   readonly plan: WorldPlan
   /** Servers that knew no living server and had to be started again. */
   readonly introduced: number
-  /** From the end of the harm until everything was whole. */
+  /** The time from the end of the faults until the cluster converged. */
   readonly healedInMs: number
   readonly elapsedMs: number
 }
 
 /**
- * The tree must be whole for a while, not for a moment. Where little of the log is kept, what is left after a while is
- * judged.
+ * How long the cluster must stay converged. With a short retention it is longer, so that the log's size can be checked.
  */
 const steadyMs = 500
 const steadyWithRetentionMs = 3_000
 /** A server that still wants to move clients does so within this time. */
 const calmMs = 3_000
-/** An entry that is on its way gets everywhere within this part of the time to heal: long lines need longer for both. */
+/** An entry in flight reaches all servers within this share of the recovery limit. Both grow with link latency. */
 const underWayShare = 0.1
-/** Once the tree is whole, presence is settled within a silence limit and a membership sweep. */
+/** After convergence, presence settles within a heartbeat timeout and a membership sweep. */
 const presenceWithinMs = 1_500
 /** Longer than any job, lease or backoff, and shorter than the dispatcher's sweep, which would hide a stall. */
 const nextJobWithinMs = 10_000
@@ -45,7 +44,7 @@ const idleCursorsEveryMs = 30_000
 /** A short lease has expired, and its watchers have been told, within this time. */
 const leaseEndMs = 6_000
 
-/** After this long every fragment has founded its tree: fresh ones wait longest. */
+/** After this time, every fragment of the cluster has a root. Servers with an empty log wait longest. */
 const foundingMs = 9_000
 
 export function runSeed(
@@ -65,7 +64,7 @@ export function runPlan(plan: WorldPlan, platform: Platform, watch?: (world: Wor
   return healed(world, judge)
 }
 
-/** The first broken promise, undefined if all hold: with less to do than a whole run where one is broken early. */
+/** Returns the first violation, or undefined if there is none. Faster than a full run, since it stops early. */
 export function firstViolation(plan: WorldPlan, platform: Platform): Violation | undefined {
   const { judge, world } = worldOf(plan, platform)
   const isBroken = (): boolean => judge.violations.length > 0
@@ -92,7 +91,7 @@ function recoveryLimitMs(world: World): number {
   return onlyTheyLag ? 2 * healWithinMs : healWithinMs
 }
 
-/** The harm ends, and the world is judged once it is whole. */
+/** Ends the faults, waits for the cluster to converge, and runs the final checks. */
 function healed(world: World, judge: Judge): RunResult {
   const { plan } = world
   const underWayMs = underWayShare * plan.healWithinMs
@@ -113,13 +112,13 @@ function healed(world: World, judge: Judge): RunResult {
     }
     world.advance(plan.limits?.retentionMs || plan.limits?.retentionBytes ? steadyWithRetentionMs : steadyMs)
     const hasBacklog = world.alive().some(({ core }) => core.inspect().hasArchivedBacklog())
-    // Something may be on its way just then, such as a server's `keep` entry for its silent sessions. The end of a
-    // backlog from the history cannot be compared with the log, so it needs another round to arrive.
+    // An entry may be in flight just now, such as a `keep` entry for idle sessions. The end of a backlog from the
+    // history cannot be compared with the log, so it needs another round to arrive.
     isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10) && !hasBacklog
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
-  // Room that was claimed for a lost entry is free again after this.
+  // Wait until quota that was claimed for a lost entry is released.
   if (isSteady && world.greedyClients.length > 0) world.advance(10_000)
   if (isSteady && world.leaseClients.length > 0) world.advance(leaseEndMs)
   if (isSteady && world.workers.length > 0) awaitJobs(world)
@@ -133,7 +132,7 @@ function healed(world: World, judge: Judge): RunResult {
   // A connection that died before its CONNECT arrived is closed after 10 s.
   if (isSteady && world.mqttClients.length > 0)
     world.advanceUntil(() => whyTooManyClients(world) === undefined, 10_250)
-  // Silent sessions are kept by an entry now and then: one of those may be on its way just now.
+  // A periodic `keep` entry for idle sessions may be in flight just now.
   if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
   judge.judgeEnd()
   return {
@@ -158,7 +157,7 @@ function awaitWills(world: World): void {
   const delayMs = 1_000 * Math.max(...world.mqttClients.map(({ plan }) => plan.willDelaySeconds ?? 0))
   const { willGraceMs } = world.servers[0]!.options.timing
   const homes = new Set(world.mqttClients.map(({ connections }) => connections.at(-1)?.server))
-  // The end of a short visit may never have been logged.
+  // The disconnect of a short-lived greedy client may never have been logged.
   for (const { server } of world.greedyClients) homes.add(server)
   const isOutnumbered = [...homes].filter((home) => home?.isAlive === false).length > world.alive().length
   world.advance(Math.max((isOutnumbered ? outnumberedGraces : 1) * willGraceMs, 1.5 * keepAliveMs) + delayMs)
@@ -182,7 +181,10 @@ function awaitJobs(world: World): void {
   world.advance(steadyMs)
 }
 
-/** A member that dies behind a partition stays until its server notices the silence. The last period must remove no one. */
+/**
+ * A member that dies behind a partition stays until its server times it out. A further grace period must then remove no
+ * member.
+ */
 function awaitRooms(world: World): void {
   const graceMs = 6_000
   world.advanceUntil(
@@ -192,9 +194,9 @@ function awaitRooms(world: World): void {
   world.advance(graceMs)
 }
 
-/** Presence is settled: no server says anything more about it. */
+/** Checks that presence settles to the true state, and that the log then stops growing. */
 function watchPresence(world: World, judge: Judge): void {
-  // Who was sent on just now, and does not go there, is said to be gone only after a while.
+  // A redirected user that never arrives is reported as offline only after a timeout.
   world.advanceUntil(() => !isAnybodyMoving(world), simulatedTiming.movedWithinMs)
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
   const connections = world.eventSources[0]?.connections
@@ -209,7 +211,7 @@ function watchPresence(world: World, judge: Judge): void {
   const why = whyPresenceIsWrong(world)
   if (why !== undefined) judge.accuse('presence matches the connections', why)
   if (hasOnlyCursorsAfter(world, before)) {
-    // Each follows once. After that, a whole period must be silent.
+    // Each idle cursor catches up once. After that, the log must not grow for a whole period.
     world.advance(idleCursorsEveryMs + presenceWithinMs)
     before = lastIndexes()
     world.advance(idleCursorsEveryMs + presenceWithinMs)

@@ -33,10 +33,9 @@ export const simulatedTiming: Timing = {
 }
 
 /**
- * How long a partition may last before total order is no longer promised.
- * But an heir without its parent does not wait for the lost root, which may only sleep: silence limit and two polls
- * are enough for it to take over, and here that is less (a root that slept for 1,500 ms woke up 28 ms after its heir's
- * term had begun, and ordered on). The silence may have begun up to a heartbeat before the partition.
+ * The longest partition that still guarantees total order. An orphaned heir does not wait out the grace period for a
+ * root that may only be paused: it takes over after the heartbeat timeout and two polls, which is sooner here. The
+ * silence may have begun up to one heartbeat before the partition.
  */
 export const longestPartitionMs =
   simulatedTiming.silenceLimitMs -
@@ -45,5 +44,5 @@ export const longestPartitionMs =
 
 /** A root that has lost more servers with MQTT clients than it has left waits this many will graces. */
 export const outnumberedGraces = 30
-/** For a server that does not refuse connections. */
+/** The number of will grace periods that the root waits for a server that is silent but does not refuse connections. */
 export const silentGraces = 3

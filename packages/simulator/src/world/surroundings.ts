@@ -1,4 +1,4 @@
-/** What every process finds in its world. */
+/** The environment of every simulated process. */
 import type { Platform, Random } from '@jwp/protocol'
 import type { EventQueue } from './event-queue.js'
 import type { Network } from './network/network.js'
@@ -10,5 +10,5 @@ export interface Surroundings {
   readonly platform: Platform
 }
 
-/** With the observers that it reports to: each process names what it reports. */
+/** The environment plus the observers. Each kind of process declares the events that it reports. */
 export type SeenBy<Watch> = Surroundings & { readonly observers: Watch }

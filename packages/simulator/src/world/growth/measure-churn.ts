@@ -1,4 +1,4 @@
-/** Whether the tree stays shallow while servers come and go. */
+/** Measures whether the tree stays shallow while servers join and crash. */
 import { Random, type Platform } from '@jwp/protocol'
 import { introduceUnknownServers } from '../acquaintance.js'
 import { growthWorld, nameOf, settledWithinMs } from './growth-world.js'
@@ -9,11 +9,11 @@ export interface ChurnFigures {
   readonly maxChildren: number
   /** Failures and joins, taken together. */
   readonly events: number
-  /** Joined through a server that died at once, knew no other server, and had to be started again. */
+  /** Servers that had to be restarted, because the only server that they knew died right after they joined. */
   readonly introduced: number
   readonly depthBefore: number
   readonly depthAfter: number
-  /** Of the full tree of that size and fan-out. */
+  /** The depth of a complete tree of the same size and fan-out. */
   readonly depthAtBest: number
 }
 

@@ -1,4 +1,6 @@
-/** What one size of network costs: messages, latency, healing, and what each server must know of the others. */
+/**
+ * Measures the costs of one cluster size: messages, latency, recovery time, and each server's state about its peers.
+ */
 import type { Platform } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
@@ -8,12 +10,12 @@ import { Traffic } from './traffic.js'
 import { isOneTree, treeShape } from './tree-shape.js'
 
 export interface LoadFigures {
-  /** Published per link latency by all together. */
+  /** Messages published per link latency, by all publishers together. */
   readonly perLatency: number
   readonly activities: number
-  /** To all clients together. */
+  /** Deliveries to all clients together. */
   readonly deliveries: number
-  /** Messages on links between servers, and to the clock, for each activity; heartbeats of idle links not counted. */
+  /** Server-to-server and clock messages per published message, excluding heartbeats. */
   readonly messagesPerActivity: number
   readonly orderPerActivity: number
   readonly stabilityPerActivity: number
@@ -35,19 +37,17 @@ export interface GrowthFigures {
 }
 
 export interface GrowthLoad {
-  /** Of all publishers together, per link latency. */
+  /** Messages published per link latency, by all publishers together. */
   readonly perLatency: number
   readonly forMs: number
 }
 
 const publishers = 20
 const listeners = 20
-/** A network that grew a moment ago still announces its new members to all servers. */
+/** Time for a newly grown cluster to finish announcing its members. */
 const calmMs = 5_000
 
-/**
- * @param say progress, since the larger sizes take minutes
- */
+/** @param say reports progress, since the larger sizes take minutes */
 export function measureGrowth(
   servers: number,
   loads: readonly GrowthLoad[],
@@ -83,7 +83,7 @@ function measureLoad(servers: number, { perLatency, forMs }: GrowthLoad, platfor
   times.reset()
   world.advance(forMs)
   for (const client of world.clients) client.stopPublishing()
-  // What is under way arrives, and its reports go up.
+  // Let the messages in flight arrive, and their reports reach the root.
   world.advance(calmMs)
   if (times.timesMs.length !== times.published * world.clients.length)
     throw new Error(
@@ -133,11 +133,14 @@ function grow(
   return { world, traffic, times }
 }
 
-/** From the crash on, in link latencies: the reset, the search and the walk to the root are part of it. */
+/**
+ * Crashes a server and returns the recovery time in link latencies, including the TCP reset, the parent search and the
+ * check with the root.
+ */
 function heal(world: World, victim: ServerProcess): number {
   const fromMs = world.elapsedMs
   world.crash(victim)
-  // One link later its neighbours have seen the reset.
+  // After one link latency, the neighbours have seen the TCP reset.
   world.advance(linkLatencyMs + 1)
   if (!world.advanceUntil(() => isOneTree(world), 600_000, 1))
     throw new Error(`it does not heal: ${JSON.stringify(treeShape(world))}`)
@@ -148,7 +151,7 @@ function rootOf(world: World): ServerProcess {
   return world.alive().find((server) => server.core.inspect().role === 'root')!
 }
 
-/** A child of the root with children of its own; in a small network any child. */
+/** A child of the root that has children of its own or, in a small cluster, any child. */
 function innerServer(world: World): ServerProcess {
   const root = rootOf(world)
   const below = world.alive().filter((server) => server.core.inspect().parent === root.id)

@@ -1,4 +1,4 @@
-/** Counts what links carry, by what it is for. */
+/** Counts the messages between servers, by purpose. */
 import type { LinkId, ServerMessage } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -6,17 +6,14 @@ import type { ServerProcess } from '../processes/server-process.js'
 export interface TrafficCounts {
   /** The log on its way down: entries and commit indexes. */
   log: number
-  /**
-   * What it takes to give an activity its position: up the tree, to the clock and back, and the acknowledgements of
-   * the in-sync children.
-   */
+  /** Ordering traffic: forwarding to the root, the clock round trip, and the in-sync children's acknowledgements. */
   order: number
-  /** Messages that tell which servers have it, and which servers are there. */
+  /** Reports on the stable index and on cluster membership. */
   stability: number
   other: number
 }
 
-/** Heartbeats on idle links have nothing to do with activities. */
+/** Heartbeats are not counted, since they do not depend on published messages. */
 const kinds: Partial<Record<ServerMessage['type'], keyof TrafficCounts | 'none'>> = {
   LOG: 'log',
   UP: 'order',
@@ -40,7 +37,7 @@ export class Traffic implements Observer {
     if (kind !== 'none') this.counts[kind]++
   }
 
-  /** The question and the answer. */
+  /** A grant counts as two messages: the request and the reply. */
   clockGranted(): void {
     this.counts.order += 2
   }

@@ -4,19 +4,19 @@ import type { EventQueue } from '../event-queue.js'
 
 export type HostName = string
 
-/** The network, as a connection asks it about the way between its two hosts. */
+/** The part of the simulated network that a connection uses. */
 export interface Carrier {
   readonly queue: EventQueue
   readonly random: Random
   latencyMs(from: HostName, to: HostName): number
-  /** How long a frame is under way beyond the latency. */
+  /** A frame's transmission time, in addition to the latency. */
   transmissionMs(from: HostName, to: HostName, frame: unknown): number
   isCut(from: HostName, to: HostName): boolean
-  /** Called again when some cut ends. */
+  /** Calls `retry` when the next partition ends. */
   whenCutsChange(retry: () => void): void
-  /** Called when some line is as wide as before. */
+  /** Calls `hurry` when the next bandwidth limit is lifted. */
   whenWide(hurry: () => void): void
-  /** Who looks on is told of each frame, and when it arrives if nothing holds it up. */
+  /** Reports each frame and its expected arrival time, for visualisation. */
   readonly frameSent?: ((from: HostName, to: HostName, frame: unknown, arrivesMs: number) => void) | undefined
 }
 
@@ -25,9 +25,9 @@ export interface ConnectionEnd {
   arrived(frame: unknown): void
   /** Part of a frame has arrived. */
   progressed?(): void
-  /** The other side has closed it, or its process has died. */
+  /** The peer has closed the connection, or its process has died. */
   closed(info: string): void
-  /** We have closed it, and this is how it has ended at the other side. */
+  /** After a local close: reports how the connection ended at the peer. */
   over?(info: string): void
 }
 
@@ -39,9 +39,9 @@ type Item =
   | { readonly end: string }
   | { readonly opened: () => void }
 
-/** What was under way when a cut ended comes with the next retransmission. */
+/** Frames that a partition held up arrive with the next retransmission, within this time. */
 const retransmissionMs = 200
-/** The first bytes of a long frame come after this, and so on. Well below every silence limit. */
+/** The interval at which parts of a long frame arrive. Well below every heartbeat timeout. */
 const partEveryMs = 50
 
 const inOrder = 'closed by the other side'
@@ -55,7 +55,7 @@ class Pipe {
   #stalled: Item[] = []
   #underWay: Item[] = []
   #isTrickling = false
-  /** Items that a crash takes with it are never delivered: what counts is what is still in here. */
+  /** Incremented to cancel all scheduled arrivals, for example when a crash discards items. */
   #generation = 0
 
   constructor(network: Carrier, from: HostName, to: HostName, deliver: (item: Item) => void) {
@@ -79,12 +79,12 @@ class Pipe {
     if ('frame' in item) this.#network.frameSent?.(this.#from, this.#to, item.frame, this.#lastArrivalMs)
   }
 
-  /** A crash: the kernel may still send what it has, or a reset overtakes some of it. */
+  /** Drops the last items in flight after a crash, as when a reset overtakes buffered data. */
   loseTail(count: number): void {
     this.#generation++
     const kept = this.#underWay.slice(0, Math.max(0, this.#underWay.length - count))
     this.#underWay = kept
-    // What the kernel of the dead process still has is soon sent.
+    // The dead process's remaining data is sent without the bandwidth limit.
     if (this.#isTrickling) {
       const { queue } = this.#network
       this.#lastArrivalMs = queue.nowMs + this.#network.latencyMs(this.#from, this.#to)
@@ -102,7 +102,7 @@ class Pipe {
     this.#stalled = []
   }
 
-  /** Parts of a long frame, and in the end no later than a wide line would bring it. */
+  /** Delivers a long frame in parts, and speeds up if the bandwidth limit is lifted. */
   #trickle(beginsMs: number): void {
     const generation = this.#generation
     this.#isTrickling = true
@@ -155,7 +155,7 @@ class Pipe {
     const atMs =
       queue.nowMs + random.between(0, retransmissionMs) + this.#network.latencyMs(this.#from, this.#to)
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, atMs)
-    // What is under way behind them must not overtake: everything arrives then, in order.
+    // Reschedule all items, so that later ones cannot overtake those that were held up.
     this.#generation++
     for (let k = 0; k < this.#underWay.length; k++) this.#schedule(k < waiting ? atMs : this.#lastArrivalMs)
   }
@@ -170,7 +170,7 @@ export class Connection {
   readonly #down: Pipe
   readonly #network: Carrier
   readonly #open = { dialler: true, acceptor: true }
-  /** When a side has closed it in order, and has not heard yet how it ended. */
+  /** When each side closed the connection gracefully, until it learns how the peer's end closed. */
   readonly #closedMs: { dialler?: number; acceptor?: number } = {}
   #isEstablished = false
   #hangs = false
@@ -189,8 +189,8 @@ export class Connection {
   }
 
   /**
-   * A table of connections on the way has forgotten this one: nothing passes any more, and neither side is told. One that is
-   * not established yet is not in the table: its dialler tries again, until it gives up.
+   * Silently drops all further traffic, as when a NAT forgets the connection. Has no effect before the connection is
+   * established, since the dialler would retry.
    */
   hang(): void {
     if (!this.#isEstablished) return
@@ -199,7 +199,7 @@ export class Connection {
     this.#down.stop()
   }
 
-  /** Something on the way has broken it: both sides are told, and what was under way is lost. */
+  /** Resets the connection from the network: both sides are notified, and data in flight is lost. */
   reset(): void {
     if (!this.#isEstablished || this.#hangs) return
     this.hang()
@@ -214,7 +214,7 @@ export class Connection {
     if (this.#open[from]) this.#put(from, { frame })
   }
 
-  /** In order: what was sent arrives first. To this side only the end at the other one is reported. */
+  /** Closes gracefully, after the data already sent. The closing side then only learns of the peer's close. */
   closeFrom(side: Side): void {
     if (!this.#open[side]) return
     this.#open[side] = false
@@ -259,7 +259,7 @@ export class Connection {
     }
   }
 
-  /** The kernel of this side has read all, and says so. It takes as long as the word that it answers did. */
+  /** This side's kernel acknowledges the peer's close. The reply takes as long as the close did. */
   #answerEnd(side: Side): void {
     const other = side === 'dialler' ? 'acceptor' : 'dialler'
     const { queue } = this.#network

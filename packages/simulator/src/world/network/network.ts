@@ -1,7 +1,7 @@
 /**
- * An invented network. Every pair of hosts has a latency of its own, with jitter; a link between two hosts keeps
- * its order, as TCP does. A dead process answers a connection attempt with a reset, and its open connections end;
- * a cut answers nothing at all, in either or both directions, and what was under way arrives after the cut is over.
+ * A simulated network. Every pair of hosts has its own latency, with jitter, and connections keep their order like TCP.
+ * A dead process resets its connections and refuses new ones. A partition silently blocks one or both directions, and
+ * frames in flight arrive after it ends.
  */
 import { Random } from '@jwp/protocol'
 import type { EventQueue } from '../event-queue.js'
@@ -23,17 +23,17 @@ export interface NetworkShape {
   readonly latencyMs: readonly [number, number]
   /** Part of the latency that each frame adds at random, 0 to 1. */
   readonly jitter: number
-  /**
-   * Share of frames that are lost on their way and sent again: they come so much later as TCP takes to notice, and what was sent
-   * behind them waits. Default none.
-   */
+  /** The share of frames that are lost and retransmitted, which also delays the frames behind them. Default 0. */
   readonly loss?: number
-  /** A proxy accepts connections during a cut, so the wait counts into the handshake's round trip. Default false. */
+  /**
+   * A proxy accepts connections during a partition, so the wait counts towards the handshake's round trip. Default
+   * false.
+   */
   readonly hasProxies?: boolean
 }
 
 export interface Dialling {
-  /** Exactly one of the two, once. */
+  /** Exactly one of `opened` and `failed` is called, once. */
   opened(connection: Connection, roundTripMs: number): ConnectionEnd
   failed(why: 'refused' | 'unreachable', info: string): void
 }
@@ -41,7 +41,7 @@ export interface Dialling {
 /** Linux gives up a connection attempt much later; the shell does not wait for that. */
 const connectTimeoutMs = 3_000
 const synRetryMs = 1_000
-/** As much sooner than on a real line (200) as a silence limit of simulated time is shorter. */
+/** TCP's minimum retransmission timeout of 200 ms, scaled down like the simulated heartbeat timeout. */
 const leastRetransmissionMs = 80
 
 export class Network implements Carrier {
@@ -73,7 +73,7 @@ export class Network implements Carrier {
     this.#listeners.set(endpoint, listener)
   }
 
-  /** Nothing passes where `isCut` says so, until the returned function is called. */
+  /** Blocks traffic between the hosts that `isCut` matches, until the returned function is called. */
   cut(isCut: (from: HostName, to: HostName) => boolean): () => void {
     this.#cuts.add(isCut)
     return () => {
@@ -84,19 +84,19 @@ export class Network implements Carrier {
     }
   }
 
-  /** All that this host sends and gets takes this many times longer. 1: normal. */
+  /** Multiplies the latency of all this host's traffic. A factor of 1 restores it. */
   slowDown(host: HostName, factor: number): void {
     if (factor === 1) this.#slow.delete(host)
     else this.#slow.set(host, factor)
   }
 
-  /** What these two send each other takes this many times longer. 1: normal. */
+  /** Multiplies the latency between two hosts. A factor of 1 restores it. */
   slowLink(one: HostName, other: HostName, factor: number): void {
     if (factor === 1) this.#slowLinks.delete(pairOf(one, other))
     else this.#slowLinks.set(pairOf(one, other), factor)
   }
 
-  /** Frames between servers pass no faster than this to and from that host, until the returned function is called. */
+  /** Limits the bandwidth of this host's server links, until the returned function is called. */
   narrow(host: HostName, bytesPerMs: number): () => void {
     this.#narrow.set(host, bytesPerMs)
     return () => {
@@ -108,14 +108,14 @@ export class Network implements Carrier {
     }
   }
 
-  /** How long a frame is under way beyond the latency. */
+  /** A frame's transmission time, in addition to the latency. */
   transmissionMs(from: HostName, to: HostName, frame: unknown): number {
     if (this.#narrow.size === 0) return 0
     const bytesPerMs = Math.min(this.#narrow.get(from) ?? Infinity, this.#narrow.get(to) ?? Infinity)
     return bytesPerMs === Infinity ? 0 : frameBytes(frame) / bytesPerMs
   }
 
-  /** Called when some line is as wide as before. */
+  /** Calls `hurry` when the next bandwidth limit is lifted. */
   whenWide(hurry: () => void): void {
     this.#hurries.add(hurry)
   }
@@ -125,7 +125,7 @@ export class Network implements Carrier {
     return false
   }
 
-  /** Called again when some cut ends. */
+  /** Calls `retry` when the next partition ends. */
   whenCutsChange(retry: () => void): void {
     this.#stalled.add(retry)
   }
@@ -133,7 +133,7 @@ export class Network implements Carrier {
   latencyMs(from: HostName, to: HostName): number {
     let base = this.#baseLatencyMs(from, to) * (1 + this.#shape.jitter * this.random.next())
     const { loss = 0 } = this.#shape
-    // The other end's word for it takes a round trip; less than this TCP does not wait.
+    // Each loss costs a round trip, and at least the minimum retransmission timeout.
     while (loss > 0 && this.random.chance(loss))
       base += Math.max(leastRetransmissionMs, 2 * this.#baseLatencyMs(from, to))
     if (this.#slowLinks.size > 0) base *= this.#slowLinks.get(pairOf(from, to)) ?? 1
@@ -196,7 +196,7 @@ export class Network implements Carrier {
     }
   }
 
-  /** Drawn from the seed and the pair alone, so that it does not depend on who spoke first. */
+  /** Derived from the seed and the pair of hosts alone, so that it does not depend on which host sends first. */
   #baseLatencyMs(from: HostName, to: HostName): number {
     let known = this.#baseLatencies.get(from)
     if (known === undefined) this.#baseLatencies.set(from, (known = new Map<HostName, number>()))

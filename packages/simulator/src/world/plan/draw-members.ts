@@ -1,8 +1,11 @@
-/** Users whose accounts change while they talk. Drawn apart, so that worlds without them are what they were. */
+/**
+ * Generates users whose accounts change while they publish. Uses its own random generator, so that the rest of the plan
+ * does not depend on it.
+ */
 import { Random } from '@jwp/protocol'
 import type { MembersPlan, ServerPlan } from './world-plan.js'
 
-/** Of the worlds in which users come and go. */
+/** The share of the runs with intermittently connected users that also have account changes. */
 const share = 0.3
 
 export function drawMembers(

@@ -31,7 +31,8 @@ export function drawOutages(seed: number, isStrict: boolean): WorldPlan {
     faults.push(...drawOutage(random, names, atMs, forMs))
     atMs += random.chance(0.25) ? random.below(forMs) : forMs + random.pick([100, 500, 1_000, 2_000])
   }
-  // In some runs the root is isolated, and its successor fails while the round trips of the reunion are fresh.
+  // In some runs the root is isolated, and its successor fails while round-trip estimates are still inflated by that
+  // partition.
   const isRepeated = faults.length === 0 && random.chance(0.4)
   if (isRepeated) {
     const forMs = Math.floor(random.between(3_000, 9_000))

@@ -1,4 +1,8 @@
-/** Draws a run from its seed. Swarm style: each seed has its own mix, since an average mix never hits the corners. */
+/**
+ * Generates the plan of a run from its seed. As in swarm testing, each seed has its own mix of features, since an
+ * average mix never hits the corner cases. Optional features use their own random generators, so that adding one leaves
+ * the rest of each seed's plan unchanged.
+ */
 import { Random, type AckLevel } from '@jwp/protocol'
 import type { Limits, Timing } from '@jwp/server/core'
 import { drawCalendars } from '../faults/calendar-fault.js'
@@ -41,7 +45,10 @@ import { withTokens } from './with-tokens.js'
 import { drawUsers } from './draw-users.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
 
-/** Fast, like most disks; and slower than the network, so that a claim made before the write is done shows. */
+/**
+ * Write latencies, from fast to slower than the network. Slow disks expose acknowledgements sent before a write
+ * completes.
+ */
 const diskPacesMs: readonly DiskPace[] = [
   [0.2, 2],
   [0.5, 15],
@@ -51,7 +58,7 @@ const diskPacesMs: readonly DiskPace[] = [
 
 const ackLevels: readonly AckLevel[] = ['held', 'logged', 'everywhere']
 
-/** Of the worlds of any mix. */
+/** The share of runs, in any mix, that have intermittently connected users. */
 const usualShareWithUsers = 0.25
 
 export function drawPlan(seed: number, families: readonly FaultFamily[]): WorldPlan {
@@ -81,14 +88,14 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
         : random.chance(0.7)
           ? 2 + random.below(6)
           : 2 + random.below(14)
-  // Where the power may fail, the run is about disks.
+  // A mix with power failures but no partitions focuses on disks.
   const isAboutDisks =
     isAboutHistory || isAboutGroups || (families.includes('blackout') && !families.includes('partition'))
   const disks = isAboutDisks
     ? random.pick(['none', 'some', 'all', 'all', 'all', 'all'] as const)
     : random.pick(['none', 'none', 'none', 'some', 'all'] as const)
   const servers = drawServers(random, serverCount, disks, families.length > 0)
-  // Not where time is all that goes wrong: with the network, all machines have calendars of their own.
+  // Wall-clock faults occur only in mixes that also have partitions.
   const calendars = families.includes('partition') && drawsCalendars(seed)
   const clients = drawClients(random, servers)
   const balanced = isAboutHistory ? [] : drawBusyServers(seed, servers)
@@ -102,13 +109,13 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   const forgets = !isFar && !isAboutHistory && partitions === 'brief' && drawForgetting(seed)
   const people = drawUsers(seed, servers, families.includes('visits') ? 1 : usualShareWithUsers, harmMs - 500)
   const members = families.includes('visits') && !forgets ? drawMembers(seed, servers, harmMs) : undefined
-  // What users are owed is judged by all activities of the log.
+  // Room clients and users exclude each other, because backlogs are checked against all messages in the log.
   const hasRooms = !forgets && people.users.length === 0 && new Random(seed ^ 0x400e).chance(0.25)
   const named = drawWindows(seed, drawNames(seed, [...clients, ...balanced]))
   const ground: FaultGround = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
   const longLines = forgets || families.length === 0 ? [] : drawLongActivities(seed, named, ground)
   const upgraded = families.includes('restart') && !isAboutHistory ? drawUpgraded(seed, servers) : []
-  // With members the level rises as soon as it can, and from then on old software does not open the folders.
+  // Account changes raise the feature level early, after which old software cannot open the data folders.
   const mayGoBack = members === undefined
   const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, ground, families)
   const faults = withMore(
@@ -194,17 +201,15 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
   return families.includes('tokens') ? withTokens(plan) : plan
 }
 
-/** Longer than any client is away. Otherwise a living client would be forgotten. */
+/** Longer than any client is offline, so that no live client's session expires. */
 const sessionLifetimeMs = 9_000
 
-/**
- * Some worlds go on after the faults, until the sessions of dead clients are forgotten. Drawn apart, like the flags.
- */
+/** Whether the run continues after the faults until the sessions of dead clients expire. */
 function drawForgetting(seed: number): boolean {
   return new Random(seed ^ 0xf03e7).chance(0.03)
 }
 
-/** In some worlds calendars are set, by days, and machines sleep. Drawn apart, so that the others are what they were. */
+/** Whether the run has wall clocks that jump by days, and suspended machines. */
 function drawsCalendars(seed: number): boolean {
   return new Random(seed ^ 0xca1e).chance(0.25)
 }
@@ -219,19 +224,19 @@ function withMore(
   return withBriefPartitions(all, new Set(servers.map((server) => server.name)), longestPartitionMs)
 }
 
-/** In some worlds a server of the wrong version is installed. Drawn apart, so that the others are what they were. */
+/** In some runs, a server is replaced by an incompatible version. */
 function drawForeign(seed: number, ground: FaultGround): Fault[] {
   const random = new Random(seed ^ 0xf04e1e)
   return random.chance(0.1) ? drawForeignServers(random, ground) : []
 }
 
-/** In some worlds servers are drained. Drawn apart, so that the others are what they were. */
+/** In some runs, servers are drained. */
 function drawDrained(seed: number, ground: FaultGround): Fault[] {
   const random = new Random(seed ^ 0xd4a1)
   return random.chance(0.15) ? drawDrains(random, ground) : []
 }
 
-/** In some worlds servers begin with old software, and are upgraded. Drawn apart, so that the others are what they were. */
+/** In some runs, servers start with old software and are upgraded. Returns their names. */
 function drawUpgraded(seed: number, servers: readonly ServerPlan[]): string[] {
   const random = new Random(seed ^ 0x1e7e)
   return random.chance(0.1) ? servers.map(({ name }) => name).filter(() => random.chance(0.7)) : []
@@ -248,7 +253,7 @@ interface RushesDrawn {
 
 const noRushes: RushesDrawn = { faults: [], limits: {} }
 
-/** In some worlds much is published at a time. Drawn apart, so that the others are what they were. */
+/** In some runs, clients publish in bursts. */
 function drawRush(seed: number, ground: FaultGround, families: readonly FaultFamily[]): RushesDrawn {
   const random = new Random(seed ^ 0x2054)
   if (!random.chance(0.15)) return noRushes
@@ -256,18 +261,18 @@ function drawRush(seed: number, ground: FaultGround, families: readonly FaultFam
   return faults.length === 0 ? noRushes : { faults, limits: drawRushLimits(random) }
 }
 
-/** In some worlds a connection to the clock dies silently. Drawn apart, so that the others are what they were. */
+/** In some runs, connections to the clock hang silently. */
 function drawHangs(seed: number, ground: FaultGround): Fault[] {
   const random = new Random(seed ^ 0xc10c4)
   return random.chance(0.15) ? drawClockHangs(random, ground) : []
 }
 
-/** The longest line that some readers take in some worlds: usual lines are shorter. */
+/** The line limit of some subscribers. Ordinary messages are shorter. */
 const mostLineBytes = 500
 
 /**
- * Drawn apart, so that the others are what they were. Without names, because backlogs that pass over such lines are
- * not judged.
+ * In some runs, messages exceed a subscriber's line limit. Only anonymous subscribers get one, because the backlog
+ * checker does not model skipped lines.
  */
 function drawLongActivities(seed: number, clients: readonly ClientPlan[], ground: FaultGround): Fault[] {
   const random = new Random(seed ^ 0x10c71)
@@ -279,7 +284,7 @@ function drawLongActivities(seed: number, clients: readonly ClientPlan[], ground
   return readers.length === 0 ? [] : drawLongLineFaults(random, publishers, mostLineBytes, ground)
 }
 
-/** Every other reader of the library has this limit. */
+/** Gives every second anonymous library client the line limit. */
 function withShortLines(clients: readonly ClientPlan[], longLines: readonly Fault[]): ClientPlan[] {
   if (longLines.length === 0) return [...clients]
   let readers = 0
@@ -290,7 +295,7 @@ function withShortLines(clients: readonly ClientPlan[], longLines: readonly Faul
   )
 }
 
-/** The calendars of some machines are days off from the beginning. */
+/** Starts some machines with wall clocks that are days off. */
 function withCalendarsOff(seed: number, servers: readonly ServerPlan[]): ServerPlan[] {
   const random = new Random(seed ^ 0xca1d)
   const dayMs = 86_400_000
@@ -301,7 +306,7 @@ function withCalendarsOff(seed: number, servers: readonly ServerPlan[]): ServerP
   )
 }
 
-/** The flags that change when things happen. Drawn apart, so that most worlds are what they were without them. */
+/** In some runs, the reconnect delay or the delivery interval is set. */
 function drawTiming(seed: number): Partial<Timing> {
   const random = new Random(seed ^ 0x71e5)
   if (random.chance(0.07)) return { timeBeforeReconnectMs: 300 }
@@ -309,13 +314,13 @@ function drawTiming(seed: number): Partial<Timing> {
   return {}
 }
 
-/** In half of the worlds a snapshot comes in many parts, as with a hundred thousand users. Drawn apart, as the flags. */
+/** In half of the runs, snapshots are split into many parts, as with a hundred thousand users. */
 function drawSnapshotRows(seed: number): Partial<Limits> {
   const random = new Random(seed ^ 0x5a4b5)
   return random.chance(0.5) ? { snapshotRows: random.pick([1, 3]) } : {}
 }
 
-/** In some worlds little is kept, so that a client that returns late has missed something and must be told. */
+/** In some runs, retention is short, so that a client that returns late must be told of a gap. */
 function drawLimits(random: Random): Partial<Limits> {
   if (random.chance(0.75)) return {}
   if (random.chance(0.6)) return { retentionMs: random.pick([1_500, 3_000, 5_000]) }
@@ -333,7 +338,7 @@ function drawServers(
   const lateShare = random.pick([0.15, 0.15, 0.15, 0.6])
   const founders = mayFound && random.chance(0.12) ? 2 + random.below(2) : 1
   for (let i = 0; i < count; i++) {
-    // Most join before the faults begin; some join right into them.
+    // Most servers join before the faults begin, and some during them.
     const startAtMs =
       i === 0
         ? 0
@@ -343,7 +348,7 @@ function drawServers(
     const there = servers.filter((server) => server.startAtMs <= startAtMs || random.chance(0.05))
     const above =
       shape === 'star' ? there[0] : shape === 'chain' ? there.at(-1) : there[random.below(there.length)]
-    // Several trees are founded apart, and one server of each remembers the first of them.
+    // Several servers found separate trees, each with the first server as a remembered contact.
     const founds = i > 0 && i < founders
     servers.push({
       name: `s${i}`,
@@ -375,10 +380,7 @@ function drawClients(random: Random, servers: readonly ServerPlan[]): ClientPlan
   return [...clients, ...drawPlainClients(random, names)]
 }
 
-/**
- * In some worlds servers balance their clients, and there are enough of them that come to the same few servers. Drawn
- * apart, so that the others are what they were without.
- */
+/** In some runs, many clients connect to one or two servers, which have to rebalance them. */
 function drawBusyServers(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0xba1a)
   if (!random.chance(0.2)) return []
@@ -399,7 +401,7 @@ function drawBusyServers(seed: number, servers: readonly ServerPlan[]): ClientPl
   })
 }
 
-/** In some worlds programs that use the library have names. Drawn apart, so that the others are what they were without. */
+/** In some runs, library clients log in as named users. */
 function drawNames(seed: number, clients: readonly ClientPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x4a3e)
   if (!random.chance(0.3)) return [...clients]
@@ -410,7 +412,7 @@ function drawNames(seed: number, clients: readonly ClientPlan[]): ClientPlan[] {
   )
 }
 
-/** In some worlds programs that use the library cannot stop their sockets. Drawn apart, so that the others are what they were. */
+/** In some runs, library clients use a receive window instead of pausing their sockets. */
 function drawWindows(seed: number, clients: readonly ClientPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x3147d0)
   if (!random.chance(0.25)) return [...clients]
@@ -421,7 +423,7 @@ function drawWindows(seed: number, clients: readonly ClientPlan[]): ClientPlan[]
   )
 }
 
-/** Programs with a window do not read for a while. */
+/** Clients with a receive window stop reading for a while. */
 function drawIdlePages(seed: number, ground: FaultGround, clients: readonly ClientPlan[]): Fault[] {
   const random = new Random(seed ^ 0x1d1e)
   const pages = clients.filter(({ window }) => window !== undefined)
@@ -430,7 +432,7 @@ function drawIdlePages(seed: number, ground: FaultGround, clients: readonly Clie
     : Array.from({ length: 1 + random.below(3) }, () => drawStall(random, ground, pages))
 }
 
-/** In some worlds visitors log in at all servers. Drawn apart, so that the others are what they were without them. */
+/** In some runs, visitor clients try logins at all servers. */
 function drawVisitors(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x1091)
   if (!random.chance(0.2)) return []
@@ -445,7 +447,7 @@ function drawVisitors(seed: number, servers: readonly ServerPlan[]): ClientPlan[
   }))
 }
 
-/** Some worlds have clients of the old protocol, too; some of those want a name, perhaps the same one. */
+/** Some runs also have plain clients. Some of those register a name, perhaps the same one. */
 function drawPlainClients(random: Random, names: readonly string[]): ClientPlan[] {
   const clients: ClientPlan[] = []
   for (let i = random.chance(0.5) ? 1 + random.below(3) : 0; i > 0; i--) {

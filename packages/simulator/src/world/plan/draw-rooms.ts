@@ -1,17 +1,20 @@
-/** Rooms that clients talk in, and operators who change at any server who may read them. */
+/**
+ * Generates clients that use `room/` topics, and operators that change those topics' ACLs at any server. Each option
+ * has its own random generator, so that the rest of the plan does not depend on it.
+ */
 import { Random } from '@jwp/protocol'
 import type { Limits } from '@jwp/server/core'
 import { roomCount } from '../processes/room-client.js'
 import type { RoomsPlan } from './world-plan.js'
 
-/** Drawn apart, so that the others are what they were without. */
+/** In half of the runs, the clients also send requests to each other's inboxes. */
 export const drawLetters = (seed: number): Pick<RoomsPlan, 'letters' | 'requests'> =>
   new Random(seed ^ 0x1e77e5).chance(0.5) ? { letters: true, requests: true } : {}
 
 export const drawPast = (seed: number): Pick<RoomsPlan, 'asksForPast'> =>
   new Random(seed ^ 0x9a57).chance(0.6) ? { asksForPast: true } : {}
 
-/** Drawn apart as well. */
+/** In half of the runs, an EventSource subscribes to the topics too. */
 export function drawEventSource(seed: number): Pick<RoomsPlan, 'eventSource'> {
   const random = new Random(seed ^ 0x55e)
   return random.chance(0.5)
@@ -19,7 +22,7 @@ export function drawEventSource(seed: number): Pick<RoomsPlan, 'eventSource'> {
     : {}
 }
 
-/** Drawn apart, too: in some worlds clients may not publish everywhere either. */
+/** In half of the runs, adds ACL changes that restrict publishing. */
 export function withSilences(seed: number, rooms: RoomsPlan, harmMs: number): RoomsPlan {
   const random = new Random(seed ^ 0x511e7)
   if (!random.chance(0.5)) return rooms
@@ -28,8 +31,8 @@ export function withSilences(seed: number, rooms: RoomsPlan, harmMs: number): Ro
 }
 
 /**
- * Drawn apart, too: some changes are for `users`, or have a placeholder as their first level. The readers are anonymous
- * and have no client id, so only a deny rule with a placeholder affects them.
+ * Makes some ACL changes apply to `users`, or begin with a placeholder. The subscribers are anonymous and have no
+ * client id, so of these rules only a deny with a placeholder affects them.
  */
 export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
   const random = new Random(seed ^ 0xac14)
@@ -43,7 +46,7 @@ export function withLevel4Rules(seed: number, rooms: RoomsPlan): RoomsPlan {
   return { ...rooms, changes }
 }
 
-/** In some of the worlds where something is retained there is room for little of it. */
+/** In some runs, the store for retained messages is very small. */
 export function drawRetainedBytes(seed: number): Pick<Limits, 'retainedBytes'> | undefined {
   const random = new Random(seed ^ 0x2e7a1)
   return random.chance(0.4) ? { retainedBytes: random.pick([150, 300]) } : undefined

@@ -1,6 +1,6 @@
 /**
- * In some worlds clients choose topics, publish to them, and change their minds. Drawn apart, so that the others are what they were
- * without.
+ * Generates clients that publish to topics, subscribe and unsubscribe. Uses its own random generators, so that the rest
+ * of the plan does not depend on it.
  */
 import { Random } from '@jwp/protocol'
 import type { ClientPlan, ServerPlan, TopicChange } from './world-plan.js'
@@ -30,7 +30,7 @@ export function drawTopics(seed: number, servers: readonly ServerPlan[], harmMs:
   })
 }
 
-/** They speak where devices have subscribed for good. */
+/** Publishers for the topics to which devices have durable subscriptions. */
 export function drawSpeakers(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x5bea6e)
   const names = servers.map((server) => server.name)

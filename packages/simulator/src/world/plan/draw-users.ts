@@ -1,4 +1,7 @@
-/** Draws named users who come and go. Drawn apart, so that worlds without them are what they were. */
+/**
+ * Generates named users that connect and disconnect. Uses its own random generators, so that the rest of the plan does
+ * not depend on it.
+ */
 import { Random } from '@jwp/protocol'
 import type { Limits } from '@jwp/server/core'
 import { filters } from './draw-topics.js'
@@ -9,7 +12,10 @@ export interface UsersDrawn {
   readonly limits: Partial<Limits>
 }
 
-/** @param share of the worlds that have users @param toMs no visit begins later */
+/**
+ * @param share the probability that the run has such users
+ * @param toMs the latest time at which one connects
+ */
 export function drawUsers(
   seed: number,
   servers: readonly ServerPlan[],
@@ -30,10 +36,7 @@ export function drawUsers(
   return { users: [...users, ...devices.users], limits: { ...limits, ...devices.limits } }
 }
 
-/**
- * In half of the worlds a careful user may use the library. Drawn apart, so that the others are what they were
- * without.
- */
+/** In half of the runs, some confirming clients use `@jwp/client`. */
 function withLibrary(seed: number, k: number, visits: readonly VisitPlan[]): VisitPlan[] {
   const random = new Random(Math.imul(seed, 31) ^ (0x11b + k))
   const share = seed % 2 === 0 ? 0 : 0.6
@@ -43,8 +46,8 @@ function withLibrary(seed: number, k: number, visits: readonly VisitPlan[]): Vis
 }
 
 /**
- * In some worlds users have devices, each of which comes and goes by itself; in some of these little is kept, and whoever is
- * away for longer than that is forgotten. Drawn apart, too.
+ * In some runs, users have devices that connect independently. Some of those runs have a short retention, so that
+ * offline devices expire.
  */
 function drawDevices(
   seed: number,
@@ -62,7 +65,7 @@ function drawDevices(
         name: `${of}-${name}`,
         device: { of, name },
         ...drawDurable(seed, `${of}-${name}`, toMs),
-        // The old protocol knows no devices.
+        // Plain clients cannot identify a device.
         visits: drawVisits(random, servers, toMs).map((visit): VisitPlan => {
           const program = random.chance(0.4) ? 'library' : 'careful'
           return { ...visit, program }
@@ -72,7 +75,7 @@ function drawDevices(
   return { users: devices, limits: devices.length === 0 ? {} : limits }
 }
 
-/** In some worlds devices subscribe for good. Drawn apart, so that the others are what they were without. */
+/** In some runs, devices have durable subscriptions. */
 function drawDurable(seed: number, device: string, toMs: number): Pick<UserPlan, 'durable'> {
   const random = new Random(Math.imul(seed, 41) ^ 0xd04ab1e)
   if (!random.chance(0.6)) return {}
@@ -101,14 +104,14 @@ function drawVisits(random: Random, names: readonly string[], toMs: number): Vis
     atMs += staysMs + awayMs
   }
   return visits.map((visit, k) => {
-    // On the last visit the user stays.
+    // The user's last client stays connected.
     if (k < visits.length - 1) return visit
     const { program, servers, startAtMs, ends } = visit
     return { program, servers, startAtMs, ends }
   })
 }
 
-/** Mostly away for long enough to be missed, now and then back before a server has noticed. */
+/** A user's offline time: usually long enough for servers to notice, and sometimes shorter. */
 function drawAbsence(random: Random, isRestless: boolean): number {
   return random.chance(isRestless ? 0.6 : 0.2) ? random.between(0, 100) : random.between(100, 3_000)
 }

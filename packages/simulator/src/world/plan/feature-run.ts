@@ -4,7 +4,7 @@ import type { ServerPlan } from './world-plan.js'
 
 export const maxHarmMs = 12_000
 
-/** Both need the newest feature level; other mixes cover these faults. */
+/** MQTT and consumer groups need the newest feature level. Other mixes cover these faults. */
 const leftOut = new Set<Fault['kind']>([
   'install',
   'raise-level',
@@ -14,7 +14,10 @@ const leftOut = new Set<Fault['kind']>([
   'long-line',
 ])
 
-/** The faults that suit such a run. In a partition, each client that `goesAlong` is cut off too. */
+/**
+ * Keeps the faults that suit an MQTT or consumer group run. `goesAlong` decides for each client whether it joins a
+ * partitioned side.
+ */
 export function faultsAmong(
   faults: readonly Fault[],
   clients: readonly { readonly name: string }[],
@@ -27,7 +30,7 @@ export function faultsAmong(
   })
 }
 
-/** They form one tree before the faults begin. */
+/** Makes the servers form one tree before the faults begin. */
 export const joinedEarly = (servers: readonly ServerPlan[]): ServerPlan[] =>
   servers.map(({ name, remote, startAtMs, skewMs, disk = false }, k) => ({
     ...{ name, skewMs, disk },

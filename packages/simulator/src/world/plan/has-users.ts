@@ -1,4 +1,4 @@
-/** Whether there are users whose presence is judged: those who come and go, and those of the library. */
+/** Whether the plan has users whose presence is checked: intermittently connected users, or named library clients. */
 import type { WorldPlan } from './world-plan.js'
 
 export function hasUsers({ users = [], clients }: WorldPlan): boolean {

@@ -1,8 +1,8 @@
 /** An MQTT client of a run, as plain data. */
 export interface MqttClientPlan {
-  /** Also its client id and host. */
+  /** The name, which is also the client id and the host. */
   readonly name: string
-  /** It begins at the first, and reconnects to any. */
+  /** The client connects to the first of these servers, and reconnects to any. */
   readonly servers: readonly string[]
   readonly startAtMs: number
   readonly version: 4 | 5
@@ -11,32 +11,32 @@ export interface MqttClientPlan {
     readonly qos: 0 | 1 | 2
     readonly retainAsPublished?: boolean
   }[]
-  /** This often, and on each CONNACK, it replaces its filters with others that match the same. Default: never. */
+  /** At this interval and on each CONNACK, the client replaces its filters with equivalent ones. Default: never. */
   readonly switchesEveryMs?: number
-  /** Absent: it only listens. */
+  /** What the client publishes. If absent, it only subscribes. */
   readonly publishes?: {
     readonly topic: string
     readonly everyMs: number
-    /** Each message takes one at random. */
+    /** The QoS levels, from which each message picks one at random. */
     readonly qos: readonly (1 | 2)[]
     /** The payload of every message, so that only packet ids tell them apart. Default: each has its own. */
     readonly text?: string
-    /** Default false. */
+    /** Whether the messages are retained. Default false. */
     readonly retains?: boolean
   }
-  /** It also publishes a QoS 0 reading to the same topic this often. Default: never. */
+  /** The interval of additional QoS 0 messages to the same topic. Default: none are sent. */
   readonly readingEveryMs?: number
-  /** When its program gets a QoS 2 message. */
+  /** The packet on which a QoS 2 message is handed to the application. */
   readonly deliversOn: 'publish' | 'pubrel'
   /** Each PUBACK takes a random time up to this, so they leave out of order. Default: at once. */
   readonly acknowledgesWithinMs?: number
-  /** It never acknowledges retained messages, nor the first other message at QoS 1. Default false. */
+  /** The client never acknowledges retained messages, nor the first other QoS 1 message. Default false. */
   readonly withholds?: boolean
-  /** Before it subscribes, it retains a message on so many topics under `state/`, which it then gets. Default: none. */
+  /** The number of `state/` topics on which the client retains a message before it subscribes to them. Default 0. */
   readonly retainedTopics?: number
-  /** This often, it unsubscribes from its filters or subscribes again, in turn. Default: never. */
+  /** The interval at which the client alternately unsubscribes and resubscribes. Default: never. */
   readonly togglesEveryMs?: number
   readonly receiveMaximum?: number
-  /** Absent: it has no will. Wills go to `wills/NAME`. */
+  /** The delay of the client's will, which goes to `wills/NAME`. If absent, it has no will. */
   readonly willDelaySeconds?: number
 }

@@ -8,6 +8,6 @@ export interface OccupantPlan {
   /** The longest pause between two of its actions. */
   readonly actsWithinMs: number
   readonly window?: number | undefined
-  /** Only while faults strike. */
+  /** When and how the client ends. Ignored after the fault phase. */
   readonly end?: { readonly afterMs: number; readonly how: 'close' | 'crash' }
 }

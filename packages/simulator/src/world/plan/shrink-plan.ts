@@ -1,15 +1,15 @@
 /**
- * Makes a failing run smaller while it still fails: a shorter time of harm, fewer faults, then fewer clients, then fewer servers.
- * The trace of what is left is short enough to read.
+ * Minimises a failing run while it still fails: a shorter fault phase, then fewer faults, clients and servers. The
+ * result's trace is short enough to read.
  */
 import type { Fault } from '../faults/fault.js'
 import type { TwinFault } from '../faults/twin-fault.js'
 import type { UserPlan, WorldPlan } from './world-plan.js'
 
 /**
- * @param fails whether a run of this plan still breaks the promise in question
- * @param maxRuns the most that `fails` is asked: each is a whole run
- * @returns the smallest failing plan found; `plan` itself if nothing could be taken away
+ * @param fails whether a run of this plan still violates the guarantee in question
+ * @param maxRuns the limit on calls of `fails`, each of which is a whole run
+ * @returns the smallest failing plan found; `plan` itself if nothing could be removed
  */
 export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean, maxRuns: number): WorldPlan {
   let smallest = plan
@@ -38,7 +38,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
   }
 }
 
-/** Shortest first. */
+/** The fractions of the fault phase to try, shortest first. */
 const sharesOfHarm = [0.25, 0.5, 0.75]
 
 function withHarmFor(plan: WorldPlan, ms: number): WorldPlan {
@@ -61,8 +61,8 @@ function usersOf(visits: readonly Visit[]): UserPlan[] {
 }
 
 /**
- * Tries to do without halves, quarters and so on, down to single items. Where none of a few can be left out, one of them
- * may still be enough alone: with one fewer, the world is another one.
+ * Tries to remove halves, quarters and so on, down to single items. If few are left, tries each item alone, which can
+ * still fail because every removal changes the whole run.
  */
 function dropPieces<Item>(items: readonly Item[], holds: (kept: readonly Item[]) => boolean): void {
   let kept = items
@@ -76,7 +76,7 @@ function dropPieces<Item>(items: readonly Item[], holds: (kept: readonly Item[])
   if (kept.length > 1 && kept.length <= fewEnough) items.find((item) => holds([item]))
 }
 
-/** So many are tried one by one. */
+/** With at most this many items left, each is tried alone. */
 const fewEnough = 8
 
 const isTwin = (fault: Fault): fault is TwinFault => fault.kind === 'twin'

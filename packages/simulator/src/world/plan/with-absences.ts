@@ -30,7 +30,7 @@ export function withAbsences({
     publishEveryMs: random.pick([100, 500]),
   }))
   const atMs = 2_500 + random.below(500)
-  // Some end just as the session expires.
+  // Some absences end just as the session expires.
   const drawMs = (): number => sessionLifetimeMs + random.below(7_000)
   // The first client stays, so that the log's time advances.
   const faults = clients
@@ -57,7 +57,7 @@ export function withAbsences({
 
 function drawServerAbsence(random: Random, name: string, atMs: number, forMs: number): Fault[] {
   const target = { part: 'named', name } as const
-  // What it forwards just before is logged, and stays in its queue.
+  // Blocks the root's replies just before the absence, so that entries are logged but stay in this server's queue.
   const deaf: Fault = {
     kind: 'partition',
     atMs: atMs - 200,

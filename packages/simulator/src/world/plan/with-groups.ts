@@ -67,7 +67,7 @@ export function withGroups(plan: WorldPlan): WorldPlan {
   }
 }
 
-/** In some runs, only a few servers have room for the jobs that wait. */
+/** In some runs, only a few servers have a history large enough for the pending jobs. */
 function withSmallHistories(random: Random, servers: readonly ServerPlan[]): readonly ServerPlan[] {
   if (!random.chance(0.4)) return servers
   const roomy = random.pick(servers)
@@ -76,7 +76,7 @@ function withSmallHistories(random: Random, servers: readonly ServerPlan[]): rea
   )
 }
 
-/** Both sides have a root and dispatch jobs, and no server dies. */
+/** A partition in which both sides have a root and dispatch jobs, and no server dies. */
 function drawCutOff(random: Random, names: readonly string[]): Fault {
   const side = [...new Set([random.pick(names), random.pick(names)])]
   return {

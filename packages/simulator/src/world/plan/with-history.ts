@@ -5,7 +5,7 @@ import { drawDips, drawHistoryFaults, drawLiftedPolicy, secretTopic } from '../f
 import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 
-/** No policy or purge matches it. */
+/** A low-traffic topic that no policy or purge matches. */
 export const quietTopic = 'quiet'
 
 export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
@@ -59,7 +59,7 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
       retentionBytes: random.pick([32_000, 64_000]),
       historyBytes: random.pick([60_000, 1_000_000]),
       ...(ofSpace.chance(0.3) && { backlogBytes: 4_000 }),
-      // The default floor never evicts a history as small as this one.
+      // The default minimum of free space never evicts a history as small as this one.
       ...(ofSpace.chance(0.7) && { historyMinFreeBytes: 536_870_912 }),
     },
   }

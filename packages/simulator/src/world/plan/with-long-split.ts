@@ -10,7 +10,7 @@ import type { ClientPlan, WorldPlan } from './world-plan.js'
 export const keptFilter = 'kept/#'
 
 const harmMs = 10_000
-/** Enough that some are last written before, some during and some after the partition. */
+/** Enough topics that some are last written before, some during and some after the partition. */
 const topicsPerSide = 60
 
 export function withLongSplit(plan: WorldPlan, random: Random): WorldPlan {
@@ -51,7 +51,7 @@ export function withLongSplit(plan: WorldPlan, random: Random): WorldPlan {
   return {
     ...plan,
     harmMs,
-    // The plan may have been drawn for longer. Late changes would come while the log must be silent.
+    // The original fault phase may be longer. Drop later ACL changes, which would come while the log must be idle.
     ...(plan.rooms && {
       rooms: { ...plan.rooms, changes: plan.rooms.changes.filter(({ atMs }) => atMs < harmMs) },
     }),

@@ -120,7 +120,7 @@ function drawCutOff(random: Random, names: readonly string[]): Fault {
   return { kind: 'partition', atMs: 2_500, forMs, side: [random.pick(names)], direction: 'both' }
 }
 
-/** The first always subscribes at QoS 2, and the second always publishes. */
+/** The first client always subscribes at QoS 2, and the second always publishes. */
 function drawClient(random: Random, k: number, names: readonly string[]): MqttClientPlan {
   const name = `m${k}`
   const own = random.pick(names)

@@ -11,7 +11,7 @@ export function withQuotas(plan: WorldPlan): WorldPlan {
     plan.harmMs,
   )
   const maxSessions = 8 + random.below(8)
-  // With none at all, every burst is read from the log again and again.
+  // With a quota of 0, every burst is repeatedly read from the log.
   const mqttQueueBytes = random.pick([0, 5_000, 50_000])
   return {
     ...plan,

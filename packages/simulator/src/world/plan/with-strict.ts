@@ -9,7 +9,7 @@ const leftOut = new Set<Fault['kind']>(['install', 'raise-level', 'old-newcomer'
 export function withStrict(plan: WorldPlan): WorldPlan {
   const random = new Random(plan.seed ^ 0x57c1c7)
   const minInSync = Math.min(random.pick([1, 2, 2, 2, 3]), plan.servers.length)
-  // With more, all members could be lost, and only an operator could help.
+  // Losing more disks could lose all members, which only an operator can recover from.
   let disksToLose = minInSync - 1
   const faults = plan.faults.flatMap((fault): Fault[] => {
     if (leftOut.has(fault.kind)) return []
@@ -23,12 +23,13 @@ export function withStrict(plan: WorldPlan): WorldPlan {
   const servers = plan.servers.map(({ speaks: _, contacts: __, ...server }, k) => ({
     ...server,
     disk: true,
-    // Nothing commits before these have started.
+    // Nothing commits until `minInSync` servers have started.
     startAtMs: k < minInSync ? Math.min(server.startAtMs, 900) : server.startAtMs,
   }))
-  // Backlogs and history are judged by all messages of the log, and balance by the clients of the plan.
+  // Extra clients would upset the backlog and history checkers, which use all logged messages, and the balance checker,
+  // which counts the plan's clients.
   const mayCount = plan.users === undefined && plan.readsHistory !== true && plan.balance !== true
-  // Their checkers expect every message that a wildcard matches, even after its expiry.
+  // The checkers of topic subscribers expect every message that a wildcard matches, even an expired lease.
   const hasTopicReaders = plan.clients.some(({ topics }) => topics !== undefined)
   const hasErraticClock = random.chance(0.5)
   return {

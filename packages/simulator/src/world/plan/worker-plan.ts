@@ -1,17 +1,19 @@
 /** A member of a consumer group, as plain data. */
 export interface WorkerPlan {
-  /** Also its host. */
+  /** The worker's name, which is also its host. */
   readonly name: string
-  /** It begins at the first, and reconnects to any. */
+  /** The worker connects to the first of these servers, and reconnects to any. */
   readonly servers: readonly string[]
   readonly startAtMs: number
   /** The same for all members of a group. */
   readonly group: GroupPlan
   readonly concurrency: number
   readonly leaseMs: number
-  /** It resumes its session and its jobs when it reconnects. Default: it is a client of an earlier release. */
+  /**
+   * Whether the worker resumes its session and jobs after a reconnect. Default false, like clients of earlier releases.
+   */
   readonly resumes?: boolean
-  /** How long a job takes, from and to. */
+  /** The minimum and maximum duration of a job. */
   readonly jobMs: readonly [number, number]
 }
 
@@ -22,6 +24,6 @@ export interface GroupPlan {
   readonly backoffMs: number
   /** Every n-th message of a publisher fails at its first attempt. Default: none. */
   readonly failsOnceEvery?: number
-  /** Every n-th fails at all attempts. Default: none. */
+  /** Every n-th message of a publisher fails at all attempts. Default: none. */
   readonly failsAlwaysEvery?: number
 }

@@ -10,9 +10,9 @@ import type { WorkerPlan } from './worker-plan.js'
 
 export interface ServerPlan {
   readonly name: string
-  /** Name of the server that it is told to join; undefined: founds the tree. */
+  /** The name of the configured parent, or undefined for a server that founds the tree. */
   readonly remote: string | undefined
-  /** Servers that it remembers from before this world began. Default none. */
+  /** Servers that this one remembers from before the run. Default: none. */
   readonly contacts?: readonly string[]
   /** When it is started, in milliseconds since the beginning. */
   readonly startAtMs: number
@@ -20,9 +20,9 @@ export interface ServerPlan {
   readonly skewMs: number
   /** Keeps its state on a disk that outlives it. Default false. */
   readonly disk?: boolean
-  /** It was started by another server, and ends when it is not needed. Default false. */
+  /** The server was started by autoscaling, and exits when idle. Default false. */
   readonly isGrown?: boolean
-  /** The newest level that its software speaks at first. Default: the newest that there is. */
+  /** The highest feature level that the server's initial software supports. Default: the newest. */
   readonly speaks?: number
   /** Its own `--history-bytes`, which is too small for the backlogs. Default: the plan's. */
   readonly historyBytes?: number
@@ -31,8 +31,8 @@ export interface ServerPlan {
 export interface ClientPlan {
   readonly name: string
   /**
-   * Uses `@jwp/client`, was written from docs/reference/client-protocol.md without its code (default), knows no
-   * features at all, or only logs in, everywhere.
+   * The implementation. `library` uses `@jwp/client`; `independent` (default) is written from
+   * docs/reference/client-protocol.md; `plain` uses no protocol extensions; `visitor` only tries logins.
    */
   readonly program?: 'library' | 'independent' | 'plain' | 'visitor'
   /** Library and plain clients: the name that it registers first. Absent: anonymous. */
@@ -43,20 +43,20 @@ export interface ClientPlan {
   readonly ackLevel: AckLevel
   /** Mean time between two messages; undefined: only listens. */
   readonly publishEveryMs: number | undefined
-  /** Library clients: longer lines of activities they cannot take. Default: they take all. */
+  /** Library clients: the longest message line that they accept. Default: no limit. */
   readonly mostLineBytes?: number
-  /** Library clients: they do not stop their sockets, and so many broadcasts may be on their way. Default: any number. */
+  /** Library clients: the receive window in messages, used instead of pausing the socket. Default: none. */
   readonly window?: number
-  /** Anonymous clients of the library, or written without it: what they choose, and where they publish. */
+  /** Anonymous library and independent clients: their subscriptions, and the topics that they publish to. */
   readonly topics?: TopicsPlan
   /** Plain clients with one server: the liveness checker judges that server by this client's messages. */
   readonly isProbe?: boolean
 }
 
 export interface TopicsPlan {
-  /** From its first login on. */
+  /** The filters to subscribe to at the first login. */
   readonly subscribe: readonly string[]
-  /** One after the other. It has no message for everybody. */
+  /** The topics to publish to, in turn. The client sends no broadcasts. */
   readonly publishTo: readonly string[]
   /** Library clients: its messages are retained. Default false. */
   readonly retains?: boolean
@@ -74,7 +74,7 @@ export interface GrowthPlan {
   readonly maxClients: number
   readonly maxServers: number
   readonly endWhenIdleMs: number
-  /** From the request to the first message of the new server, in milliseconds, from and to. */
+  /** The minimum and maximum time from a start request to the new server's first message. */
   readonly startTakesMs: readonly [number, number]
   /** Share of starts that fail, after the same time; some of them silently. */
   readonly failing: number
@@ -82,14 +82,14 @@ export interface GrowthPlan {
 
 export interface VisitPlan {
   /**
-   * Speaks the old protocol, or asks for log positions and presence and confirms what it has received: written from
-   * docs/reference/client-protocol.md, or with `@jwp/client`.
+   * The implementation. `plain` uses no protocol extensions. `careful` (written from docs/reference/client-protocol.md)
+   * and `library` (`@jwp/client`) request log positions and presence, and confirm deliveries.
    */
   readonly program: 'plain' | 'careful' | 'library'
   /** Names of the servers that it tries, in this order. */
   readonly servers: readonly string[]
   readonly startAtMs: number
-  /** Undefined: stays. */
+  /** How long the client stays connected. If absent, until the end of the run. */
   readonly staysMs?: number
   /** LOGOUT, or SIGKILL. */
   readonly ends: 'logout' | 'kill'
@@ -97,30 +97,30 @@ export interface VisitPlan {
 
 export interface DurablePlan {
   readonly filters: readonly string[]
-  /** It is done with one of them at some time. */
+  /** When the device unsubscribes from one of the filters. */
   readonly ends?: { readonly atMs: number; readonly filter: string }
 }
 
-/** A named user who comes and goes; each time as a process that knows nothing of the last one. */
+/** A named user that connects and disconnects. Each connected period, or visit, is a new process without state. */
 export interface UserPlan {
   readonly name: string
-  /** It is this device of that user, who comes and goes by a plan of its own. */
+  /** Makes this a device of the user `of`, which has its own plan. */
   readonly device?: { readonly of: string; readonly name: string }
-  /** Of a device: what it subscribes to for good, at its first visit. */
+  /** For a device: the durable subscriptions that it creates at its first login. */
   readonly durable?: DurablePlan
-  /** May overlap: two connections of one name at once. */
+  /** The user's connected periods, which may overlap. */
   readonly visits: readonly VisitPlan[]
 }
 
-/** Clients that read topics, and changes of who may. */
+/** Clients of the `room/` topics, and ACL changes for those topics. */
 export interface RoomsPlan {
-  /** A subscriber to all rooms over server-sent events, with so many messages of history. */
+  /** A server-sent events subscriber to all `room/` topics, which first replays the `last` messages. */
   readonly eventSource?: { readonly startAtMs: number; readonly last: number }
-  /** They also write to one another's inboxes, and try to read those of others. Default: no. */
+  /** The clients also write to each other's inboxes, and try to read them. Default false. */
   readonly letters?: boolean
-  /** Their messages to inboxes are requests with properties. Default: no. */
+  /** Inbox messages are requests with properties. Default false. */
   readonly requests?: boolean
-  /** Some of what they say is retained, and they ask for what was said before. Default: no. */
+  /** The clients retain some messages, and subscribe with replay. Default false. */
   readonly asksForPast?: boolean
   readonly clients: readonly {
     readonly name: string
@@ -129,10 +129,10 @@ export interface RoomsPlan {
   }[]
   readonly changes: readonly {
     readonly atMs: number
-    /** Which of the living servers is told. */
+    /** Selects the live server that gets the operator's request. */
     readonly server: number
     readonly who: string
-    /** Default: subscribe. */
+    /** The action that the rule governs. Default: subscribe. */
     readonly may?: 'publish'
     readonly filter: string
     readonly verdict: Verdict
@@ -148,10 +148,10 @@ export interface MembersPlan {
   }[]
   readonly changes: readonly {
     readonly atMs: number
-    /** Which of the living servers is told. */
+    /** Selects the live server that gets the operator's request. */
     readonly server: number
     readonly username: string
-    /** `renew`: its user changes the secret. */
+    /** An operator's action, or `renew`, with which the user changes its own password. */
     readonly does: 'ban' | 'unban' | 'kick' | 'delete' | 'passwd' | 'renew'
   }[]
 }
@@ -161,22 +161,25 @@ export interface WorldPlan {
   readonly servers: readonly ServerPlan[]
   /** `--peers` of all servers, which then have no configured parent. Default: none. */
   readonly peers?: readonly string[]
-  /** All servers run in strict mode, and so need disks. Default: the default mode. */
+  /** `--min-in-sync`. If set, all servers run in strict mode and need disks. */
   readonly minInSync?: number
-  /** Until the harm ends, the clock delays some requests for the record and loses some answers. Default false. */
+  /**
+   * During the fault phase, the clock delays some requests for the cluster record and loses some answers. Default
+   * false.
+   */
   readonly hasErraticClock?: boolean
-  /** So many clients increment one counter by compare-and-set. Default: none. */
+  /** The number of clients that increment one counter by compare-and-set. Default 0. */
   readonly counters?: number
-  /** So many clients read, write and watch retained values that expire. Default: none. */
+  /** The number of clients that read, write and watch expiring retained values. Default 0. */
   readonly leaseClients?: number
   readonly clients: readonly ClientPlan[]
-  /** Default: none. */
+  /** Named users and devices that connect and disconnect. Default: none. */
   readonly users?: readonly UserPlan[]
-  /** Default: none. */
+  /** Clients of topics whose ACLs change. Default: none. */
   readonly rooms?: RoomsPlan
-  /** Default: none. */
+  /** Users whose accounts change. Default: none. */
   readonly members?: MembersPlan
-  /** Default: none. */
+  /** MQTT clients with persistent sessions. Default: none. */
   readonly mqttClients?: readonly MqttClientPlan[]
   /** Members of consumer groups. Default: none. */
   readonly workers?: readonly WorkerPlan[]
@@ -191,24 +194,27 @@ export interface WorldPlan {
   readonly faults: readonly Fault[]
   readonly network: NetworkShape
   readonly maxChildren: number
-  /** Timers that differ from the simulated ones in this world. */
+  /** Overrides of `simulatedTiming`. */
   readonly timing?: Partial<Timing>
-  /** Limits that differ from the usual ones in this world. */
+  /** Overrides of the default limits. */
   readonly limits?: Partial<Limits>
   /** Servers announce their loads and send clients on to those that have fewer. Default false. */
   readonly balance?: boolean
-  /** Absent: any number of clients anywhere, and no server starts others. */
+  /** Autoscaling settings. If absent, servers have no client limit and start no others. */
   readonly growth?: GrowthPlan
-  /** How long one write of a disk takes, in milliseconds, from and to. Default 0.5 to 3. */
+  /** The minimum and maximum duration of a disk write, in milliseconds. Default 0.5 to 3. */
   readonly diskPaceMs?: DiskPace
-  /** Lines that come together are one turn of a server, as in a real process. Default false: each is a turn of its own. */
+  /**
+   * A server handles client lines that arrive together in one turn, as a real process does. Default false: one turn
+   * each.
+   */
   readonly wholeChunks?: boolean
-  /** An operator follows so many messages a second at all servers. Default: none. */
+  /** An operator traces this many messages per second at every server. Default: none. */
   readonly tracedPerSecond?: number
   /** Whether messages between servers go through the codec. */
   readonly codec: boolean
-  /** How long faults may strike; then the world heals. */
+  /** The duration of the fault phase, after which all faults end. */
   readonly harmMs: number
-  /** Within this long after the harm everything must be whole. */
+  /** The time limit for convergence after the fault phase. */
   readonly healWithinMs: number
 }

@@ -1,48 +1,48 @@
-/** What a person who plays with a world can do to it, as plain data: an address holds a list of these. */
+/** The actions of a playground user, as plain data, so that a URL can hold a list of them. */
 
-/** With the names that each is about. */
+/** Each action, with its number of arguments. */
 export const deeds = {
-  /** A server: SIGKILL. */
+  /** Kills a server (SIGKILL). */
   kill: 1,
-  /** A dead server, with its disk. */
+  /** Restarts a dead server with its disk. */
   start: 1,
-  /** A dead server, with a new disk. */
+  /** Restarts a dead server with an empty disk. */
   replace: 1,
-  /** A server: SIGSTOP, and SIGCONT. */
+  /** `pause` and `wake` send SIGSTOP and SIGCONT to a server. */
   pause: 1,
   wake: 1,
-  /** A new server, and the one that it is told to join. */
+  /** Adds a server. The arguments are its name and its parent. */
   add: 2,
-  /** Two hosts: nothing passes between them. */
+  /** Blocks all traffic between two hosts. */
   cut: 2,
-  /** Nothing passes from the first to the second. */
+  /** Blocks traffic from the first host to the second. */
   mute: 2,
-  /** Two hosts: everything takes ten times as long. */
+  /** Multiplies the latency between two hosts by ten. */
   slow: 2,
-  /** Two hosts: the line is as it was. */
+  /** Restores the link between two hosts. */
   mend: 2,
-  /** The servers below this one, itself included, with their clients, are cut off from all others. */
+  /** Partitions a server's subtree and its clients from all other hosts. */
   part: 1,
-  /** All lines are as they were. */
+  /** Restores all links. */
   heal: 0,
   /** A client publishes one message. */
   publish: 1,
-  /** A client does not read, and reads again. */
+  /** `ignore` makes a client stop reading, and `read` makes it continue. */
   ignore: 1,
   read: 1,
   /** A client goes to another server. */
   move: 1,
-  /** The power fails for all servers and the clock, and is back. */
+  /** `blackout` cuts the power to all servers and the clock, and `power` restores it. */
   blackout: 0,
   power: 0,
-  /** So many messages a second, in digits. */
+  /** Sets the publish rate. The argument is the number of messages per second. */
   traffic: 1,
 } as const satisfies Readonly<Record<string, number>>
 
 export type Deed = keyof typeof deeds
 
 export interface Act {
-  /** Whole milliseconds since the world was first seen. */
+  /** Whole milliseconds since the simulation was first displayed. */
   readonly atMs: number
   readonly does: Deed
   readonly to: readonly string[]

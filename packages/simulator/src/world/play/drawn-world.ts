@@ -1,7 +1,4 @@
-/**
- * A world of `jwp sim` to look at: its seed has drawn the servers, the people and all that goes wrong. When the harm is
- * over it heals, as there; the judge is the same.
- */
+/** Displays a run of `jwp sim` in the playground, with the same servers, clients, faults and checkers for its seed. */
 import type { Platform } from '@jwp/protocol'
 import { introduceUnknownServers } from '../acquaintance.js'
 import { whyNotConverged } from '../checks/convergence.js'
@@ -16,7 +13,10 @@ import type { CloseLook, Picture } from './picture.js'
 import type { WatchedWorld } from './watched-world.js'
 import { WorldView } from './world-view.js'
 
-/** As in `jwp sim`: by then every fragment has founded its tree, and knows what it will ever know. */
+/**
+ * As in `jwp sim`: after this time, every fragment of the cluster has a root and has learnt all the addresses that it
+ * can.
+ */
 const foundingMs = 9_000
 
 export class DrawnWorld implements WatchedWorld {
@@ -54,7 +54,7 @@ export class DrawnWorld implements WatchedWorld {
     return this.#view.hasNews
   }
 
-  /** What goes wrong was drawn: nothing else is done to it. */
+  /** Ignores user actions: all faults come from the seed. */
   plan(): void {
     return undefined
   }
@@ -79,7 +79,9 @@ export class DrawnWorld implements WatchedWorld {
     return this.#view.lookCloser(name)
   }
 
-  /** The harm ends; or it ended a while ago, and servers that know no others are shown the way. */
+  /**
+   * Ends the fault phase on the first call, and restarts servers that know no live peer until the cluster converges.
+   */
   #goOn(): void {
     if (!this.#isHealing) {
       this.#isHealing = true
@@ -92,7 +94,7 @@ export class DrawnWorld implements WatchedWorld {
     this.#introducesAtMs = isWhole ? Infinity : this.atMs + foundingMs
   }
 
-  /** The judge knows more promises than there are lamps: a broken one is said in its words. */
+  /** There are more guarantees than indicators, so each violation is shown by name under the closest one. */
   #lamps(): Lamps {
     const lamps = { lost: kept, twice: kept, order: kept, root: kept }
     for (const { promise, atMs, what } of this.#judge.violations.slice(0, 3)) {

@@ -1,10 +1,9 @@
-/** What is under way between two hosts, for those who want to see it travel. */
+/** Frames in flight between two hosts, for animation. */
 import type { ServerMessage } from '@jwp/protocol'
 
 /**
- * `up`: activities on their way to the root; `down`: on their way to everybody; `clock`: a question for the time, and its
- * answer; `copy`: word that there is another copy, or that there are enough; `talk`: servers that look for a parent, and
- * clients that log in.
+ * `up`: messages travelling to the root; `down`: messages travelling to subscribers; `clock`: a timestamp request or
+ * grant; `copy`: a replication acknowledgement or commit; `talk`: a parent search or a login.
  */
 export type FlightKind = 'up' | 'down' | 'clock' | 'copy' | 'talk'
 
@@ -12,7 +11,7 @@ export interface Flight {
   readonly from: string
   readonly to: string
   readonly kind: FlightKind
-  /** In milliseconds of the world's time, with fractions. */
+  /** The departure time in simulated milliseconds, with fractions. */
   readonly leavesMs: number
   readonly arrivesMs: number
 }
@@ -29,7 +28,7 @@ const talk = new Set<ServerMessage['type']>([
 
 const copies = new Set<ServerMessage['type']>(['HELD', 'ACK', 'LOG'])
 
-/** Undefined: heartbeats and the like. */
+/** Returns undefined for frames that are not shown, such as heartbeats. */
 export function kindOfFrame(frame: unknown): FlightKind | undefined {
   if (typeof frame === 'string') return kindOfLines(frame)
   if (!Array.isArray(frame)) return 'clock'

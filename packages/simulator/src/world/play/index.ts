@@ -1,4 +1,4 @@
-/** What a page needs to show a world, and to let people disturb it. */
+/** What a web page needs to display a simulation and let users inject faults. */
 export type { Lamp } from '../checks/live/lamp.js'
 export type { Lamps } from '../checks/live/live-judge.js'
 export { deeds, type Act, type Deed } from './deed.js'

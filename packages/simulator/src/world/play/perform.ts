@@ -1,13 +1,16 @@
-/** Does to a world what a person has asked for. What makes no sense at that moment does nothing: a plan may be replayed. */
+/**
+ * Applies a playground user's actions to the simulation. Actions that do not apply are ignored, since a list may be
+ * replayed.
+ */
 import type { Fault } from '../faults/fault.js'
 import type { World } from '../world.js'
 import type { Act } from './deed.js'
 
 const slowFactor = 10
-/** So long a client that was sent away cannot return to its server: it has found another one by then. */
+/** How long a moved client is blocked from its old server, which is enough to find another. */
 const awayMs = 1_500
 
-/** A line that is not as usual, and which way. */
+/** A faulty link, with the direction and kind of its fault. */
 export interface LineState {
   readonly from: string
   readonly to: string
@@ -15,7 +18,7 @@ export interface LineState {
 }
 
 interface Lasting {
-  /** Undefined: it is no line between two hosts. */
+  /** The affected link, or undefined if the fault is not on a single link. */
   readonly line: LineState | undefined
   readonly end: () => void
 }
@@ -29,13 +32,13 @@ export class Performer {
   /** Clients that do not read. */
   readonly ignoring = new Set<string>()
 
-  /** @param faults gets what promises depend on */
+  /** @param faults receives the injected faults, on which the guarantees depend */
   constructor(world: World, faults: Fault[]) {
     this.#world = world
     this.#faults = faults
   }
 
-  /** Something is done that has not ended. */
+  /** Whether any injected fault is still active. */
   get isDisturbing(): boolean {
     return this.#lasting.size > 0
   }
@@ -189,7 +192,7 @@ export class Performer {
     lasting?.end()
   }
 
-  /** It lasts until it is ended: whoever asks before learns how long it has lasted. */
+  /** Records an open-ended fault. Until `end` is called, its `forMs` is the duration so far. */
   #note(fault: DistributiveOmit<Extract<Fault, { forMs: number }>, 'atMs' | 'forMs'>): { end(): void } {
     const world = this.#world
     const atMs = world.elapsedMs

@@ -1,4 +1,4 @@
-/** What can be seen of a played world at one moment, as plain data. */
+/** A snapshot of a playground simulation for display, as plain data. */
 import type { Lamps } from '../checks/live/live-judge.js'
 import type { Flight } from './flights.js'
 import type { LineState } from './perform.js'
@@ -7,29 +7,29 @@ import type { StoryLine } from './story.js'
 export interface SeenServer {
   readonly name: string
   readonly state: 'root' | 'child' | 'orphan' | 'paused' | 'dead'
-  /** Of an orphan and of a dead server: the last one. A root has none. */
+  /** The server's parent, or its last parent if it is an orphan or dead. Undefined for a root. */
   readonly parent: string | undefined
-  /** The newest message that it has, by its number in the order. */
+  /** The last index of the server's log. */
   readonly last: number
-  /** Up to which it has delivered. */
+  /** The index up to which the server has delivered. */
   readonly applied: number
-  /** Messages that have no number yet. */
+  /** The number of entries that wait for a log index. */
   readonly pending: number
 }
 
 export interface SeenClient {
   readonly name: string
-  /** Where it is logged in, or was last. */
+  /** The server at which the client is, or was last, logged in. */
   readonly server: string | undefined
   readonly isLoggedIn: boolean
   readonly isReading: boolean
   readonly published: number
-  /** Of these it does not know yet that they are safe. */
+  /** The number of published messages that await their acknowledgement. */
   readonly unacknowledged: number
 }
 
 export interface Picture {
-  /** Since the world was first seen. */
+  /** Milliseconds since the simulation was first displayed. */
   readonly atMs: number
   readonly servers: readonly SeenServer[]
   readonly clients: readonly SeenClient[]
@@ -40,13 +40,13 @@ export interface Picture {
   readonly lamps: Lamps
   readonly published: number
   readonly delivered: number
-  /** Those that left since the last picture. */
+  /** The frames sent since the last picture. */
   readonly flights: readonly Flight[]
-  /** What changed the shape of the network since the last picture. */
+  /** The changes of the cluster's topology since the last picture. */
   readonly news: readonly StoryLine[]
 }
 
-/** Of one server, for who looks closer. */
+/** The detail view of one server. */
 export interface CloseLook {
   readonly name: string
   readonly first: number
@@ -55,9 +55,9 @@ export interface CloseLook {
   readonly applied: number
   readonly pending: number
   readonly children: readonly string[]
-  /** From its parent to the root. */
+  /** The server's ancestors, from its parent to the root. */
   readonly above: readonly string[]
   readonly heirs: readonly string[]
-  /** What it said and heard, oldest first. */
+  /** The server's recent events and messages, oldest first. */
   readonly story: readonly StoryLine[]
 }

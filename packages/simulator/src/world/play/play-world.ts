@@ -1,6 +1,6 @@
 /**
- * A world that somebody watches and disturbs. It goes from one whole millisecond to the next; what is done to it is done
- * between two of them, so that the same seed and the same acts always tell the same story, however it was watched.
+ * An interactive simulation. It advances in whole milliseconds and applies user actions between them, so the same seed
+ * and actions always give the same run, at any playback speed.
  */
 import type { Platform } from '@jwp/protocol'
 import type { Fault } from '../faults/fault.js'
@@ -13,7 +13,7 @@ import { firstSeenMs, mostMessagesPerSecond, planOf, type Scene } from './scene.
 import type { WatchedWorld } from './watched-world.js'
 import { WorldView } from './world-view.js'
 
-/** Faster than this, people publish several messages at once, and less often: nobody sees so many travel. */
+/** Above this rate, clients publish in batches, since the animation could not show each message. */
 const mostTurnsPerSecond = 60
 const turnsPerSecondInBursts = 20
 
@@ -26,7 +26,7 @@ export class PlayWorld implements WatchedWorld {
   #performed = 0
   #messagesPerSecond: number
   #speaker = 0
-  /** Rises with each change of the traffic, so that the old one ends. */
+  /** Incremented when the publish rate changes, which stops the previous publish loop. */
   #trafficLife = 0
 
   constructor(scene: Scene, platform: Platform) {
@@ -50,24 +50,24 @@ export class PlayWorld implements WatchedWorld {
     this.#speak()
   }
 
-  /** Whole milliseconds since it was first seen. */
+  /** Whole milliseconds since the simulation was first displayed. */
   get atMs(): number {
     return this.#view.atMs
   }
 
-  /** All that is done to it, past and planned, in the order of its time. */
+  /** All user actions, past and scheduled, in time order. */
   get acts(): readonly Act[] {
     return this.#acts
   }
 
-  /** Now, or later. */
+  /** Schedules a user action, and performs it at once if it is due. */
   plan(act: Act): void {
     const at = this.#acts.findIndex(({ atMs }, k) => k >= this.#performed && atMs > act.atMs)
     this.#acts.splice(at === -1 ? this.#acts.length : at, 0, act)
     this.#performDue()
   }
 
-  /** To a later whole millisecond. */
+  /** Runs the simulation up to a later whole millisecond. */
   advanceTo(atMs: number): void {
     while (this.atMs < atMs) {
       const next = this.#acts[this.#performed]
@@ -81,7 +81,7 @@ export class PlayWorld implements WatchedWorld {
     return this.#view.hasNews
   }
 
-  /** What it is like now, and what has happened since the last picture. */
+  /** Returns the current state, and the events since the last call. */
   takePicture(): Picture {
     const { arrivals } = this.#judge
     return {
@@ -117,7 +117,7 @@ export class PlayWorld implements WatchedWorld {
     this.#speak()
   }
 
-  /** One after the other says something. */
+  /** Makes the clients publish in turn, at the configured rate. */
   #speak(): void {
     const life = this.#trafficLife
     const perSecond = this.#messagesPerSecond

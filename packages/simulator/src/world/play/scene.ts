@@ -1,4 +1,4 @@
-/** The world that a playground shows: a tree of servers with their disks, and a few people. */
+/** The playground's setup: a tree of servers with disks, and a few clients. */
 import type { Fault } from '../faults/fault.js'
 import type { ClientPlan, ServerPlan, WorldPlan } from '../plan/world-plan.js'
 import type { Act } from './deed.js'
@@ -7,18 +7,18 @@ export interface Scene {
   readonly seed: number
   /** 1 to `mostServers`. */
   readonly servers: number
-  /** How many messages all people together publish in a second of the world's own time. */
+  /** Messages published per simulated second, by all clients together. */
   readonly messagesPerSecond: number
-  /** Default false. */
+  /** Whether the cluster runs in strict mode. Default false. */
   readonly isStrict?: boolean | undefined
-  /** In the order of their times. */
+  /** The user's actions, in time order. */
   readonly acts: readonly Act[]
 }
 
 export const mostServers = 40
 export const mostMessagesPerSecond = 500
 
-/** Then the tree stands, and everybody is logged in. */
+/** The simulation is first displayed at this time, when the tree has formed and all clients are logged in. */
 export const firstSeenMs = 3_000
 
 const people = ['ann', 'bob', 'cleo', 'dan', 'eve']
@@ -28,14 +28,14 @@ const letters = 'abcdefghijklmnopqrstuvwxyz'
 export const serverNameAt = (i: number): string =>
   `${letters[i % letters.length]}${i < letters.length ? '' : 1 + Math.floor(i / letters.length)}`
 
-/** @param faults filled while the world runs: what was done to it, as far as promises depend on it */
+/** @param faults filled during the run with the injected faults, on which the guarantees depend */
 export function planOf({ seed, servers: count, isStrict }: Scene, faults: readonly Fault[]): WorldPlan {
   const names = Array.from({ length: count }, (_, i) => serverNameAt(i))
   const servers = names.map((name, i): ServerPlan => {
     const remote = i === 0 ? undefined : names[(i - 1) >> 1]
     return { name, remote, startAtMs: i * 20, skewMs: 0, disk: true }
   })
-  // At the leaves first, from left to right: so messages have a way to go.
+  // Clients connect to the leaves first, from left to right, so that messages cross several links.
   const homes = [...names.slice(count >> 1), ...names.slice(0, count >> 1)]
   const clients = people.map((name, i): ClientPlan => {
     const home = homes[i % homes.length]!
@@ -56,7 +56,7 @@ export function planOf({ seed, servers: count, isStrict }: Scene, faults: readon
     faults,
     network: { latencyMs: [8, 14], jitter: 0.1 },
     maxChildren: 4,
-    // Nothing of a game of some minutes is dropped, and nobody is told of a gap.
+    // Long enough that a playground session of some minutes drops no message and reports no gap.
     limits: { retentionMs: 600_000 },
     diskPaceMs: [0.5, 2],
     wholeChunks: true,

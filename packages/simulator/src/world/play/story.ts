@@ -1,4 +1,4 @@
-/** What each process has said and heard last, in the words of transcripts. Put into words only when somebody asks. */
+/** Keeps each server's recent events and messages, and formats them on demand as in transcripts. */
 import { serverNameOf, type LinkId, type ServerId, type ServerMessage } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'
@@ -17,9 +17,9 @@ interface Told {
   readonly words: () => string | undefined
 }
 
-/** Of each server. */
+/** The number of lines kept per server. */
 const keptLines = 40
-/** Every message would push all else out. */
+/** Frequent message types, which are left out because they would displace all others. */
 const usual = new Set<ServerMessage['type']>([
   'HEARTBEAT',
   'LOG',
@@ -36,7 +36,7 @@ const nameOf = (id: string): string => serverNameOf(id as ServerId)
 export class Story implements Observer {
   readonly #nowMs: () => number
   readonly #byHost = new Map<string, Told[]>()
-  /** What changes the shape of the network, of all servers. */
+  /** The topology changes of all servers that have not been displayed yet. */
   readonly #news: StoryLine[] = []
 
   constructor(nowMs: () => number) {
@@ -47,7 +47,7 @@ export class Story implements Observer {
     return this.#news.length > 0
   }
 
-  /** What has come since this was asked last. */
+  /** Returns the events since the last call. */
   takeNews(): StoryLine[] {
     return this.#news.splice(0)
   }
@@ -60,7 +60,7 @@ export class Story implements Observer {
     })
   }
 
-  /** What a drawn world does to itself. */
+  /** Records a fault from a seed's schedule. */
   faultStruck(text: string): void {
     this.#news.push({ atMs: this.#nowMs(), who: '', text })
   }

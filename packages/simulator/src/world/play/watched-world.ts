@@ -1,20 +1,20 @@
-/** What a page does with a world, whichever it is. */
+/** A page's interface to a simulation, whether interactive or generated from a seed. */
 import type { Act } from './deed.js'
 import type { CloseLook, Picture } from './picture.js'
 
 export interface WatchedWorld {
-  /** Whole milliseconds since it was first seen. */
+  /** Whole milliseconds since the simulation was first displayed. */
   readonly atMs: number
-  /** All that is done to it, past and planned, in the order of its time. */
+  /** All user actions, past and scheduled, in time order. */
   readonly acts: readonly Act[]
   /** Something has happened since the last picture. */
   readonly hasNews: boolean
-  /** Now, or later. */
+  /** Schedules a user action, and performs it at once if it is due. */
   plan(act: Act): void
-  /** To a later whole millisecond. */
+  /** Runs the simulation up to a later whole millisecond. */
   advanceTo(atMs: number): void
-  /** What it is like now, and what has happened since the last picture. */
+  /** Returns the current state, and the events since the last call. */
   takePicture(): Picture
-  /** Undefined: no server is called so. */
+  /** The details of a server, or undefined if none has this name. */
   lookCloser(name: string): CloseLook | undefined
 }

@@ -1,4 +1,4 @@
-/** How a world looks from outside, for people: its servers and clients, what is under way, and what was said last. */
+/** Builds the display of a simulation: its servers and clients, frames in flight, and recent events. */
 import { serverNameOf } from '@jwp/protocol'
 import type { Observer } from '../observers.js'
 import type { ClientProcess } from '../processes/client-process.js'
@@ -8,13 +8,13 @@ import { kindOfFrame, type Flight } from './flights.js'
 import type { CloseLook, Picture, SeenClient, SeenServer } from './picture.js'
 import { Story } from './story.js'
 
-/** More than a picture can show. */
+/** The limit on frames per picture, which is more than the page can show. */
 const mostFlights = 600
 
 export interface WorldViewNeeds {
-  /** Is asked only when the world is there: its observers are made first. */
+  /** A function, because the world is created after its observers. */
   readonly world: () => World
-  /** Of the world's time, when people see it first. */
+  /** The simulated time at which the display starts. */
   readonly firstSeenMs: number
   readonly isReading: (client: string) => boolean
 }
@@ -22,7 +22,7 @@ export interface WorldViewNeeds {
 export class WorldView {
   readonly #needs: WorldViewNeeds
   readonly #story = new Story(() => this.atMs)
-  /** The last place of who has none now. */
+  /** Each server's last parent, so that orphans and dead servers keep their position in the display. */
   readonly #lastParents = new Map<ServerProcess, string>()
   readonly #lastServers = new Map<ClientProcess, string>()
   #flights: Flight[] = []
@@ -43,13 +43,13 @@ export class WorldView {
     ]
   }
 
-  /** Whole milliseconds since it was first seen. */
+  /** Whole milliseconds since the simulation was first displayed. */
   get atMs(): number {
     const { world, firstSeenMs } = this.#needs
     return Math.round(world().elapsedMs - firstSeenMs)
   }
 
-  /** People see it from now on. */
+  /** Starts recording for the display, and discards earlier events. */
   begin(): void {
     const { world: worldNow, firstSeenMs } = this.#needs
     const world = worldNow()
@@ -68,7 +68,7 @@ export class WorldView {
     return this.#flights.length > 0 || this.#story.hasNews
   }
 
-  /** What it is like now, and what has happened since this was asked last. */
+  /** Returns the current state, and the events since the last call. */
   take(): Pick<Picture, 'atMs' | 'servers' | 'clients' | 'hasClock' | 'flights' | 'news'> {
     const world = this.#needs.world()
     const flights = this.#flights
@@ -83,7 +83,7 @@ export class WorldView {
     }
   }
 
-  /** Undefined: no server is called so. */
+  /** The details of a server, or undefined if none has this name. */
   lookCloser(name: string): CloseLook | undefined {
     const server = this.#latestRuns().find(({ host }) => host === name)
     if (server === undefined) return undefined
@@ -102,7 +102,7 @@ export class WorldView {
     }
   }
 
-  /** Of each server the last one, in the order in which they were started first. */
+  /** The latest process of each server, in the order of the servers' first starts. */
   #latestRuns(): ServerProcess[] {
     return [...new Map(this.#needs.world().servers.map((server) => [server.host, server])).values()]
   }

@@ -1,4 +1,4 @@
-/** A client program on a host of its own. Two kinds of clients are made of this; checkers see no difference. */
+/** The base class of simulated clients, each on its own host. Checkers treat all implementations alike. */
 import type { AckLevel, LogIndex, PublisherId, SessionToken } from '@jwp/protocol'
 import type { SeenBy } from '../surroundings.js'
 import type { Delivery } from './delivery.js'
@@ -15,13 +15,13 @@ export interface ClientProcessOptions {
   readonly username?: string | undefined
   /** Library clients with a name: they log in with tokens, and do not register. */
   readonly hasTokens?: boolean | undefined
-  /** Visits: which device of its user this is. Undefined: none with a name. */
+  /** The name of the user's device, or undefined if the client identifies none. */
   readonly device?: string | undefined
-  /** Visits of a device: what it wants to be subscribed to for good, now. Undefined: it does not care. */
+  /** For a device: the durable subscriptions that it currently wants. Undefined if it uses none. */
   readonly durable?: ReadonlySet<string> | undefined
-  /** Library clients: a longer line it cannot take. */
+  /** Library clients: the longest message line that they accept. */
   readonly mostLineBytes?: number | undefined
-  /** What it chooses at first, and the topics that it publishes to. Undefined: it does not know topics. */
+  /** The client's initial filters, and the topics that it publishes to. Undefined if it uses no topics. */
   readonly topics?:
     | {
         readonly subscribe: readonly string[]
@@ -29,13 +29,13 @@ export interface ClientProcessOptions {
         readonly retains?: boolean
       }
     | undefined
-  /** Library clients: it cannot stop its socket, and so many broadcasts may be on their way. */
+  /** Library clients: the receive window in messages, used instead of pausing the socket. */
   readonly window?: number | undefined
-  /** It measures one server, so it follows no redirect. */
+  /** A probe client measures one server's liveness, so it follows no redirect. */
   readonly isProbe?: boolean | undefined
 }
 
-/** What can be seen of any client. */
+/** The events that every client reports to observers. */
 export interface ClientWatch {
   clientStarted(client: ClientProcess): void
   clientEnded(client: ClientProcess): void
@@ -45,18 +45,18 @@ export interface ClientWatch {
   clientComplains(client: ClientProcess, info: string): void
 }
 
-/** @typeParam Watch what can be seen of this kind of client */
+/** @typeParam Watch the events that this kind of client reports */
 export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   readonly options: ClientProcessOptions
   protected readonly parts: SeenBy<Watch>
   isAlive = false
-  /** Secret half of its session, once it has one that anonymous others may show. */
+  /** The secret token of an anonymous session, with which another client could resume it. */
   session: SessionToken | undefined
-  /** Another program shows its session, too: it may be taken over. */
+  /** Another client uses the same session, and may take it over. */
   isShared = false
-  /** Public half of its session, once it has one. */
+  /** The public id of the client's session, once it has one. */
   publisher: PublisherId | undefined
-  /** Where it is logged in now. */
+  /** The `host:port` of the server at which the client is logged in. */
   endpoint: string | undefined
   /** The last index of the log that it has been told of. */
   position: LogIndex = 0
@@ -65,7 +65,7 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   published = 0
   readonly #seen = new Map<PublisherId, number>()
   #isPublishing = false
-  /** The filters that its program wants now, if it knows topics. */
+  /** The filters that the application currently wants, if it uses topics. */
   readonly chosen: Set<string>
 
   constructor(parts: SeenBy<Watch>, options: ClientProcessOptions) {
@@ -86,25 +86,25 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
     return 0
   }
 
-  /** Not logged in for the first time yet: a message would have no session to belong to. */
+  /** False before the first login, when there is no session to publish in. */
   protected get mayPublish(): boolean {
     return this.publisher !== undefined
   }
 
-  /** What it still lacks when the log is visible up to here; undefined: nothing. */
+  /** Describes why the client has not caught up with the log index `visible`, or returns undefined if it has. */
   whyWaiting(visible: LogIndex): string | undefined {
     if (!this.isLoggedIn) return 'is not logged in'
     if (this.unacknowledged > 0) return `waits for the acknowledgement of ${this.unacknowledged} messages`
     return this.position < visible ? `has got ${this.position} of ${visible}` : undefined
   }
 
-  /** Of its own message with this number; undefined: it is for everybody. */
+  /** The topic of the client's n-th message, or undefined for a broadcast. */
   topicOf(n: number): string | undefined {
     const topics = this.options.topics?.publishTo ?? []
     return topics[n % Math.max(1, topics.length)]
   }
 
-  /** It changes what it takes. */
+  /** Subscribes to or unsubscribes from a filter. */
   choose(_does: 'subscribe' | 'unsubscribe', _filter: string): void {
     this.complain('it knows no topics')
   }
@@ -147,23 +147,23 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
     return () => socket?.resume()
   }
 
-  /** Its connection breaks on the way, if it has one. */
+  /** Resets the client's connection from the network, if it has one. */
   loseConnection(): void {
     this.socket?.connection.reset()
   }
 
   protected abstract get socket(): LineSocket | undefined
   protected abstract begin(): void
-  /** SIGKILL: connections break, nothing is said any more. */
+  /** SIGKILL: connections break, and nothing more is sent. */
   protected abstract end(): void
   protected abstract say(n: number, text: string): void
 
-  /** Publishes what is given, if it is able to. */
+  /** Publishes the text if the client is alive and may publish. */
   publishIfItCan(text: (n: number) => string): void {
     if (this.isAlive && this.mayPublish) this.publish(text(this.published + 1))
   }
 
-  /** As many as it is able to. */
+  /** Publishes `count` messages in one write, if the client is alive and may publish. */
   publishAtOnce(count: number): void {
     const { socket } = this
     socket?.hold()
@@ -171,13 +171,13 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
     socket?.release()
   }
 
-  /** To be called with each activity that was not seen before. */
+  /** Call with each message that the client has not seen before. */
   protected delivered(delivery: Delivery): void {
     this.#seen.set(delivery.publisher, delivery.n)
     this.parts.observers.clientDelivered(this, delivery)
   }
 
-  /** These positions of the log are kept no longer. */
+  /** Reports a gap: this range of the log has expired. */
   protected missed(from: LogIndex, to: LogIndex): void {
     this.parts.observers.clientMissed(this, from, to)
   }

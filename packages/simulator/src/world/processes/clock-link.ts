@@ -14,9 +14,9 @@ export class ClockLink {
   #connection: Connection | undefined
   #endpoint = ''
   #cancelDialling: (() => void) | undefined
-  /** The connection was open when the last question was asked, so the answer had the full time. */
+  /** The connection was already open for the last request, so the reply had the full timeout to arrive. */
   #hasCarried = false
-  /** Questions asked before the connection was open. */
+  /** Requests made before the connection was open. */
   #waiting: Question[] = []
 
   constructor(network: Network, host: HostName, report: (input: ServerInput) => void) {

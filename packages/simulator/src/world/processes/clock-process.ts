@@ -1,4 +1,6 @@
-/** The clock, run after run, around its real core. Its ceiling outlives a crash, as the file of the shell does. */
+/**
+ * The simulated clock server, around its real core. Its timestamp ceiling survives a crash, like the real shell's file.
+ */
 import { ClockCore, defaultClockCoreOptions, type ClockEffect, type ClockInput } from '@jwp/clock-server/core'
 import { ticksPerMs, type ClockMessage, type Timestamp } from '@jwp/protocol'
 import { appliesTo, type ClusterRecord, type RecordRequest } from '@jwp/protocol/internal'
@@ -6,7 +8,10 @@ import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { Listener } from '../network/network.js'
 import type { WorldParts } from '../world-parts.js'
 
-/** `twice`: the number of the grant before. `past`: a minute before the truth. `now-and-then`: either, in one of three answers. */
+/**
+ * Kinds of wrong grant. `twice` repeats the previous grant, `past` is a minute old, and `now-and-then` does either in
+ * every third reply.
+ */
 export type Lie = 'twice' | 'past' | 'now-and-then'
 
 /** A write that survives a crash of the machine takes a moment, and a crash may come before it is done. */
@@ -19,18 +24,18 @@ export class ClockProcess implements Listener {
   readonly #parts: WorldParts
   #core: ClockCore | undefined
   #connections = new Map<number, Connection>()
-  /** Hosts that it refused when they asked last. */
+  /** The hosts whose last request was refused. */
   readonly #refused = new Set<string>()
   #nextAsker = 1
   #skewMs = 0
-  /** What came while it sleeps; undefined: it is awake. */
+  /** The input received while paused, or undefined while running. */
   #unread: (() => void)[] | undefined
   #lie: Lie | undefined
   #grants = 0
   #before: Timestamp = 0
-  /** What the disk holds. */
+  /** The timestamp ceiling on the disk. */
   #ceiling: Timestamp = 0
-  /** That of a strict cluster, on the disk. */
+  /** A strict cluster's record, as stored on the disk. */
   record: ClusterRecord | undefined
   /** Whether it delays some requests for the record beyond their timeout, and loses some answers. */
   isErratic = false
@@ -48,12 +53,12 @@ export class ClockProcess implements Listener {
     return this.isAlive && this.#unread === undefined
   }
 
-  /** It has refused that host, whose log may be days ahead of it: that host has only hybrid time. */
+  /** Whether the clock has refused this host, whose log may be days ahead. The host then uses hybrid time. */
   refuses(host: string): boolean {
     return this.#refused.has(host)
   }
 
-  /** `skewMs`: how far its machine's own time is off. */
+  /** `skewMs` is the offset of the machine's wall clock. */
   start(skewMs = 0): void {
     if (this.isAlive) return
     this.#skewMs = skewMs
@@ -81,12 +86,12 @@ export class ClockProcess implements Listener {
     for (const read of unread) read()
   }
 
-  /** From now on it gives wrong numbers; undefined: no more. Its core knows nothing of that. */
+  /** Starts falsifying grants behind the core's back. Undefined stops that. */
   lie(lie: Lie | undefined): void {
     this.#lie = lie
   }
 
-  /** The connections of the servers that ask now are dead, and stay open; a new connection works. */
+  /** Makes all current connections hang without closing. New connections work. */
   hangConnections(): void {
     for (const connection of this.#connections.values()) connection.hang()
   }

@@ -1,4 +1,4 @@
-/** One activity as a client with `resume` was told it, after the client has dropped what it had already. */
+/** A message as delivered to a client with the `resume` feature, after deduplication. */
 import type { Epoch, LogIndex, PublisherId, Timestamp } from '@jwp/protocol'
 
 export interface Delivery {
@@ -8,6 +8,6 @@ export interface Delivery {
   readonly index: LogIndex
   readonly timestamp: Timestamp
   readonly text: string
-  /** Undefined: it is for everybody. */
+  /** The topic, or undefined for a broadcast. */
   readonly topic?: string | undefined
 }

@@ -18,7 +18,7 @@ import {
 import type { EventQueue } from '../event-queue.js'
 import { HistoryDisk } from './history-disk.js'
 
-/** One write takes so long, in milliseconds. */
+/** The minimum and maximum duration of a write, in milliseconds. */
 export type DiskPace = readonly [number, number]
 
 /** Tiny, so that every run reads from the store. */
@@ -41,12 +41,12 @@ export class Disk {
   readonly #pace: DiskPace
   readonly #content = new Content()
   #underWay: StoreChange[] = []
-  /** Each process has its own, so that checkers can read the log of one that has ended. */
+  /** Each server process gets its own log store, so that checkers can read the log of one that has ended. */
   #log = new MemoryLogStore()
   #journal: StoreChange[] = []
   #events: DiskEvents | undefined
   #lastDoneMs = 0
-  /** Rises when the process ends, so that late writes of its time report nothing. */
+  /** Incremented when the process ends, so that its pending writes report nothing. */
   #life = 0
   #isFull = false
   /** While it hangs: the writes that would have completed, in order. */
@@ -58,7 +58,7 @@ export class Disk {
     this.#pace = pace
   }
 
-  /** Full, so that nothing was written since. */
+  /** Whether the disk has run full, and has lost all writes since. */
   get isFull(): boolean {
     return this.#isFull
   }
@@ -82,7 +82,7 @@ export class Disk {
     this.#queue.at(atMs, () => (this.#blocked === undefined ? complete() : void this.#blocked.push(complete)))
   }
 
-  /** Its folder was made from a backup. */
+  /** Initialises the disk from a backup. */
   restore({ base, runs, commit, highestEpochNumber }: StoredState): void {
     const append = { from: base.index + 1, runs }
     this.#content.apply({
@@ -95,14 +95,17 @@ export class Disk {
     })
   }
 
-  /** A new process opens it. A full disk has room again. @returns what the last process has left, if anything */
+  /**
+   * Opens the disk for a new process, which also frees space on a full disk.
+   * @returns the state that the last process has left, if any
+   */
   open(events: DiskEvents): StoredState | undefined {
     this.#events = events
     this.#isFull = false
     return this.#content.read()
   }
 
-  /** Opens it for a core that reads its log from the store. */
+  /** Opens the disk for a core that reads its log from the store. */
   openForCore(events: DiskEvents): NonNullable<ServerOptions['disk']> {
     const state = this.open(events)
     this.#log = new MemoryLogStore(state?.base.index, state?.runs)
@@ -126,7 +129,10 @@ export class Disk {
     })
   }
 
-  /** Independent of the journal. Writes take turns at being faster and slower than any of its changes. */
+  /**
+   * History writes are independent of the journal, and alternate between being faster and slower than any journal
+   * write.
+   */
   writeHistory(write: HistoryWrite): void {
     if (this.#historyUnderWay !== undefined) throw new Error('two writes of the history at once')
     const life = this.#life
@@ -141,14 +147,14 @@ export class Disk {
     })
   }
 
-  /** From now on nothing can be written, whatever is under way. */
+  /** Makes all further writes fail, including those in progress. */
   fill(): void {
     this.#isFull = true
     this.#historyUnderWay = undefined
     this.#underWay = []
   }
 
-  /** The process is gone. `inOrder`: it has waited until everything was written. */
+  /** Ends the process's use of the disk. With `inOrder`, a graceful shutdown, all pending writes complete. */
   close({ inOrder }: { readonly inOrder: boolean }): void {
     this.#life++
     this.#blocked = undefined
@@ -171,7 +177,7 @@ export class Disk {
   }
 }
 
-/** What is written, in maps, so that a change costs what it changes. */
+/** The persisted state, kept in maps so that the cost of a change is proportional to its size. */
 class Content {
   #isUsed = false
   #base: StoredBase = nothingStored.base

@@ -1,6 +1,6 @@
 /**
- * A device's program with one subscription per durable filter. It opens each after a while of its own, reads each at its
- * own pace, and suspends some for a time. A short run leaves some unopened.
+ * A device's application with one receive loop per durable filter. It opens each after a random delay, reads each at
+ * its own pace, and suspends some for a time. A short-lived process leaves some unopened.
  */
 import type { Broadcast, ClientInput } from '@jwp/client/core'
 import { takes } from '../checks/takes.js'
@@ -11,7 +11,7 @@ interface Loop {
   readonly filter: string
   readonly handling: Handling
   state: 'unopened' | 'opening' | 'live' | 'suspended'
-  /** Messages handed to it, and how many of them it has not handled. */
+  /** The messages delivered to the loop. `pending` counts those that it has not handled. */
   readonly got: Set<string>
   pending: number
   /** A suspension is scheduled, so the program is not idle: resuming can write a cursor to the log. */
@@ -43,7 +43,7 @@ export class DurableLoops {
     return loop && `has ${loop.filter} ${loop.state}, with ${loop.pending} messages to handle`
   }
 
-  /** At the first login. */
+  /** Creates the loops at the first login. Later calls do nothing. */
   start(filters: Iterable<string>): void {
     if (this.#count > 0) return
     const { queue, random } = this.#parts
@@ -86,7 +86,7 @@ export class DurableLoops {
     if (loop.willSuspend) queue.after(random.between(0, 1_000), () => this.#suspend(subscription, loop))
   }
 
-  /** @param only the subscription that it is for; undefined: it is live */
+  /** @param only the subscription that a replayed message is for; undefined for a live message */
   deliver(broadcast: Broadcast, only: number | undefined): void {
     const { topic, publisher, n } = broadcast
     if (topic === undefined) return

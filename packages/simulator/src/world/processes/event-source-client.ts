@@ -49,7 +49,7 @@ export class EventSourceClient {
     this.#connect(undefined)
   }
 
-  /** The faults are over. */
+  /** Stops dropping the connection at random. Called when the fault phase ends. */
   settle(): void {
     this.#isFlaky = false
   }
@@ -96,7 +96,8 @@ export class EventSourceClient {
             this.#heardMs = queue.nowMs
             const position = positionAtEnd(line)
             const command = position === undefined ? (JSON.parse(line) as ServerCommand) : undefined
-            // The simulated connection is not pinned, so it goes where the servers expect it.
+            // Unlike a real event stream, the simulated connection is not pinned to its server, so it follows
+            // redirects.
             if (command?.command === 'REDIRECT') return drop(`${command.hostname}:${command.port}`)
             if (command === undefined) session.message(position!, line)
             else session.command(command)

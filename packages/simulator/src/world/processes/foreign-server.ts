@@ -1,29 +1,29 @@
 /**
- * A server of another version of the protocol, in the place of a usual one: the wrong one was installed. It answers
- * every server that asks, and asks others to let it join, as often as servers did before they had a retry budget.
+ * A server with an incompatible protocol version, installed by mistake at a normal server's address. It answers every
+ * request, and sends join requests without backoff.
  */
 import { fromWire, type Address, type ServerMessage, type VersionRange } from '@jwp/protocol'
 import type { Connection, ConnectionEnd } from '../network/connection.js'
 import type { ConnectionKind, Listener } from '../network/network.js'
 import type { SeenBy } from '../surroundings.js'
 
-/** `older`: from before there were versions on the wire. */
+/** An `older` server predates version numbers on the wire. */
 export type ForeignEra = 'older' | 'newer'
 
 const newerVersions: VersionRange = [7, 9]
 
 export interface ForeignOptions {
   readonly address: Address
-  /** Of the usual server that was there. */
+  /** The host of the normal server that this one replaces. */
   readonly host: string
   readonly era: ForeignEra
   /** Time between two join requests; undefined: it sends none. */
   readonly knockEveryMs: number | undefined
-  /** The servers that it asks. */
+  /** The servers to which it sends join requests. */
   readonly knocksAt: () => readonly Address[]
 }
 
-/** What can be seen of it. */
+/** The events that an incompatible server reports to observers. */
 export interface ForeignServerWatch {
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void
   foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void
@@ -117,7 +117,7 @@ export class ForeignServer implements Listener {
     })
   }
 
-  /** In the form of its own version: a usual server can rely only on the secret and on the place of the versions. */
+  /** A request in the incompatible format. A normal server can rely only on its `secret` and `versions` fields. */
   #question(k: number, secret: string): object {
     const type = ['AUTHENTICATE', 'PROBE', 'OFFER', 'AUTHENTICATE'][k % 4]!
     const versions = this.options.era === 'newer' ? { versions: newerVersions } : {}

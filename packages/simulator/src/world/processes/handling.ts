@@ -5,7 +5,7 @@
 import type { WorldParts } from '../world-parts.js'
 import type { Delivery } from './delivery.js'
 
-/** At once; as soon as other work allows; and so late that what was received and what is confirmed lie far apart. */
+/** Mean handling delays: none, short, and long enough for confirmations to lag far behind deliveries. */
 const pacesMs = [0, 20, 300] as const
 
 export class Handling {

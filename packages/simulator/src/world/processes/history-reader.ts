@@ -24,9 +24,9 @@ export interface Walk {
   readonly filter: string
   readonly isBackward: boolean
   readonly limit: number
-  /** It began after healing. */
+  /** The read began after the cluster had recovered. */
   readonly isSettled: boolean
-  /** Absent: it changes servers between pages. */
+  /** The server to read from. If absent, the reader changes servers between pages. */
   readonly at?: ServerProcess
   readonly pages: Page[]
 }
@@ -54,7 +54,7 @@ export class HistoryReader {
     this.#isStopped = true
   }
 
-  /** A draining server redirects its clients. */
+  /** The live servers, except draining ones, which would redirect the reader. */
   serving(): ServerProcess[] {
     return this.alive().filter(({ core }) => !core.drainProgress.isOn)
   }

@@ -20,7 +20,7 @@ import type { ClientProcess, ClientProcessOptions } from './client-process.js'
 import { DiallingClient } from './dialling-client.js'
 import type { LineSocket } from './line-socket.js'
 
-/** Own messages that stay at hand after they were acknowledged: a server may have lost the last of them. */
+/** How many acknowledged messages are kept for resending, in case a server loses the last of them. */
 const keptAfterAck = 1_000
 const ackWaitMs = 5_000
 const pingEveryMs = 1_000
@@ -32,7 +32,7 @@ interface Session {
 }
 
 export class IndependentClient extends DiallingClient<Observers> {
-  /** Messages that went nowhere yet, or are not acknowledged, by number. */
+  /** The texts of the messages that may have to be sent or resent, by sequence number. */
   readonly #own = new Map<number, string>()
   readonly #unacknowledgedSinceMs = new Map<number, number>()
   #acknowledged = 0
@@ -40,7 +40,7 @@ export class IndependentClient extends DiallingClient<Observers> {
   #lineage: Lineage = []
   #known: readonly string[] = []
 
-  /** @param copied the session of another client, which it shows as its own */
+  /** @param copied another client, whose session this one resumes */
   constructor(parts: WorldParts, options: ClientProcessOptions, copied?: ClientProcess) {
     super(parts, options)
     if (copied?.session === undefined || copied.publisher === undefined) return
@@ -55,7 +55,7 @@ export class IndependentClient extends DiallingClient<Observers> {
   override choose(does: 'subscribe' | 'unsubscribe', filter: string): void {
     if (does === 'subscribe') this.chosen.add(filter)
     else this.chosen.delete(filter)
-    // During a login it waits at the server until that is over.
+    // The command may be sent during a login: the server holds it until the login completes.
     if (this.socket === undefined) return
     this.#say({ command: does === 'subscribe' ? 'SUBSCRIBE' : 'UNSUBSCRIBE', filters: [filter] })
     this.socket.flush()
@@ -78,7 +78,7 @@ export class IndependentClient extends DiallingClient<Observers> {
     const resume = this.#session && {
       session: this.#session.token,
       publisher: this.#session.publisher,
-      // This client does not know what the other program has seen, so it begins at the beginning.
+      // With a copied session, this client does not know the other client's position, so it sends no lineage at first.
       lineage: this.publisher === undefined ? undefined : this.#lineage,
     }
     this.#say({
@@ -92,7 +92,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       ],
       ...(this.options.topics === undefined ? {} : { subscribe: [...this.chosen] }),
       ackLevel: this.options.ackLevel,
-      // It moves by itself when a server is silent, and that one may hear of it late.
+      // Identifies this process across reconnects, since a silent server may notice late that the client has moved.
       holder: this.options.name,
       ...(resume === undefined ? {} : { resume }),
     })
@@ -159,7 +159,7 @@ export class IndependentClient extends DiallingClient<Observers> {
         this.#lineage = message.lineage
         return this.missed(message.from, message.to)
       case 'LOGIN_FAILED':
-        // All servers are full, or it ends: tried again as after any other end.
+        // Retry after a temporary error, such as full servers or a shutdown, as after any other disconnect.
         if (isTemporary(message.code)) return
         return this.complain(JSON.stringify(message))
       case 'AUTHENTICATION_FAIL':
@@ -188,7 +188,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       case 'RENEW_SUCCESS':
       case 'RENEW_FAILED':
       case 'INVALID_MESSAGE':
-      // It has not asked to be told so.
+      // This client has not requested the feature that enables NOT_PUBLISHED.
       case 'NOT_PUBLISHED':
         return this.complain(JSON.stringify(message))
     }
@@ -224,7 +224,7 @@ export class IndependentClient extends DiallingClient<Observers> {
 
   #received(message: Extract<ServerCommand, { command: 'ACTIVITY_BROADCAST' }>): void {
     const { publisher, n, epoch, index, timestamp, activity, retained } = message
-    // How things were when it subscribed. It has not asked for that, and is where it was.
+    // Ignore retained messages, which this client has not asked for and which do not advance its position.
     if (retained === true) return
     if (
       publisher === undefined ||

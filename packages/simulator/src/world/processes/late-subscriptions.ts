@@ -1,6 +1,6 @@
 /**
- * Subscriptions that a program of rooms makes later than its first one: each begins with what was said before. What
- * each of them gets is noted as the library's shell hands it out; whether that is right is judged elsewhere.
+ * A room client's additional subscriptions, each of which begins with a replay or retained messages. Records what the
+ * library delivers to each, for `PastDelivery` to check.
  */
 import type { ClientEffect, ClientInput } from '@jwp/client/core'
 import {
@@ -17,7 +17,7 @@ export interface LateDelivery {
   readonly key: string
   readonly epoch: string
   readonly index: LogIndex
-  /** Undefined: it is new. */
+  /** Undefined for a live message. */
   readonly past: 'replayed' | 'retained' | undefined
   /** Gaps reported between the start of the subscription's live delivery and this message. */
   readonly gaps: number
@@ -28,23 +28,23 @@ export interface LateSubscription {
   readonly filters: readonly string[]
   readonly from: ReplayStart | undefined
   readonly got: LateDelivery[]
-  /** Where the first server that answered said that it holds. */
+  /** The start position in the first SUBSCRIBED reply. */
   since: { readonly epoch: string | undefined; readonly index: LogIndex } | undefined
-  /** The last number of each publisher that the program had had by then. */
+  /** The last sequence number received from each publisher before that reply. */
   had: ReadonlyMap<string, number>
-  /** It has had what was said before: nothing behind this place had been ordered anywhere by then. */
+  /** The highest log index at any server when the replay finished. Undefined until then. */
   begunBefore: LogIndex | undefined
   /** When the program subscribed, and when its live delivery began. */
   readonly askedMs: number
   begunMs?: number
   hasEnded: boolean
-  /** How many servers were asked, or the same one so many times. */
+  /** How often the SUBSCRIBE was sent, including resends after reconnects. */
   asked: number
   /** Gaps reported since its live delivery began. */
   gaps: number
 }
 
-/** The first two are held by the program's first subscription as well, the others by none. */
+/** Filter sets to choose from. Only the first two share a filter with the client's main subscription. */
 const choices = [['room/+'], ['room/+', 'room/#'], ['room/#'], ['+/0', '+/1'], ['room/2/#']]
 const mostAtOnce = 6
 
@@ -54,10 +54,10 @@ export class LateSubscriptions {
   readonly #lastOrdered: () => LogIndex
   readonly #handle: (input: ClientInput) => void
   readonly #last = new Map<string, number>()
-  /** Places that the program knows. */
+  /** The log positions that the client has seen, from which a replay may start. */
   readonly #places: { readonly epoch: Epoch; readonly index: LogIndex }[] = []
 
-  /** @param lastOrdered the last place of the log anywhere: for the checkers alone */
+  /** @param lastOrdered returns the highest log index at any server; recorded only for the checkers */
   constructor(parts: Surroundings, lastOrdered: () => LogIndex, handle: (input: ClientInput) => void) {
     this.#parts = parts
     this.#lastOrdered = lastOrdered
@@ -69,7 +69,7 @@ export class LateSubscriptions {
     return waiting && `waits for what was said before its subscription ${waiting.number}`
   }
 
-  /** The program changes its mind: it subscribes, or ends a subscription, or does not read for a while. */
+  /** Starts or ends a subscription at random, and sometimes pauses reading. */
   change(): void {
     const { random, queue } = this.#parts
     const open = this.all.filter(({ hasEnded }) => !hasEnded)
@@ -80,13 +80,13 @@ export class LateSubscriptions {
     queue.after(random.between(10, 600), () => this.#handle({ type: 'reading', paused: false }))
   }
 
-  /** To be called with all that the library says. */
+  /** Call with every command that the library sends. */
   say(command: ClientCommand): void {
     const late = command.command === 'SUBSCRIBE' && this.all.find(({ number }) => number === command.id)
     if (late) late.asked++
   }
 
-  /** To be called with all that a server says. */
+  /** Call with every command that a server sends. */
   hear(command: ServerCommand): void {
     if (command.command !== 'SUBSCRIBED') return
     const late = this.all.find(({ number }) => number === command.id)
@@ -95,7 +95,7 @@ export class LateSubscriptions {
     late.had = new Map(this.#last)
   }
 
-  /** What is new goes to all that have begun and match, as in the library's shell. */
+  /** A live message goes to every matching subscription that has finished its replay, as in the library's shell. */
   deliver({ broadcast, subscription }: Extract<ClientEffect, { type: 'deliver' }>): void {
     const { publisher, n, epoch, index, past, topic } = broadcast
     const delivery = { key: `${publisher}:${n}`, epoch, index, past }

@@ -15,13 +15,13 @@ export interface LeaseWrite {
   readonly after: Timestamp
   readonly expirySeconds: number
   acknowledgedMs: number
-  /** The cursor that its conflict has carried. */
+  /** The current value's cursor, if the write failed with a conflict. */
   current?: string | null | undefined
 }
 
 export interface LeaseRead {
   readonly startedMs: number
-  /** Null: there was no value. Undefined: it has no answer. */
+  /** The value read: null if there was none, or undefined if the read got no answer. */
   text?: string | null
 }
 

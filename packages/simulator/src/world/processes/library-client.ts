@@ -1,8 +1,7 @@
 /**
- * A client program that uses `@jwp/client`: the real core, with a shell of invented sockets around it. Without a name
- * or with one, which it registers first; then it takes its time with what it gets, so that what it has seen and what
- * it has handled differ. It may be one visit of a user who comes and goes: a new process, which gets what the last one
- * had not handled.
+ * A client that runs the real `@jwp/client` core on simulated sockets. A named client registers first, and handles
+ * messages with a delay, so that it has received more than it has handled. It may be one of several successive
+ * processes of a user, and then gets what the previous one had not handled.
  */
 import type { ClientCore, ClientEffect, ClientEvent, ClientStopError } from '@jwp/client/core'
 import {
@@ -27,22 +26,22 @@ import { TokenIssuer } from './token-issuer.js'
 export interface Confirmation {
   readonly index: LogIndex
   readonly atMs: number
-  /** Durable filters that are elsewhere. */
+  /** The durable filters whose cursors differ from `index`. */
   readonly cursors?: readonly (readonly [filter: string, index: LogIndex, epoch?: string])[]
 }
 
 export class LibraryClient extends ClientProcess<Observers> {
-  /** Undefined: anonymous. */
+  /** The client's account, or undefined if it is anonymous. */
   readonly account: Account | undefined
-  /** It confirms what it has had. */
+  /** Library clients always confirm deliveries. */
   readonly isCareful = true
-  /** What it has handled, and where that stood when it came. */
+  /** The messages that the client has handled, with their indexes at delivery. */
   readonly had: { readonly key: string; readonly index: LogIndex }[] = []
   /** What it has confirmed, and when, over all its connections. */
   readonly confirmed: Confirmation[] = []
-  /** When it was last without a server that had let it in. */
+  /** When the client last lost a logged-in connection. */
   lostAtMs: number | undefined
-  /** Undefined: it takes all durable filters at once, with one cursor. */
+  /** One receive loop per durable filter. Undefined if the client reads all of them with one cursor. */
   loops: DurableLoops | undefined
   readonly #isVisit: boolean
   readonly #issuer: TokenIssuer | undefined
@@ -53,15 +52,15 @@ export class LibraryClient extends ClientProcess<Observers> {
   readonly #tooLong = new Set<number>()
   #isPassingOver = false
   #isReplaying = false
-  /** It is reading the refusal of a renewal whose token had expired, or that overlapped another. */
+  /** True while processing the refusal of a renewal whose token had expired, or that overlapped another. */
   #isRenewalExcused = false
-  /** Unanswered, on this connection. */
+  /** The number of unanswered RENEW commands on this connection. */
   #renewals = 0
   #settled = 0
-  /** Messages that failed at this login: a complaint, unless the session turns out to be lost. */
+  /** Messages that failed during this login. They count as violations unless the session turns out to be lost. */
   readonly #failedAtLogin: string[] = []
   #hasLostSession = false
-  /** Broadcasts on this connection that were not returned. */
+  /** Messages on this connection whose window credit has not been returned with RECEIVED. */
   #unreturned = 0
   readonly #shell = new LibraryShell(this.parts, this.host, {
     execute: (effect) => this.#execute(effect),
@@ -78,10 +77,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     },
   })
 
-  /**
-   * @param account of the user whose visit this is. Default: the name in the options, if any, which no other client
-   * has.
-   */
+  /** @param account an account shared with the user's other processes. By default, a named client has its own. */
   constructor(parts: WorldParts, options: ClientProcessOptions, account?: Account) {
     super(parts, options)
     this.#isVisit = account !== undefined
@@ -112,13 +108,13 @@ export class LibraryClient extends ClientProcess<Observers> {
     return this.#shell.socket
   }
 
-  /** Logs out in order, if it is logged in; else it is as if it were killed. */
+  /** Logs out gracefully if logged in, and ends the process. */
   logOut(): void {
     if (this.isLoggedIn) this.#shell.handle({ type: 'close', gracefully: true })
     this.crash()
   }
 
-  /** The faults are over. */
+  /** Called when the fault phase ends, so it also stops the issuing of expired tokens. */
   override stopPublishing(): void {
     super.stopPublishing()
     this.#issuer?.heal()
@@ -173,13 +169,13 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#shell.handle({ type: 'start' })
   }
 
-  /** Its device does not want this any more. */
+  /** Ends a durable subscription of the device. */
   unsubscribe(filter: string): void {
     if (this.loops !== undefined) return this.loops.end(filter)
     this.#shell.handle({ type: 'unsubscribe', filters: [filter] })
   }
 
-  /** The program holds each filter once. */
+  /** Subscribes or unsubscribes, unless the filter is already in that state. */
   override choose(does: 'subscribe' | 'unsubscribe', filter: string): void {
     if (this.chosen.has(filter) === (does === 'subscribe')) return
     if (does === 'subscribe') this.chosen.add(filter)
@@ -226,7 +222,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         return this.#shell.handle({ type: 'handled', epoch, index })
       }
       case 'durable': {
-        // What the device has from before, and does not want any more.
+        // End the device's earlier durable subscriptions that it no longer wants.
         const filters = effect.filters.filter(
           (filter) => this.loops === undefined || !this.options.durable?.has(filter),
         )
@@ -241,7 +237,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         this.parts.observers.clientAcknowledged(this, effect.id, effect.place)
         return
       case 'failed':
-        // Its account is lost; whether it may be is judged elsewhere.
+        // The account is lost. The account checkers decide whether that is permitted.
         if (this.account !== undefined && effect.code === 'not-registered') return
         if (this.#hasLostName(effect.code)) return
         if (this.isShared && effect.code === 'session-taken-over') return
@@ -255,10 +251,10 @@ export class LibraryClient extends ClientProcess<Observers> {
           this.#hasLostSession = true
           return
         }
-        // What was not kept for a user who was away is in the answer to its login; that is judged where backlogs are.
+        // A gap in the login reply reports an expired backlog, which `Backlog` checks.
         if (effect.event.event === 'gap' && this.#isBeingWelcomed) return
         if (effect.event.event === 'online') this.loops?.start(this.options.durable ?? [])
-        // What a loop has missed is judged where durable subscriptions are.
+        // `DurableDelivery` checks the gaps in a durable subscription's replay.
         if (this.#isReplaying) return
         if (this.#isPassingOver || this.#isAboutLongLine(effect.event)) return this.#passedOver(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
@@ -277,7 +273,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     else this.complain(info)
   }
 
-  /** Checkers know a program by one publisher, so it ends with its session. */
+  /** Checkers identify a client by its publisher id, so a client that loses its session ends. */
   #afterWelcome(): void {
     const failures = this.#failedAtLogin.splice(0)
     if (!this.#hasLostSession) return failures.forEach((info) => this.complain(info))
@@ -303,7 +299,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     const { account } = this
     if (account === undefined || (error.kind !== 'login-failed' && !this.#hasLostName(error.code)))
       return this.complain(`the library gave up: ${error.info}`)
-    // The name was registered where no server survived, or this server has not heard of it yet.
+    // The registration was lost in a crash, or has not reached this server yet.
     if (error.code === 'not-registered') account.state = 'wanted'
     if (this.publisher !== undefined) {
       this.parts.observers.accountLost(this, error.info)
@@ -329,13 +325,13 @@ export class LibraryClient extends ClientProcess<Observers> {
       )
   }
 
-  /** Lists of servers grow with the world and are always taken; lines of activities only up to the limit. */
+  /** The limit applies only to message lines, since server lists grow with the cluster. */
   #isTooLong(text: string): boolean {
     const { mostLineBytes = Infinity } = this.options
     return text.length > mostLineBytes && text.startsWith('{"command":"ACTIVITY_BROADCAST"')
   }
 
-  /** As the real shell: of a line that is too long its end is kept, which tells the place. */
+  /** Like the real shell, reads only the end of an oversized line, which has its log position. */
   #cannotTake(text: string): void {
     const place = positionAtEnd(text)
     if (place !== undefined) this.parts.observers.clientCannotTake(this, place)
@@ -357,7 +353,7 @@ export class LibraryClient extends ClientProcess<Observers> {
     else if (event.event !== 'warning') this.complain(`${event.event}, at a line that it cannot take`)
   }
 
-  /** The shell looks on, for the checkers: where we are, and who. */
+  /** Records the client's position and identity for the checkers, and passes the command to the core. */
   #heard(command: ServerCommand, endpoint: string): void {
     if (command.command === 'LOGIN_SUCCESS') this.#loggedIn(command, endpoint)
     this.parts.observers.clientHears(this, command)

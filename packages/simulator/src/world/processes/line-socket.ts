@@ -4,10 +4,10 @@ import type { Connection, ConnectionEnd, Side } from '../network/connection.js'
 
 export interface LineHandler {
   line(text: string): void
-  /** Takes what it can of lines that have come together, and returns the others. Absent: they come one by one. */
+  /** Consumes leading lines of a chunk, and returns the rest. If absent, all lines go to `line`. */
   lines?(text: string): string
   closed(info: string): void
-  /** We have closed it, and this is how it has ended at the other side. */
+  /** After a local close: reports how the connection ended at the peer. */
   over?(info: string): void
 }
 
@@ -37,7 +37,7 @@ export class LineSocket implements ConnectionEnd {
     for (const chunk of chunks) this.#out += this.#platform.decodeUtf8(chunk)
   }
 
-  /** What is written from now on leaves in one piece, when it is released. */
+  /** Buffers all writes until `release`, which sends them as one frame. */
   hold(): void {
     this.#isHeld = true
   }

@@ -1,7 +1,7 @@
 /**
- * A user whose account is changed while it talks: operators ban it, send it away, delete it or give it another secret, and
- * it changes its secret itself. It uses `@jwp/client`, and does what people do: who is put out comes back after a while
- * with each secret that it was ever told, and registers the name again when that is free.
+ * A `@jwp/client` user whose account changes while it publishes: operators ban, kick or delete it or reset its
+ * password, and it changes the password itself. After being disconnected, it retries with every password that it has
+ * had, and registers again if its name is free.
  */
 import type { ClientEffect, ClientStopError } from '@jwp/client/core'
 import type { ServerCommand } from '@jwp/protocol'
@@ -10,19 +10,19 @@ import type { Account } from './account.js'
 import { LibraryShell } from './library-shell.js'
 import { Registration } from './registration.js'
 
-/** Nobody listens there. */
+/** No client subscribes to this topic. */
 const topic = 'members/talk'
 const publishEveryMs = 300
 const lookAtBanEveryMs = 1_000
 
-/** Of the requests that operators make in worlds, those about accounts. */
+/** The request id that marks a simulated operator's account changes. */
 export const accountRequest = 1
 
 export interface MemberClientOptions {
   readonly name: string
   /** `host:port` of servers to begin with. */
   readonly servers: readonly string[]
-  /** At some server. */
+  /** Whether any server has the user banned. */
   readonly isBanned: () => boolean
 }
 
@@ -30,21 +30,24 @@ export class MemberClient {
   readonly options: MemberClientOptions
   /** The server that it is logged in at. */
   endpoint: string | undefined
-  /** It has said LOGIN with this secret, and waits for the answer. */
+  /** The LOGIN that awaits its reply. */
   trying: { readonly secret: string; readonly sinceMs: number; readonly endpoint: string } | undefined
-  /** How it was put out, each time. */
+  /** The reason for each time that the client was rejected or disconnected. */
   readonly putOut: string[] = []
-  /** Programs that it has run, each of which may have had a session. */
+  /** The number of client instances started, each of which may have had a session. */
   runs = 0
   readonly #parts: WorldParts
   readonly #shell: LibraryShell
-  /** The newest is last, and is tried first. */
+  /** All passwords that the user has had. The newest is last, and is tried first. */
   readonly #secrets: string[] = []
-  /** By secret. It keeps them across runs, so servers also see tickets of old passwords and deleted accounts. */
+  /**
+   * Login tickets by password. They outlive restarts, so servers also see tickets of old passwords and deleted
+   * accounts.
+   */
   readonly #loginTickets = new Map<string, string>()
   #secretCount = 0
   #secret = ''
-  /** It wants this one instead. */
+  /** The new password, while a change is pending. */
   #wanted: string | undefined
   #isPublishing = true
   #hasGivenUp = false
@@ -80,14 +83,14 @@ export class MemberClient {
     this.#isPublishing = false
   }
 
-  /** @param isBanned as the log tells */
+  /** @param isBanned whether the user is banned according to the log */
   whyWaiting(isBanned: boolean): string | undefined {
     if (this.endpoint !== undefined) return undefined
     if (!isBanned) return 'is not logged in'
     return this.#hasGivenUp ? undefined : 'has not heard that it is banned'
   }
 
-  /** An operator tells it this one. */
+  /** Records a password that an operator has set. */
   learns(secret: string): void {
     this.#secrets.push(secret)
   }
@@ -104,7 +107,7 @@ export class MemberClient {
     return secret
   }
 
-  /** If an earlier try was answered by nobody, the name may be there with any of the secrets. */
+  /** If an earlier attempt got no reply, the name may already be registered with any of the passwords. */
   #register(): void {
     const { username, options } = this
     const account: Account = { username, secret: this.#newSecret(), state: 'wanted', processes: [] }
@@ -149,14 +152,14 @@ export class MemberClient {
         return this.options.isBanned()
           ? this.#stopped({ kind: 'login-failed', info, code: 'banned' })
           : this.#register()
-      // The one that was just tried is the last to be tried again.
+      // Rotate the passwords, so that the one just tried comes last.
       const next = this.#secrets.pop()!
       this.#secrets.unshift(next)
       this.#run(this.#secrets.at(-1)!)
     })
   }
 
-  /** What ends the ban may still have been on its way when the harm was over. */
+  /** Polls for the end of the ban, since an unban may still be in flight when the fault phase ends. */
   #awaitEndOfBan(): void {
     this.#parts.queue.after(lookAtBanEveryMs, () => {
       if (this.options.isBanned()) return this.#awaitEndOfBan()

@@ -12,7 +12,7 @@ export interface OccupantState {
   readonly version: number
 }
 
-/** From the last word of one server until the next has confirmed the memberships. */
+/** The period from the last message of one server until the next server has confirmed the room memberships. */
 export interface Absence {
   readonly heardMs: number
   readonly offlineMs: number
@@ -24,16 +24,16 @@ export class Occupant {
   /** By room: its own state while it is a member, and the states that it sees, by member id. */
   readonly wanted = new Map<string, OccupantState>()
   readonly seen = new Map<string, Map<string, OccupantState>>()
-  /** When each stay was ended by the program. */
+  /** When the client ended each of its room memberships, by `stay`. */
   readonly endedMs = new Map<number, number>()
   readonly leavesSeen: { readonly atMs: number; readonly room: string; readonly state: OccupantState }[] = []
   readonly absences: Absence[] = []
-  /** One for each session that it has had. */
+  /** The client's member ids, one for each session that it has had. */
   readonly ids = new Set<string>()
-  /** With their rooms. */
+  /** The unanswered calls, each with its room. */
   readonly openCalls = new Map<number, string>()
   readonly complaints: string[] = []
-  /** By room: the last call that was answered. A state's version is its call. */
+  /** By room: the number of the last answered call. A state's version is the number of the call that set it. */
   readonly confirmed = new Map<string, number>()
   readonly #shell: LibraryShell
   readonly #openRequests = new Set<unknown>()

@@ -1,13 +1,13 @@
 /**
- * A client of the public protocol as it was before JWP: no features, no numbers, no resuming. It may register a name
- * of its own; several may try the same one.
+ * A client of the public ActivityStreamer protocol, without features, sequence numbers or resumption. It may register a
+ * name, and several may compete for the same one.
  */
 import { isTemporary, type ServerCommand } from '@jwp/protocol'
 import type { AccountHolder } from './account-holder.js'
 import type { ClientProcess, ClientWatch } from './client-process.js'
 import { DiallingClient } from './dialling-client.js'
 
-/** What can be seen of a plain client besides. */
+/** The additional events that a plain client reports to observers. */
 export interface PlainClientWatch extends ClientWatch {
   clientLoggedIn(client: ClientProcess): void
   plainDelivered(client: PlainClient, text: string): void
@@ -16,7 +16,7 @@ export interface PlainClientWatch extends ClientWatch {
 }
 
 export class PlainClient extends DiallingClient<PlainClientWatch> {
-  /** Counts its connections: what a plain client is promised holds within one. */
+  /** The number of the current connection. A plain client's guarantees hold only within one. */
   life = 0
   account: 'none' | 'wanted' | 'assumed' | 'owned' | 'lost' = 'none'
   protected override readonly retryMs = 200
@@ -31,7 +31,9 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
     return `secret of ${this.options.name}`
   }
 
-  /** Its messages name the connection: order is promised only within one. */
+  /**
+   * The sender name in the client's messages. It includes the connection, since order is guaranteed only within one.
+   */
   get voice(): string {
     return `${this.options.name}/${this.life}`
   }
@@ -96,8 +98,7 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
       case 'LOGIN_FAILED':
         return this.#denied(message)
       case 'INVALID_MESSAGE':
-        // It reads so slowly that the retention has passed it by. The server closes; the client returns and gets what
-        // comes then.
+        // The client has fallen behind the retention. The server closes the connection, and the client reconnects.
         if (message.code === 'messages-missed') return
         return this.complain(JSON.stringify(message))
       default:
@@ -105,7 +106,7 @@ export class PlainClient extends DiallingClient<PlainClientWatch> {
     }
   }
 
-  /** The server closes; the client returns with what it then knows. */
+  /** Updates the account's state after a refusal. The server then closes the connection, and the client reconnects. */
   #denied({
     command,
     info,

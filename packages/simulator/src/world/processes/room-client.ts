@@ -1,6 +1,6 @@
 /**
- * A program that uses `@jwp/client` for topics alone: it takes all rooms, publishes to one after the other, and notes what
- * it gets. Operators change who may read them meanwhile; whether it got what it should is judged elsewhere.
+ * A `@jwp/client` client that subscribes to all `room/` topics, publishes to each in turn, and records what it gets
+ * while operators change the ACLs. The checkers examine its records afterwards.
  */
 import type { ClientEffect, ClientEvent } from '@jwp/client/core'
 import { anonymous, type LogIndex, type ServerCommand } from '@jwp/protocol'
@@ -14,10 +14,10 @@ export const roomCount = 3
 export const isInbox = (topic: string | undefined): boolean => topic?.startsWith('$session/') === true
 const inboxFilter = (session: string): string => `$session/${session}/#`
 
-/** Who may read it changes, so what its readers get is judged in `reading-rights.ts` alone. */
+/** The ACLs of `room/` topics change, so `reading-rights.ts` checks their delivery instead of the general checkers. */
 export const isRoom = (topic: string | undefined): boolean => topic?.startsWith('room/') === true
 
-/** It says nothing of how far its reader is. */
+/** Replayed and retained messages do not advance the client's log position. */
 const isPast = (command: ServerCommand): boolean =>
   command.command === 'ACTIVITY_BROADCAST' && (command.replayed === true || command.retained === true)
 
@@ -32,51 +32,53 @@ export interface RoomClientOptions {
   /** `host:port` of servers to begin with. */
   readonly servers: readonly string[]
   readonly publishEveryMs: number
-  /** All of these programs. Every third message goes to one of them alone. Undefined: none does. */
+  /** All room clients. Every third message goes to the inbox of one of them. If undefined, inboxes are not used. */
   readonly others: readonly RoomClient[] | undefined
-  /** Some of what it says is retained, and it subscribes anew again and again, with what was said before. */
+  /** The client retains some messages, and keeps making new subscriptions with replay. */
   readonly asksForPast: boolean
   /** Its messages to inboxes are requests with properties. */
   readonly sendsRequests: boolean
-  /** The last place of the log anywhere: for the checkers alone. */
+  /** Returns the highest log index at any server. Recorded only for the checkers. */
   readonly lastOrdered: () => LogIndex
 }
 
 export class RoomClient {
   readonly options: RoomClientOptions
   readonly got: RoomDelivery[] = []
-  /** Where its first connection began; undefined: it has not had one. */
+  /** The log position of the client's first login, or undefined before it. */
   since: { readonly index: LogIndex; readonly epoch: string | undefined } | undefined
-  /** The public half of its session: its inbox is known by that. */
+  /** The public id of the client's session, which names its inbox. */
   session: string | undefined
-  /** Where its inbox has begun to reach it; undefined: not yet. */
+  /** The log position at which the inbox subscription began, or undefined before it. */
   inboxSince: { readonly index: LogIndex; readonly epoch: string | undefined } | undefined
-  /** What servers have refused to publish, as it said it. */
+  /** The texts of the client's messages that servers have refused to publish. */
   readonly refused = new Set<string>()
-  /** What it has read. */
+  /** The texts of all received messages. */
   readonly heard = new Set<string>()
-  /** It was told that some of the log is kept no longer. */
+  /** The client was told of a gap. */
   hasGap = false
-  /** Of what was said before a subscription, something is kept no longer. */
+  /** A replay was reported as incomplete. */
   isPastCut = false
-  /** One more each time that no server went on with its session. Its first inbox is its own no more then. */
+  /** Incremented whenever the session could not be resumed, which also costs the client its first inbox. */
   sessions = 1
-  /** Its server joined an older cluster, which discarded messages of it. That ends a connection for good. */
+  /**
+   * The client's server joined an older cluster, which discarded some of the client's messages. The library then stops.
+   */
   isScreenedOut = false
   readonly late: LateSubscriptions
-  /** What no program should have to hear. */
+  /** Errors and warnings that a correct cluster never causes. */
   readonly complaints: string[] = []
   readonly #parts: Surroundings
   readonly #shell: LibraryShell
   #position: LogIndex = 0
-  /** Rising: each position that it reached, and the end of the longest log at that moment. */
+  /** Each position that the client has reached, ascending, with the end of the longest log at that moment. */
   readonly #progress: (readonly [position: LogIndex, ordered: LogIndex])[] = []
   #sent = 0
   #settled = 0
-  /** Refused, but an earlier server may have published them. */
+  /** The number of messages that were refused, but that an earlier server may have published. */
   #doubtful = 0
   readonly #says = new Map<number, string>()
-  /** Of its present session: how far it has read that its messages are logged, and what it has withdrawn. */
+  /** For the current session: the last sequence number acknowledged as logged, and the withdrawn numbers. */
   #numbers = { publisher: '', logged: 0, withdrawn: new Set<number>() }
   #isPublishing = true
 
@@ -115,7 +117,7 @@ export class RoomClient {
     this.#isPublishing = false
   }
 
-  /** @param last the place of the last activity with a topic */
+  /** @param last the index of the last message with a topic */
   whyWaiting(last: LogIndex): string | undefined {
     if (this.isScreenedOut) return undefined
     const waiting = this.#sent - this.#settled - this.refused.size - this.#doubtful
@@ -152,7 +154,7 @@ export class RoomClient {
     })
   }
 
-  /** It also asks for what comes to that one, which it must not get. */
+  /** Picks a client's inbox topic. Also tries to subscribe to another client's inbox, which must deliver nothing. */
   #someInbox(ticket: number): string | undefined {
     const { others = [] } = this.options
     const { session } = others[ticket % Math.max(1, others.length)] ?? {}
@@ -202,7 +204,9 @@ export class RoomClient {
     }
   }
 
-  /** The empty entry may replace the message in the other half of a cut network. */
+  /**
+   * An acknowledged message must not be withdrawn: the empty entry could replace it on the other side of a partition.
+   */
   #withdraws(id: number): void {
     const { logged, withdrawn } = this.#numbers
     if (id <= logged && !withdrawn.has(id)) this.complaints.push(`withdrew ${id}, which was acknowledged`)
@@ -232,7 +236,7 @@ export class RoomClient {
       this.since ??= { index: this.#position, epoch: command.lineage?.at(-1)?.[0] }
     } else if (command.command === 'GAP') this.#position = command.to
     else if ('index' in command && !isPast(command)) this.#position = command.index ?? this.#position
-    // A connection may resume behind what the one before had received.
+    // A connection may resume at a lower position than the previous one had reached.
     while (this.#position < (this.#progress.at(-1)?.[0] ?? 0)) this.#progress.pop()
     if (this.#position > (this.#progress.at(-1)?.[0] ?? 0))
       this.#progress.push([this.#position, this.options.lastOrdered()])

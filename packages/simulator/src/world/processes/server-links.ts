@@ -47,7 +47,7 @@ export class ServerLinks {
     this.#dialling.clear()
   }
 
-  /** As the shell looks before it looks at deadlines. */
+  /** Reports the links with partly received frames. Like the real shell, call this before checking deadlines. */
   takeProgress(): ServerInput[] {
     const inputs: ServerInput[] = []
     for (const [link, open] of this.#links) {
@@ -99,7 +99,7 @@ export class ServerLinks {
     return {
       progressed: () => {
         const open = this.#links.get(link)
-        // What comes for a process that sleeps, it has not read.
+        // A paused process does not read, so it sees no progress.
         if (open !== undefined && this.#owner.isRunning()) open.hasProgress = true
       },
       arrived: (frame) => this.#frameArrived(link, frame as ServerMessage[]),

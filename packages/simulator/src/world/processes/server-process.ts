@@ -1,6 +1,6 @@
 /**
- * One run of one server: the real core, and around it what the shell would be. All that happens in one event is a
- * turn: the core handles each input, hears `turn-ended`, and what it sent leaves in one frame per connection.
+ * One server process: the real core in a simulated shell. Each simulation event is one turn: the core handles the
+ * inputs and then `turn-ended`, and its output leaves as one frame per connection.
  */
 import type {
   Address,
@@ -55,13 +55,13 @@ export interface ServerProcessOptions {
   readonly provision?: (server: ServerProcess, effect: ProvisionEffect) => void
   /** See `ServerOptions`. */
   readonly balance: boolean
-  /** Outlives the process; undefined: no state does. */
+  /** The disk, which outlives the process. Undefined for a server without persistence. */
   readonly disk: Disk | undefined
   /** How far its own clock is off, in whole milliseconds. */
   readonly skewMs: number
   /** Whether messages go through the codec, as over real sockets, or are handed over as they are (faster). */
   readonly codec: boolean
-  /** Lines that come together are one turn. */
+  /** Whether client lines that arrive together are handled in one turn. */
   readonly wholeChunks: boolean
   /** See `ServerOptions`. */
   readonly newestLevel?: number | undefined
@@ -73,12 +73,12 @@ export interface ServerProcessOptions {
 /** How many turns the core may take at one moment before that counts as a busy loop. */
 const maxTicksAtOnce = 2_000
 
-/** What can be seen of a server. */
+/** The events that a server reports to observers. */
 export interface ServerWatch {
   serverStarted(server: ServerProcess): void
   serverTurnBegins(server: ServerProcess): void
   serverTurnEnded(server: ServerProcess): void
-  /** It begins to handle a grant of the clock. */
+  /** The server is about to process a timestamp grant from the clock. */
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void
   serverGetsSnapshot(server: ServerProcess, index: LogIndex): void
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void
@@ -102,13 +102,13 @@ export class ServerProcess implements Listener {
   state: 'running' | 'paused' | 'ended' = 'running'
   /** Remembered for the next run, as the shell's file would. */
   contacts: readonly Address[]
-  /** Newest first: what the process told with its last breath. */
+  /** Describes how the process ended. */
   endInfo = ''
-  /** Undefined: it lives, or crashed. */
+  /** The effect with which the core stopped itself. Undefined while it runs, and after a crash. */
   stop: Extract<ServerEffect, { type: 'stop' }> | undefined
   endedAtMs: number | undefined
   isAskedToLeave = false
-  /** The run after this one, if it found the data of this one on its disk. */
+  /** The server's next process, if that restarted with this one's disk. */
   continuedBy: ServerProcess | undefined
   readonly #links: ServerLinks
   readonly #clients: ServerClients
@@ -117,13 +117,13 @@ export class ServerProcess implements Listener {
   #inbox: ServerInput[] = []
   #isInTurn = false
   #afterTurn: ServerInput[] = []
-  /** Of a chunk that is being read. */
+  /** The inputs collected from the client chunk that is being read. */
   #gathered: ServerInput[] | undefined
   readonly #driver: MachineDriver<ServerInput, ServerEffect>
   #ticksAtOnce = 0
   #lastTickMs = 0
   #skewMs: number
-  /** How far its calendar is ahead of the time that the core is told. */
+  /** How far the wall clock is ahead of the core's monotonic time. */
   #calendarMs = 0
   #sleep: { readonly sinceMs: number; readonly calendarByMs: number } | undefined
 
@@ -155,7 +155,7 @@ export class ServerProcess implements Listener {
       },
       turns: {
         endInput: { type: 'turn-ended' },
-        // Turns are begun by what the queue brings, and end with it.
+        // Each simulation event begins and ends its own turn, so nothing needs scheduling.
         soon: () => undefined,
         ended: () => {
           this.#flush()
@@ -192,7 +192,7 @@ export class ServerProcess implements Listener {
     return this.state !== 'ended'
   }
 
-  /** Who is at the other end, for transcripts. */
+  /** The host at the other end of a link, for transcripts. */
   peerOf(link: LinkId): string {
     const open = this.#links.open.get(link)
     if (open === undefined) return '?'
@@ -257,20 +257,20 @@ export class ServerProcess implements Listener {
     this.options.disk.fill()
   }
 
-  /** This machine's time is set forward. Running timers are not affected. */
+  /** Moves the machine's monotonic clock forward. Running timers are not affected. */
   jump(byMs: number): void {
     this.#skewMs += byMs
   }
 
-  /** The calendar of this machine is set, forward or back. */
+  /** Moves the machine's wall clock forward or back. */
   setCalendar(byMs: number): void {
     this.#calendarMs += byMs
     this.#tellCalendar()
   }
 
   /**
-   * Suspends the machine. Its monotonic clock stands still until anything resumes it, and its calendar jumps then.
-   * @returns wakes it, unless it has resumed already
+   * Suspends the machine. Its monotonic clock stands still until anything resumes it, and its wall clock jumps then.
+   * @returns a function that wakes it, unless it has resumed already
    */
   sleep(calendarByMs: number): () => void {
     this.pause()
@@ -291,12 +291,12 @@ export class ServerProcess implements Listener {
 
   #tellCalendar(): void {
     const input = { type: 'calendar', unixMs: this.nowMs + this.#calendarMs } as const
-    // A real server looks at the calendar before it reads what has come meanwhile.
+    // A real server checks the wall clock before it reads the input that arrived during a pause.
     if (this.state !== 'paused') this.receive(input)
     else this.#inbox = [input, ...this.#inbox.filter(({ type }) => type !== 'calendar')]
   }
 
-  /** What leads to its parent breaks on the way: both sides are told so, and what was under way is lost. */
+  /** Resets the link to the parent: both sides are notified, and data in flight is lost. */
   breakLinkToParent(): void {
     const { parent } = this.core.inspect()
     if (parent === undefined) return
@@ -336,7 +336,10 @@ export class ServerProcess implements Listener {
     else if (this.state === 'paused') this.#inbox.push(...inputs)
   }
 
-  /** What a client that is read again had sent comes after the turn, as from a real socket, and not in the middle of it. */
+  /**
+   * Runs one turn. Input that the turn triggers, as by resuming a client, waits for the next turn, as with a real
+   * socket.
+   */
   #burst(inputs: readonly ServerInput[]): void {
     this.#isInTurn = true
     this.#turn(inputs)
@@ -462,7 +465,7 @@ export class ServerProcess implements Listener {
 
   #closeLink(link: LinkId): void {
     if (!this.#links.close(link)) return
-    // What a paused process had not read of it yet is not reported any more either.
+    // Also discard the link's input that a paused process has not read yet.
     if (this.#inbox.length > 0)
       this.#inbox = this.#inbox.filter((input) => !('link' in input) || input.link !== link)
   }

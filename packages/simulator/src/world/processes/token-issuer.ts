@@ -5,7 +5,7 @@ import type { ServerInputOf } from '@jwp/server/core'
 export const longestTokenMs = 4_000
 export const tokenGraceMs = 1_000
 const expiredShare = 0.2
-/** Of renewals. An outage is long enough for the login to expire. */
+/** The share of renewals that start an outage of the issuer, which is long enough for the login to expire. */
 const outageShare = 0.15
 const outageMs = 3_000
 

@@ -1,6 +1,6 @@
 /**
- * A named user, or one of its devices: registers at the first visit, and comes and goes by plan, each time as a new process and at another
- * server.
+ * A named user or one of its devices. It registers once, and then connects and disconnects as planned, each time as a
+ * new process (a visit).
  */
 import type { UserPlan, VisitPlan } from '../plan/world-plan.js'
 import type { WorldParts } from '../world-parts.js'
@@ -8,7 +8,7 @@ import type { Account } from './account.js'
 import type { LibraryClient } from './library-client.js'
 import type { VisitClient } from './visit-client.js'
 
-/** A user who cannot come or go yet tries again after this time. */
+/** The retry interval for a connect or disconnect that must wait for the registration. */
 const lookAgainMs = 200
 
 export type UserVisit = VisitClient | LibraryClient
@@ -21,7 +21,7 @@ export class User {
   readonly visits: UserVisit[] = []
   readonly #parts: WorldParts
   readonly #start: StartVisit
-  /** What it wants to be subscribed to for good; undefined: it is no such device. */
+  /** The durable subscriptions that the device wants, or undefined if it uses none. */
   readonly durable: Set<string> | undefined
   #isHarmOver = false
 
@@ -40,7 +40,7 @@ export class User {
       parts.queue.after(visit.startAtMs, () => this.#comeWhenRegistered(visit, k))
   }
 
-  /** A user who has not come by then stays away, and one who is there stays. */
+  /** Ends the fault phase: from now on the user neither connects nor disconnects. */
   settle(): void {
     this.#isHarmOver = true
   }
@@ -58,7 +58,7 @@ export class User {
     if (visit.staysMs !== undefined) this.#parts.queue.after(visit.staysMs, () => this.#go(client, visit))
   }
 
-  /** If nobody is there, the next visit says so. */
+  /** If the device is offline, its next process unsubscribes. */
   #unsubscribe(filter: string): void {
     this.durable!.delete(filter)
     for (const visit of this.visits) if (visit.isAlive) visit.unsubscribe(filter)

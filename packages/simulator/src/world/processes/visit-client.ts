@@ -1,7 +1,7 @@
 /**
- * One visit of a named user: a fresh process that knows nothing of earlier ones. `plain` speaks the old protocol;
- * `careful` asks for log positions and presence, and confirms what it has received. Neither remembers a session: after
- * a login it gets the backlog that the network holds for the user.
+ * One visit of a named user: a new client process without a session, which gets the user's backlog after its login. A
+ * `plain` one uses no protocol extensions. A `careful` one requests log positions and presence, and confirms
+ * deliveries.
  */
 import {
   isTemporary,
@@ -33,22 +33,24 @@ export interface Had {
 export class VisitClient extends DiallingClient<Observers> {
   readonly account: Account
   readonly isCareful: boolean
-  /** Careful: everything that it has got, and where that stood then, over all its connections. */
+  /** For a confirming client: the messages received over all its connections, with their indexes at delivery. */
   readonly had: Had[] = []
-  /** Plain: the texts of all that it has read. */
+  /** For a plain client: the texts of all received messages. */
   readonly read: string[] = []
-  /** Careful: what it has confirmed, and when, over all its connections. */
+  /** For a confirming client: its confirmations over all its connections. */
   readonly confirmed: { readonly index: LogIndex; readonly atMs: number }[] = []
-  /** Careful: who is connected, as it was told since its last login; undefined: the list was too long. */
+  /**
+   * For a confirming client: the online users, as reported since its last login. Undefined if the list was too long.
+   */
   online: Set<string> | undefined
-  /** It ended in order, without waiting for what was on its way to it. */
+  /** The client has logged out, without waiting for messages in flight. */
   hasLoggedOut = false
-  /** When it was last without a server that had let it in. */
+  /** When the client last lost a logged-in connection. */
   lostAtMs: number | undefined
-  /** Of the entry at `position`: a place says nothing without it. */
+  /** The epoch of the entry at `position`, without which the index is ambiguous. */
   #epoch: Epoch | undefined
   #unconfirmed = 0
-  /** Since its last login: the highest number of each, and whether the log was cut under it. */
+  /** The highest sequence number received from each publisher since the last login. */
   #highest = new Map<PublisherId, number>()
   #wasCut = false
   #presenceAt: LogIndex = 0
@@ -64,12 +66,12 @@ export class VisitClient extends DiallingClient<Observers> {
     return this.isCareful && this.position < visible ? `has got ${this.position} of ${visible}` : undefined
   }
 
-  /** Its device does not want this any more. */
+  /** Ends a durable subscription of the device. */
   unsubscribe(filter: string): void {
     if (this.isLoggedIn) this.#say({ command: 'UNSUBSCRIBE', filters: [filter] })
   }
 
-  /** Logs out in order, if it is logged in; else it is as if it were killed. */
+  /** Logs out gracefully if logged in, and ends the process. */
   logOut(): void {
     if (!this.isLoggedIn) return this.crash()
     if (this.isCareful && this.#unconfirmed > 0) this.#confirm()
@@ -220,7 +222,7 @@ export class VisitClient extends DiallingClient<Observers> {
   }
 
   #toldOf({ username, online, index }: Heard<'PRESENCE'>): void {
-    // What lies ahead of what it has got may be corrected: the log was cut there.
+    // After a truncation, presence updates beyond the client's position may be corrected by ones with lower indexes.
     if (index !== undefined && index < this.#presenceAt && index <= this.position)
       this.complain(`PRESENCE of ${index} after ${this.#presenceAt}`)
     this.#presenceAt = index ?? 0
@@ -234,15 +236,15 @@ export class VisitClient extends DiallingClient<Observers> {
     this.#say({ command: 'DELIVERED', index: this.position, epoch: this.#epoch })
   }
 
-  /** The server closes, and the client returns. */
+  /** Handles a refusal. The server then closes the connection, and the client reconnects. */
   #denied({ command, info, code }: Heard<'LOGIN_FAILED' | 'REGISTER_FAILED'>): void {
     if (command === 'REGISTER_FAILED' ? code === 'outcome-unknown' : isTemporary(code)) return
     // No other client wants this name: if it is taken, an earlier attempt of this one has succeeded.
     if (command === 'REGISTER_FAILED') this.account.state = 'owned'
-    // The name was registered where no server survived, or this server has not heard of it yet.
+    // The registration was lost in a crash, or has not reached this server yet.
     else if (code === 'not-registered') this.account.state = 'wanted'
-    // Registered in two trees, with a salt of each: while the trees become one, the login may be checked against the
-    // other one. A user who is refused for good never logs in, and a checker notices that.
+    // A name registered in two trees has two salts, so a login during the merge may be checked against the wrong one. A
+    // checker notices if the user never gets in.
     else if (code !== 'bad-credentials') this.complain(info)
   }
 

@@ -9,11 +9,11 @@ import { ClientProcess, type ClientWatch } from './client-process.js'
 import { Dialler } from './dialler.js'
 import type { LineSocket } from './line-socket.js'
 
-/** Longer than a server takes for the answer that it cannot tell. */
+/** Longer than a server takes to answer that it cannot decide a login. */
 const limitMs = 12_000
 const meanPauseMs = 60
 const hurriedPauseMs = 2
-/** One visit in so many is for a new name. */
+/** On average, one in this many connections registers a new name. */
 const registerEvery = 5
 
 export type VisitKind = 'right' | 'wrong' | 'unknown'
@@ -24,7 +24,7 @@ export interface Visit {
   readonly endpoint: string
 }
 
-/** What can be seen of a visitor besides. */
+/** The additional events that a visitor reports to observers. */
 export interface VisitorWatch extends ClientWatch {
   visitBegins(visit: Visit): void
   visitAnswered(visit: Visit, answer: ServerCommand): void
@@ -60,7 +60,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   protected override say(): void {
-    // It has come to listen.
+    // Visitors publish nothing.
   }
 
   get username(): string {

@@ -1,6 +1,6 @@
 /**
- * What a peer gets is a copy that went through the wire's form, so that nothing that would not survive it, or that a
- * core changes afterwards, gets across. JSON stands in for MessagePack; what is bytes there is bytes here.
+ * Copies messages through their wire format, so that a peer sees neither unserialisable values nor later mutations.
+ * JSON stands in for MessagePack, and byte arrays are preserved.
  */
 import { fromWire, PackedMessage, toWire, type ServerMessage } from '@jwp/protocol'
 import { unpackMessage } from '@jwp/protocol/internal'
@@ -16,11 +16,11 @@ export function copyMessages(messages: readonly ServerMessage[]): ServerMessage[
 
 function copyOf(message: unknown): unknown {
   const text = JSON.stringify(message, listed)
-  // Few have bytes, and looking at each value costs several times the parsing.
+  // Few messages contain byte arrays, and a reviver costs several times as much as the parsing.
   return text.includes('"bytes":[') ? JSON.parse(text, unlisted) : JSON.parse(text)
 }
 
-/** JSON has no bytes. */
+/** Encodes byte arrays, which JSON lacks, as lists of numbers. */
 const listed = (_name: string, value: unknown): unknown =>
   value instanceof Uint8Array ? { bytes: [...value] } : value
 

@@ -1,4 +1,4 @@
-/** What a server reports of itself, in words. */
+/** Describes a server event, for transcripts. */
 import type { ServerEvent } from '@jwp/server/core'
 import type { NameOf } from './describe-message.js'
 

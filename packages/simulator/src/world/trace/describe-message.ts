@@ -1,4 +1,4 @@
-/** Messages between servers in words, for transcripts. `undefined`: too dull to tell. */
+/** Describes messages between servers, for transcripts. Routine messages yield `undefined`. */
 import { pendingIn, type PendingEntry, type ServerMessage } from '@jwp/protocol'
 
 export type NameOf = (id: string) => string
@@ -109,7 +109,7 @@ function shortEntry({ publisher, n }: PendingEntry): string {
   return `${shortPublisher(publisher)}:${n}`
 }
 
-/** Holders of one session are told apart. */
+/** Abbreviates a publisher id, keeping enough to distinguish the holders of one session. */
 export function shortPublisher(publisher: string): string {
   return `${publisher.slice(0, 6)}${/^[0-9a-f]{32}\./.test(publisher) ? publisher.slice(32, 36) : ''}`
 }

@@ -1,4 +1,4 @@
-/** An MQTT packet in words. Undefined: a ping, which is left out. */
+/** Describes an MQTT packet, for transcripts. Pings yield `undefined`. */
 import type { Platform } from '@jwp/protocol'
 import type { mqtt } from '@jwp/server/core'
 

@@ -11,13 +11,16 @@ export interface Membership {
   lostAtMs?: number
   /** It ended with a REDIRECT. */
   isMoved?: boolean
-  /** A second CONSUME has lowered its concurrency. If its lease had just expired, that has joined again. */
+  /**
+   * A second CONSUME has lowered the concurrency to 0. If the lease had just expired, that CONSUME has rejoined the
+   * group.
+   */
   isStopping?: boolean
   /** The group's missed jobs, as JOBS_MISSED has told it. */
   missed: number
   /** The unsettled jobs, by their numbers. */
   readonly held: Map<number, JobRun>
-  /** The most that it has held at once. */
+  /** The highest number of jobs held at once. */
   mostHeld: number
 }
 
@@ -33,16 +36,16 @@ export interface JobRun {
   readonly beganAlone: boolean
   /** An earlier run of this job, whose handler was still running in this worker. */
   readonly overlaps: JobRun | undefined
-  /** The last one that has held it. */
+  /** The last membership that held this run. */
   membership: Membership
-  /** Absent: it was lost with its membership, or still runs. */
+  /** Absent if the job is still running, or was lost with its membership. */
   outcome?: 'done' | 'failed' | 'returned'
 }
 
 /** A worker that was redirected has resumed. */
 export interface Move {
   readonly from: Membership
-  /** Since the redirect arrived. */
+  /** The time from the redirect's arrival until the worker had resumed. */
   readonly tookMs: number
   /** The jobs that it ran when it was redirected, and has not got back. */
   readonly dropped: readonly JobRun[]

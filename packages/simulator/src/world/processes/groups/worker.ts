@@ -33,19 +33,19 @@ export class Worker {
   #dialler: Dialler | undefined
   #heardMs = 0
   #session: Resume | undefined
-  /** If it resumes: the latest run of each job since its process or its session began. */
+  /** For a worker that resumes: the latest run of each job since its process or session began. */
   #known = new Map<string, JobRun>()
   /** A redirect that it has not resumed from, with the jobs that were running. */
   #move: { readonly from: Membership; readonly sinceMs: number; readonly runs: readonly JobRun[] } | undefined
-  /** What is left of the last JOBS. */
+  /** The part of the last JOBS batch that has not arrived yet. */
   #batch: Said<'JOBS'> | undefined
-  /** By the nonce of the PING that follows their SETTLE. */
+  /** Runs that are being settled, by the nonce of the PING that follows their SETTLE. */
   readonly #settling = new Map<number, JobRun>()
   #nonce = 0
   #isStopping = false
   readonly #absences = new Set<object>()
   readonly #hangs = new Set<object>()
-  /** What has fallen due while it hangs. */
+  /** The actions that have become due while the worker hangs. */
   #overdue: (() => void)[] = []
 
   constructor(
@@ -56,7 +56,7 @@ export class Worker {
     this.#renew()
   }
 
-  /** Its event loop stands still until the returned function is called. */
+  /** Blocks the worker's event loop until the returned function is called. */
   hang(): () => void {
     const hang = {}
     this.#hangs.add(hang)
@@ -69,7 +69,7 @@ export class Worker {
   }
 
   /**
-   * It stays away until the returned function is called.
+   * Takes the worker offline until the returned function is called.
    * @param how `stop` finishes the running jobs and returns the others
    */
   leave(how: 'stop' | 'crash' | 'close'): () => void {

@@ -1,4 +1,6 @@
-/** One visit of a named user that competes for quotas: a new session, filters and retained messages. */
+/**
+ * A short-lived MQTT client of a named user that competes for quotas with a new session, filters and retained messages.
+ */
 import { mqtt } from '@jwp/server/core'
 import type { WorldParts } from '../../world-parts.js'
 import type { Account } from '../account.js'
@@ -9,7 +11,7 @@ import type { ServerProcess } from '../server-process.js'
 import { lineOf, packetsOf } from './wire.js'
 
 export const greedyUser = 'greedy'
-/** It needs one small retained message, and a clean session. */
+/** A user that needs only one small retained message and a clean session. */
 export const modestUser = 'modest'
 
 export interface GreedyVisit {
@@ -31,7 +33,7 @@ export class GreedyClient {
   accepted = 0
   /** CONNECTs, filters and messages that a quota has refused. */
   refused = 0
-  /** Those among them that came when the users other than the greedy one had filled the reserve of the retained store. */
+  /** The refusals that came after the other users had filled the retained store's reserve. */
   refusedBeyondReserve = 0
   /** The server that it has connected to. */
   server: ServerProcess | undefined

@@ -14,7 +14,7 @@ export interface Received {
 export class Inbound {
   /** Every PUBLISH, repeats included. */
   readonly arrived: Received[] = []
-  /** What the program was given. */
+  /** The messages handed to the application. */
   readonly delivered: Received[] = []
   /** By packet id: received at QoS 2, and not yet released. */
   readonly open = new Map<number, Received>()

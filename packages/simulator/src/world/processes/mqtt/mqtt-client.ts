@@ -17,7 +17,9 @@ export interface MqttWatch {
   mqttReceives(client: MqttClient, packet: mqtt.ServerPacket): void
 }
 
-/** `disconnect`: with DISCONNECT. `close`: without. `abandon`: the server is told nothing, as when a line goes dead. */
+/**
+ * How a connection ends. `disconnect`: with DISCONNECT. `close`: without it. `abandon`: silently, as on a dead link.
+ */
 export type Parting = 'disconnect' | 'close' | 'abandon'
 
 /** One CONNECT, and what became of it. */
@@ -33,7 +35,7 @@ export interface MqttConnection {
   lastHeardMs?: number
   /** When the client gave up waiting for CONNACK and closed its socket. */
   gaveUpMs?: number
-  /** `cluster`: its server says that the others have declared it dead. */
+  /** `cluster`: the client's server disconnected it because the other servers had declared it dead. */
   endedBy?: Parting | 'server' | 'cluster'
 }
 
@@ -268,7 +270,10 @@ export class MqttClient {
     this.#send({ type: 'subscribe', id: 65_535, subscriptions })
   }
 
-  /** The old and the new filters overlap, so the client is owed what it would be without the change. */
+  /**
+   * The old and new filters are equivalent and overlap in time, so the client must get the same messages as without the
+   * switch.
+   */
   #switchFilters(): void {
     this.#replaced = this.#subscriptions.map(({ filter }) => filter)
     this.#wildcard = this.#wildcard === '#' ? '+' : '#'

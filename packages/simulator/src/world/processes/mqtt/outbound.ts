@@ -5,7 +5,7 @@ export interface Published {
   readonly text: string
   readonly topic: string
   readonly qos: 1 | 2
-  /** It was first sent then, on the connection with this number. */
+  /** When the message was first sent. `connection` is the number of that connection. */
   readonly atMs: number
   readonly connection: number
   /** PUBACK or PUBREC has come. */
