@@ -85,7 +85,7 @@ test('two chat users see each other, exchange messages, and continue when their 
   await say(bob, 'Are you still there?')
   await shows(ann, 'Are you still there?')
   t.is(await ann.locator('#messages li:not(.note)').count(), 3, 'each message once')
-  t.is(await bob.locator('.waits').count(), 0, 'nothing is on its way any more')
+  t.is(await bob.locator('.waits').count(), 0, 'no message is pending')
 
   const thief = await enter(context, network.server('a').port, 'ann', 'a guess')
   await shows(thief, 'wrong secret for ann')

@@ -91,7 +91,7 @@ test.serial(
 
     await tab.freeze()
     await witness.publish(50, 1)
-    t.is((await page.got()).length, 101, 'it sleeps')
+    t.is((await page.got()).length, 101, 'the tab is frozen')
     await tab.toFront()
     await allGot(t, 151, witness, page)
   },

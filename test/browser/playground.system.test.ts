@@ -79,7 +79,7 @@ test.serial(
         said.add(await page.locator('.tour h2 + p').innerText())
         await press(task)
       }
-      t.is(said.size, tasks.length, 'each task begins with what has become of the one before')
+      t.is(said.size, tasks.length, 'each task starts with the result of the previous one')
       // The tour explains each step's result before it continues.
       await page.getByRole('button', { name: 'Next', exact: true }).waitFor()
       t.is(await page.locator('.lamps li.broken').count(), k === 5 ? 1 : 0, `step ${k + 1}`)

@@ -25,7 +25,7 @@ test('exactly one player gets the last seat, and all players agree on the winner
   winner.type('e2 to e4')
   await ann.shows(/^\w+: e2 to e4$/)
   const late = enter('emil', a)
-  t.is(await late.shows(/it begins/), begun, 'who comes later has the same tables')
+  t.is(await late.shows(/it begins/), begun, 'a late player sees the same tables')
   ann.type('e7 to e5')
   await winner.shows(/^ann: e7 to e5$/)
   for (const player of [ann, late, ...rivals]) t.is(await player.endInput(), 0)

@@ -68,7 +68,7 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
   t.deepEqual(after.durable, ['mail/ann'])
   const again = await open({})
   const first = await again.send({ text: 'anew' }, { topic: 'mail/ann' })
-  t.true(first.timestamp! > last.timestamp!, 'time goes on where it was')
+  t.true(first.timestamp! > last.timestamp!, 'timestamps continue above the backup')
   const letters: unknown[] = []
   for await (const { activity } of after.subscribe('mail/ann', { durable: true }))
     if (letters.push(activity['text']) === 2) break

@@ -220,7 +220,7 @@ test.serial(
     await untilHealth(port, 200)
     await etcd.kill()
     clock.child.kill('SIGTERM')
-    t.is(await clock.ended, 0, 'it ends in order, with or without etcd')
+    t.is(await clock.ended, 0, 'the clock stops gracefully, with or without etcd')
   },
 )
 

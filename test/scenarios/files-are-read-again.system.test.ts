@@ -68,7 +68,7 @@ test('certificates are renewed without dropping clients or links, and unsuitable
   for (const [k, process] of [clock, a, b].entries()) {
     const old = await shownAt(process.port)
     files.put(`cert-${k + 1}`, authority.issue())
-    t.is(await shownAt(process.port), old, 'not before it is told')
+    t.is(await shownAt(process.port), old, 'nothing is reloaded before SIGHUP')
     await hangUp(t, process, /reloaded the certificate/)
     t.not(await shownAt(process.port), old)
   }

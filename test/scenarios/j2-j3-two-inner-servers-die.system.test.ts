@@ -7,7 +7,7 @@ import { Audience } from '../support/audience.js'
 import { RealNetwork } from '../support/real-network.js'
 
 const stories = {
-  'J2: after the parent its heir dies as well, and the children move to what is left': [
+  'J2: an inner server and then its child die, and the grandchildren attach to the root': [
     ['b', 'a c<a d<a e<d f<d'],
     ['d', 'a c<a e<a f<a'],
   ],

@@ -26,7 +26,11 @@ for (const oneWayMs of [70, 200]) {
     await audience.publishSteadily()
     await audience.untilAcknowledged(20)
     await audience.judge()
-    t.notRegex(`${a.printed()}${b.printed()}`, /lost child|lost its parent/, 'the line is long, and whole')
+    t.notRegex(
+      `${a.printed()}${b.printed()}`,
+      /lost child|lost its parent/,
+      'the slow link is never declared dead',
+    )
   })
 }
 

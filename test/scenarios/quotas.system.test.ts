@@ -45,7 +45,7 @@ test.serial(
     t.regex((await greedy.filters(16, 256, true))!, /memory for devices/)
     t.regex((await greedy.groups(2_000, 'jobs'))!, /its share of the limit on consumer groups/)
     t.regex((await greedy.publishers(20_000))!, /^409 .*publisher sessions/)
-    t.is(await greedy.connections(10, 100), undefined, 'clean sessions need no room among the stored ones')
+    t.is(await greedy.connections(10, 100), undefined, 'clean sessions use no session quota')
     greedy.leave()
 
     const works = async (user: GreedyUser) =>

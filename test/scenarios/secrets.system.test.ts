@@ -75,7 +75,7 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
   for (const each of [a, b, again, impostor, tree]) seen.set(`what ${each.letter} printed`, each.printed())
   seen.set('what a client was told', JSON.stringify([registered, denied, admitted]))
 
-  t.regex(b.printed(), /"event":"orphaned"/, 'the logs are talkative')
+  t.regex(b.printed(), /"event":"orphaned"/, 'the logs are verbose')
   for (const [where, text] of seen)
     for (const [whose, secret] of Object.entries(secrets))
       t.false(text.includes(secret), `the secret ${whose} is in ${where}`)

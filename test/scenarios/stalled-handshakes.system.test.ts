@@ -83,10 +83,10 @@ function mostSockets(): number {
 }
 
 for (const [what, first, comingBack] of [
-  ['a record that never becomes whole', () => Buffer.from('160301020001', 'hex'), 4],
+  ['an incomplete TLS record', () => Buffer.from('160301020001', 'hex'), 4],
   // A peer that reconnects at once competes for each handshake slot with all others from its address. The server cannot
   // tell them apart, so it cannot prefer one.
-  ['a whole first flight, and silence', clientHello, 0],
+  ['a ClientHello followed by silence', clientHello, 0],
 ] as const)
   test.serial(
     `with 2,000 stalled handshakes (${what}), a root failover ends with one root and logins work`,
@@ -124,9 +124,9 @@ for (const [what, first, comingBack] of [
   )
 
 for (const [what, first, words] of [
-  ['a record that never becomes whole', () => Buffer.from('160301020001', 'hex'), undefined],
+  ['an incomplete TLS record', () => Buffer.from('160301020001', 'hex'), undefined],
   [
-    'a whole first flight, and silence',
+    'a ClientHello followed by silence',
     clientHello,
     /128 concurrent TLS handshakes from 127\.0\.0\.1, the per-address limit/,
   ],
@@ -143,7 +143,7 @@ for (const [what, first, words] of [
     const client = new LineClient(t, port, ca)
     t.is((await client.ask({ command: 'LOGIN', username: 'anonymous' }))['command'], 'LOGIN_SUCCESS')
     t.log(`a login took ${Math.round(performance.now() - startedMs)} ms`)
-    if (words === undefined) t.is(closed(), 0, 'no place had to become free for it')
+    if (words === undefined) t.is(closed(), 0, 'no handshake slot had to be freed')
     await network.startServer('c', 'a')
     await network.untilShape('a b<a c<a')
     t.notRegex(network.server('b').printed(), /silent|lost its parent|became root/)

@@ -58,7 +58,7 @@ interface Case {
 const toClient = /^try: pass the cluster's CA as --tls-ca <file>, or --tls if the system trusts it$/
 const cases: readonly Case[] = [
   {
-    name: 'a TLS server asked in plain by a client',
+    name: 'a plain client at a TLS server',
     line: 'client -rp PORT',
     at: 'tls',
     exitCode: 4,
@@ -66,7 +66,7 @@ const cases: readonly Case[] = [
     advises: toClient,
   },
   {
-    name: 'the same by one that registers',
+    name: 'a plain registration at a TLS server',
     line: 'client -rp PORT -u ann',
     at: 'tls',
     exitCode: 4,
@@ -74,7 +74,7 @@ const cases: readonly Case[] = [
     advises: toClient,
   },
   {
-    name: 'the same by one that logs in',
+    name: 'a plain login at a TLS server',
     line: 'client -rp PORT -u ann -s secret',
     at: 'tls',
     exitCode: 4,
@@ -82,7 +82,7 @@ const cases: readonly Case[] = [
     advises: toClient,
   },
   {
-    name: 'the same by jwp tree',
+    name: 'jwp tree without TLS at a TLS server',
     line: 'tree localhost:PORT -s aaa',
     at: 'tls',
     exitCode: 4,
@@ -122,7 +122,7 @@ const cases: readonly Case[] = [
     advises: /^try: pass the cluster's CA as --tls-ca <file>$/,
   },
   {
-    name: 'the wrong authority, said by a client',
+    name: 'a client with the wrong CA',
     line: `client -rp PORT --tls-ca ${others.ca}`,
     at: 'tls',
     exitCode: 5,
@@ -130,7 +130,7 @@ const cases: readonly Case[] = [
     advises: /^try: pass the cluster's CA as --tls-ca <file>$/,
   },
   {
-    name: 'the wrong authority, said by jwp tree',
+    name: 'jwp tree with the wrong CA',
     line: `tree localhost:PORT -s aaa ${flagsOf(foreign)}`,
     at: 'tls',
     exitCode: 5,

@@ -68,7 +68,7 @@ test("jwp top shows each server's load and jwp trace each message's path, also w
   t.like(whole.servers[0], { from: 'client', isRoot: false })
   t.like(whole.servers[1], { from: 'server', isRoot: true })
   t.is(whole.servers.find(({ server }) => server === 'c')!.clients, 1)
-  t.false('activity' in whole, 'what is in it is private')
+  t.false('activity' in whole, 'the payload is not shown')
 
   await network.kill('b')
   const after = await told('it goes on with those that live', ({ servers }) => servers.length === 2)

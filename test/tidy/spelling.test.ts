@@ -8,7 +8,7 @@ import { misspellings, readWords, sentencesOfManual, startSpeller } from './supp
 const words = readWords()
 const isKnown = startSpeller(words)
 const manual = 'packages/cli/dist/man/jwp.1'
-const isRight = 'what is right goes into test/tidy/words.txt, in its place'
+const isRight = 'add correctly spelled words to test/tidy/words.txt, in sorted order'
 
 test('the documentation uses correct British spelling', (t) => {
   t.deepEqual(misspellings(readMarkdown(), isKnown), [], isRight)

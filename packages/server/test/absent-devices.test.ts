@@ -59,10 +59,10 @@ test('a device is declared absent once it has been offline for longer than the r
     bench.devices.now('ann\ndesktop', at(10))
     bench.log.lastTimestamp = at(1_000_000)
     bench.time.nowMs = 1_000
-    t.deepEqual(bench.said(), [], 'a calendar that has jumped makes none old')
+    t.deepEqual(bench.said(), [], 'a jump in log time alone expires no device')
     bench.time.nowMs = 1_001
     bench.log.lastTimestamp = at(1_005)
-    t.deepEqual(bench.said(), [], 'nor does our own clock alone')
+    t.deepEqual(bench.said(), [], 'local time alone expires no device')
     bench.log.lastTimestamp = at(1_006)
     t.deepEqual(bench.said(), [{ server: me, connections: [], devices: [['ann\nphone', at(5)]] }])
   }
@@ -86,11 +86,11 @@ test('only the root declares a device absent, and repeats that only if its entry
   t.is(bench.said().length, 0)
   bench.role.isRoot = true
   t.is(bench.said().length, 1)
-  t.is(bench.said().length, 0, 'that is on its way')
+  t.is(bench.said().length, 0, 'the first entry is still pending')
   bench.time.nowMs = 1_100
-  t.is(bench.said().length, 1, 'it was lost')
+  t.is(bench.said().length, 1, 'a lost entry is repeated')
   bench.applied!()
-  t.is(bench.said().length, 1, 'more can be said at once')
+  t.is(bench.said().length, 1, 'the next entry can follow at once')
 })
 
 test('one entry lists a bounded number of devices', (t) => {

@@ -137,7 +137,7 @@ test('$sys/events needs an allow rule, and servers publish to it only if one exi
   t.like(await reader.next(), { command: 'SUBSCRIBED', filters: [], denied: ['$sys/events'] })
   const before = root.status().log.last
   const first = await serveBelow(t, root)
-  t.is(root.status().log.last, before, 'nobody may read it, and nothing is written')
+  t.is(root.status().log.last, before, 'without an allow rule, no event is logged')
   await change(root, 'allow', 'subscribe', '$sys/events', 'anonymous')
   reader.say({ command: 'SUBSCRIBE', filters: ['$sys/events'] })
   t.like(await reader.next(), { command: 'SUBSCRIBED', filters: ['$sys/events'] })

@@ -42,8 +42,8 @@ test('concurrent requests get their own answers', async (t) => {
 
 for (const [what, command, message] of [
   ['dies', 'exit 3', /exited without a response \(exit code 3\)/],
-  ['is not there', 'exec /no/such/program', /exited without a response \(exit code 127\)/],
-  ['says too much', 'read -r q; printf "1\\n2\\n"; sleep 600', /more than one line/],
+  ['does not exist', 'exec /no/such/program', /exited without a response \(exit code 127\)/],
+  ['prints more than one line', 'read -r q; printf "1\\n2\\n"; sleep 600', /more than one line/],
   ['never ends its line', 'read -r q; head -c 100000 /dev/zero; sleep 600', /longer than 65536 bytes/],
 ] as const)
   test(`a request fails if the account program ${what}`, async (t) => {

@@ -155,7 +155,7 @@ test("a server whose name is taken retries before it exits, in case the name's o
   server.pass(100)
   server.turn({ type: 'tick' })
   const [second] = dialled(server)
-  t.deepEqual(second!.address, remote, 'it asks again')
+  t.deepEqual(second!.address, remote, 'the server retries')
   server.pass(2_000)
   answer(second!.link)
   t.is(stops(), 1)

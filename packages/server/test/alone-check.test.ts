@@ -32,7 +32,7 @@ test('a root that was certain to be alone when it founded its tree may commit at
   bench.alone.becameRoot({ isCertainlyAlone: true })
   t.true(bench.alone.mayCommitAlone())
   bench.alone.childJoined()
-  t.false(bench.alone.mayCommitAlone(), 'not any more')
+  t.false(bench.alone.mayCommitAlone(), 'a child has joined')
 })
 
 test('a root that is not certain to be alone may commit after the grace period', (t) => {
@@ -50,7 +50,7 @@ test('a root that loses its last child probes all known servers, and is alone if
   bench.alone.childLost()
   const [x, y] = bench.probes()
   t.deepEqual([x?.name, y?.name].sort(), ['x', 'y'])
-  t.is(bench.alone.certainAtMs(), 10_000 + graceMs, 'the grace begins anew')
+  t.is(bench.alone.certainAtMs(), 10_000 + graceMs, 'the grace period restarts')
   bench.alone.lost(x!.link, 'gone')
   t.false(bench.alone.mayCommitAlone(), 'y may be there')
   bench.alone.lost(y!.link, 'gone')

@@ -20,39 +20,43 @@ async function witness(t: ExecutionContext, server: RunningServer): Promise<() =
 const deep = (depth: number): string => `{"command":"X","a":${'['.repeat(depth)}${']'.repeat(depth)}}\n`
 
 const badLines: readonly (readonly [string, string | Buffer, RegExp])[] = [
-  ['no JSON', 'hello\n', /JSON parse error/],
+  ['invalid JSON', 'hello\n', /JSON parse error/],
   ['something like HTTP', 'GETTING somewhere\n', /JSON parse error/],
   ['half an object', '{"command":"LOGIN"\n', /JSON parse error/],
-  ['no object', '[1,2,3]\n', /did not contain a command/],
+  ['a value that is not an object', '[1,2,3]\n', /did not contain a command/],
   ['null', 'null\n', /did not contain a command/],
   ['no command', '{"username":"x"}\n', /did not contain a command/],
-  ['a command that is no text', '{"command":7}\n', /did not contain a command/],
+  ['a non-string command', '{"command":7}\n', /did not contain a command/],
   ['an unknown command', '{"command":"DANCE"}\n', /unknown command "DANCE"/],
-  ['a name from the prototype', '{"command":"constructor"}\n', /unknown command/],
+  ['a command named like a prototype member', '{"command":"constructor"}\n', /unknown command/],
   ['a feature command without the feature', '{"command":"PING"}\n', /unknown command "PING"/],
   ['LOGIN without a name', '{"command":"LOGIN"}\n', /did not contain a username/],
-  ['a name that is no text', '{"command":"LOGIN","username":{}}\n', /did not contain a username/],
-  ['a name too long', `{"command":"LOGIN","username":"${'x'.repeat(100_000)}"}\n`, /at most 128/],
-  ['a secret that is no text', '{"command":"LOGIN","username":"a","secret":{}}\n', /secret must be a string/],
-  ['features that are no list', '{"command":"LOGIN","username":"anonymous","features":"ack"}\n', /features/],
+  ['a non-string name', '{"command":"LOGIN","username":{}}\n', /did not contain a username/],
+  ['an overlong name', `{"command":"LOGIN","username":"${'x'.repeat(100_000)}"}\n`, /at most 128/],
+  ['a non-string secret', '{"command":"LOGIN","username":"a","secret":{}}\n', /secret must be a string/],
   [
-    'an unknown level',
+    'features that are not an array',
+    '{"command":"LOGIN","username":"anonymous","features":"ack"}\n',
+    /features/,
+  ],
+  [
+    'an unknown ack level',
     '{"command":"LOGIN","username":"anonymous","ackLevel":"carved in stone"}\n',
     /ackLevel/,
   ],
   [
-    'a resume that is none',
+    'a malformed resume field',
     '{"command":"LOGIN","username":"anonymous","features":["resume"],"resume":[]}\n',
     /resume/,
   ],
   [
-    'a lineage that falls',
+    'a decreasing lineage',
     `{"command":"LOGIN","username":"anonymous","resume":{"session":"${'0'.repeat(32)}","publisher":"p","lineage":[["1.a",5],["2.b",4]]}}\n`,
     /lineage/,
   ],
-  ['bytes that are no UTF-8', Buffer.from([0x7b, 0x22, 0xff, 0xfe, 0x22, 0x7d, 0x0a]), /JSON parse error/],
+  ['invalid UTF-8', Buffer.from([0x7b, 0x22, 0xff, 0xfe, 0x22, 0x7d, 0x0a]), /JSON parse error/],
   ['deep nesting', deep(100_000), /nested deeper than 128/],
-  ['a line without an end', 'x'.repeat(2_000_000), /longer than 1048576 bytes/],
+  ['an endless line', 'x'.repeat(2_000_000), /longer than 1048576 bytes/],
 ]
 
 for (const [story, bytes, words] of badLines) {
@@ -189,7 +193,7 @@ test('a server with a wrong secret receives only an authentication failure', asy
     await eventually('the link closes', closed)
     t.deepEqual(messages, [{ type: 'AUTHENTICATION_FAIL', info: 'wrong secret' }])
   }
-  t.is(server.status().contacts, 0, 'and nothing of what it sent is kept')
+  t.is(server.status().contacts, 0, 'the refused server is not remembered')
   await unharmed()
 })
 

@@ -55,7 +55,11 @@ test('concurrent logins share at most two barrier entries, and each waits for on
   for (let i = 0; i < 3_000; i++) root.logIn(`user ${i}`)
   t.is(root.core.figures().queueEntries, 1)
   root.grant()
-  t.deepEqual(root.answers, ['first is not registered'], 'the others asked later than this entry was sent')
+  t.deepEqual(
+    root.answers,
+    ['first is not registered'],
+    'the other logins arrived after this barrier was queued',
+  )
   t.is(root.core.figures().queueEntries, 1)
   root.grant()
   t.is(root.answers.length, 3_001)

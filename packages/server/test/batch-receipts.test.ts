@@ -92,7 +92,7 @@ test('a receipt that a client waits for is sent once the batch is on disk, with 
   bench.receive(3)
   bench.flush()
   bench.store()
-  t.deepEqual(bench.flush(), [], 'that was once')
+  t.deepEqual(bench.flush(), [], 'the confirm flag applies only once')
 })
 
 test('a disconnected child gets no receipt', (t) => {

@@ -109,7 +109,7 @@ test('without --autoscale, a full server refuses new logins and keeps its client
   t.false(root.isClosed(first) || root.isClosed(second))
   t.deepEqual(root.starts(), [])
   root.turn({ type: 'client-closed', client: first })
-  t.deepEqual(root.told(root.logIn(4)), welcome, 'a place that is free again')
+  t.deepEqual(root.told(root.logIn(4)), welcome, 'the slot is free again')
 })
 
 test('a connection uses no client slot before its login, and no second slot for a second LOGIN', (t) => {
@@ -164,7 +164,7 @@ test('a failed autoscale start is reported to waiting logins and to those that a
   root.logIn(5)
   t.is(root.starts().length, 2, 'after a pause it is tried again')
   root.turn({ type: 'start-failed', attempt: root.starts()[0]!.attempt, info: 'again' })
-  t.is(root.core.inspect().places.waiting, 1, 'what is heard of an earlier one is of no interest')
+  t.is(root.core.inspect().places.waiting, 1, 'the failure of an earlier attempt is ignored')
 })
 
 test('waiting for autoscaling ends at the login timeout, and a start that hangs is abandoned', (t) => {

@@ -115,7 +115,11 @@ test('a deleted name can be registered again, as a different account', (t) => {
     entryOf('register', { username: 'ann', salt, verifier: `of ${salt}`, after }, 1)
   const deleted = entryOf('account', { username: 'ann', account: 'a1', does: 'delete' }, 2)
   const { directory, amendments } = new Tables().apply([registered('a1'), deleted, registered('a1')], 1)
-  t.is(directory.find('ann'), undefined, 'somebody who did not know yet has vouched for it')
+  t.is(
+    directory.find('ann'),
+    undefined,
+    'a server that had not seen the deletion appended the old account again',
+  )
   t.true(directory.isFree('ann'))
   t.deepEqual(amendments.deletedOf('ann'), ['a1'])
   const overtaken = new Tables().apply([registered('a1'), registered('a2', ['a1']), deleted], 1).directory

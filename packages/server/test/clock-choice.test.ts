@@ -28,7 +28,7 @@ test('the clock that a standby redirects to is tried next', (t) => {
   t.true(choice.pass(at('c')))
   t.deepEqual(choice.current, at('c'))
   choice.served(1)
-  t.true(choice.pass(at('d')), 'also if nobody has heard of it')
+  t.true(choice.pass(at('d')), 'an unknown clock is followed too')
   t.deepEqual(choice.current, at('d'))
 })
 
@@ -38,7 +38,7 @@ test('a redirect to a clock that has just failed is not followed immediately', (
   t.true(choice.pass(at('a')))
   t.deepEqual(choice.current, at('c'))
   t.false(choice.pass(at('a')))
-  t.deepEqual(choice.current, at('a'), 'it is the next after a break')
+  t.deepEqual(choice.current, at('a'), 'the clock is tried first after the pause')
 })
 
 test('an endless chain of clock redirects is abandoned', (t) => {
@@ -80,7 +80,7 @@ test("a clock's timeout doubles after each expiry, up to a limit, until the cloc
   })
   t.deepEqual(limits, [100, 200, 400, 800, 1_600, 3_200, 4_000, 4_000])
   choice.served(150)
-  t.is(choice.timeoutMs(100), 600, 'four times what it took')
+  t.is(choice.timeoutMs(100), 600, 'four times the measured round trip')
   choice.served(5)
   t.is(choice.timeoutMs(100), 100)
 })

@@ -57,7 +57,7 @@ test('commit is the lowest acknowledged index of the children in sync', (t) => {
   const bench = rootWith(2)
   bench.slowest = 3
   t.is(bench.advanceTo(), 3)
-  t.is(bench.dropped, 1, 'whoever lags too long was left out first')
+  t.is(bench.dropped, 1, 'lagging children are dropped first')
   bench.slowest = 5
   t.is(bench.advanceTo(), 5)
 })
@@ -65,7 +65,7 @@ test('commit is the lowest acknowledged index of the children in sync', (t) => {
 test('a root commits nothing while it has children but none is in sync', (t) => {
   const bench = rootWith(2)
   bench.isAlone = true
-  t.is(bench.advanceTo(), 0, 'who has children is not alone')
+  t.is(bench.advanceTo(), 0, 'a root with children is not alone')
 })
 
 test('commit never goes back when a slower child comes in sync', (t) => {
@@ -120,7 +120,7 @@ test('a child takes the commit index from its parent, capped at the end of its o
   bench.commit.learned(2)
   t.is(bench.commit.index, 2)
   bench.commit.learned(9)
-  t.is(bench.commit.index, 3, 'of entries that have not come yet nothing can be said')
+  t.is(bench.commit.index, 3, 'the commit index is capped at the end of the log')
   bench.commit.learned(1)
   t.is(bench.commit.index, 3)
 })
@@ -133,7 +133,7 @@ test('only a root counts acknowledgements, and only of entries that it has', (t)
   t.deepEqual(child.heard, [])
   const root = rootWith(1)
   root.commit.acknowledged(asLinkId(4), 6)
-  t.deepEqual(root.heard, [], 'a child that has more than its root speaks of another log')
+  t.deepEqual(root.heard, [], 'an acknowledgement beyond the end of the log is ignored')
   root.commit.acknowledged(asLinkId(4), 5)
   t.deepEqual(root.heard, [[asLinkId(4), 5, 0]])
 })
@@ -155,7 +155,7 @@ test('a truncation lowers the commit and applied indexes, and a snapshot sets bo
   bench.commit.truncateTo(3)
   t.deepEqual([bench.commit.index, bench.commit.applied], [3, 3])
   bench.commit.truncateTo(4)
-  t.deepEqual([bench.commit.index, bench.commit.applied], [3, 3], 'a cut never moves them forward')
+  t.deepEqual([bench.commit.index, bench.commit.applied], [3, 3], 'a truncation never raises the indexes')
   bench.commit.restartAt(9)
   t.deepEqual([bench.commit.index, bench.commit.applied], [9, 9])
 })

@@ -21,7 +21,11 @@ test('a server met at a new address loses its old address and moves to the front
 test('a second-hand address is kept beside the known address until the server is met again', (t) => {
   const known = contacts(at('b', 'new'))
   t.true(known.heardOf(at('b', 'old')))
-  t.deepEqual(known.all(), [at('b', 'old'), at('b', 'new')], 'nobody knows which is older: both are asked')
+  t.deepEqual(
+    known.all(),
+    [at('b', 'old'), at('b', 'new')],
+    'either address may be current, so both are kept',
+  )
   t.true(known.met(at('b', 'new')))
   t.deepEqual(known.all(), [at('b', 'new')])
 })
@@ -39,7 +43,7 @@ test('a new secret is believed first hand, and second hand only when the old one
   t.true(known.heardOf(at('a', 'a', 1, 'other')))
   t.true(known.met(at('a', 'a', 1, 'new')))
   t.deepEqual(known.all(), [at('a', 'a', 1, 'new')])
-  t.false(known.heardOf(at('a', 'a', 1, 'old')), 'somebody who was away for long')
+  t.false(known.heardOf(at('a', 'a', 1, 'old')), 'a report of the outdated secret is ignored')
   t.is(known.bestOf([at('a', 'a', 1, 'other'), at('a', 'a', 1, 'new')]).secret, 'new')
 })
 

@@ -113,8 +113,8 @@ test('a seventeenth device is refused; the first sixteen, and the user without a
 
 for (const [story, device, words] of [
   ['a number', 7, /a device name must be a string/],
-  ['one that is too long', 'x'.repeat(65), /at most 64 bytes/],
-  ['one with a line break', 'a\nb', /must not contain control characters/],
+  ['too long', 'x'.repeat(65), /at most 64 bytes/],
+  ['split by a line break', 'a\nb', /must not contain control characters/],
 ] as const)
   test(`a device is refused whose name is ${story}`, async (t) => {
     const server = await serve(t)

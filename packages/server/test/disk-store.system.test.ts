@@ -324,7 +324,7 @@ test('a truncated data file is either reported as damaged or has lost no data', 
 })
 
 for (const [story, restartAfter] of [
-  ['takes no more', []],
+  ['fills up', []],
   ['is full in the middle of a snapshot', ['10']],
 ] as const) {
   test(`a disk that ${story} causes a clear error, and earlier writes stay intact`, async (t) => {
@@ -344,7 +344,7 @@ for (const [story, restartAfter] of [
     child.stdout.on('data', (chunk: Buffer) => (said += chunk.toString()))
     child.stderr.on('data', (chunk: Buffer) => (complaints += chunk.toString()))
     t.is(await new Promise((resolve) => child.once('close', resolve)), 0)
-    t.is(complaints, '', 'the words are enough')
+    t.is(complaints, '', 'the error needs no further output on stderr')
     const inputs = said
       .trimEnd()
       .split('\n')

@@ -71,9 +71,9 @@ const dropTo = (index: number): NonNullable<StoreChange['drop']> => ({
 })
 
 for (const [what, text, offset] of [
-  ['key of a number', 'reader', 0],
+  ['key of a numeric row', 'reader', 0],
   ['number', 'reader', 6],
-  ['key of a fact', 'epoch', 4],
+  ['key of a metadata row', 'epoch', 4],
   ['name of a table', 'cursors\0', 6],
 ] as const)
   test(`a flipped bit in the ${what} is refused`, async (t) => {

@@ -92,7 +92,7 @@ test('a root sends its whole log with the commit index, and requests acknowledge
   t.deepEqual(bench.flush(), [{ link: child, log: [1, 3, 1], ack: true }])
   t.deepEqual(bench.owing, [child])
   t.is(bench.downlink.sentTo(child), 3)
-  t.deepEqual(bench.flush(), [], 'it has all of it')
+  t.deepEqual(bench.flush(), [], 'the child is up to date')
 })
 
 test('a non-root server sends only committed entries, and requests no acknowledgements', (t) => {
@@ -225,7 +225,7 @@ test('a child that holds truncated entries is notified, even without new entries
     { link: ahead, log: [2, 1, 0], ack: true, cut: true },
     { link: behind, log: [1, 1, 0], ack: true },
   ])
-  t.deepEqual(bench.flush(), [], 'it is told once')
+  t.deepEqual(bench.flush(), [], 'the truncation is announced once')
 })
 
 test('after a truncation, replacement entries are sent without a separate truncation flag', (t) => {
@@ -318,7 +318,7 @@ test('LOG carries the stable index, and requests prompt reports only while a cli
   }
   t.deepEqual(said(), [[2, true]])
   bench.write(['b'])
-  t.deepEqual(said(), [[2, undefined]], 'nobody waits for that one')
+  t.deepEqual(said(), [[2, undefined]], 'no client waits for that entry')
 })
 
 /** A child has got the first 2 of 200 committed entries of 64 KiB, most of which are only on the disk. */

@@ -48,7 +48,7 @@ test('a durable subscription is restored at the next login, at any server, until
   t.deepEqual(back['durable'], ['chat/lobby', 'chat/music'])
   t.false(
     'durable' in (await logIn(t, root, { ...ann, device: 'desktop' }))[1],
-    'it is the phone that has them',
+    'the filters belong only to the phone',
   )
   const ended = { command: 'UNSUBSCRIBE', filters: ['chat/lobby', 'elsewhere'] }
   t.like(await answerOf(second, ended, 'UNSUBSCRIBED'), { filters: ['chat/lobby', 'elsewhere'] })
@@ -154,7 +154,7 @@ for (const offline of ['missed', 'none', 'all'] as const)
     await leave(second, root)
     const [third] = await logIn(t, below, phone)
     await say('five', 'chat/lobby')
-    t.deepEqual(await readUpTo(third, 'five'), ['five'], 'what was confirmed does not come again')
+    t.deepEqual(await readUpTo(third, 'five'), ['five'], 'confirmed messages are not redelivered')
   })
 
 test('unconfirmed messages are redelivered after a device is killed, except those of ended subscriptions', async (t) => {

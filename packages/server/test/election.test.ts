@@ -52,14 +52,18 @@ const betterOrphan: PollAnswer = { is: 'orphan', position: better }
 
 const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[] = [
   [
-    'every heir is dead or worse: take over at once',
+    'an heir takes over at once if all other heirs are dead or rank lower',
     facts({ r: gone, h: gone, i: worseOrphan }),
     'take-over',
   ],
-  ['a better placed orphan will do it', facts({ r: gone, h: betterOrphan, i: gone }), 'wait'],
-  ['however long it takes', facts({ r: gone, h: betterOrphan, i: gone }, { ageMs: 1e9 }), 'wait'],
+  ['an orphan waits for a better-ranked orphan', facts({ r: gone, h: betterOrphan, i: gone }), 'wait'],
   [
-    'whom we were told to join is there: no tree of our own, however long it takes',
+    'the wait for a better-ranked orphan has no limit',
+    facts({ r: gone, h: betterOrphan, i: gone }, { ageMs: 1e9 }),
+    'wait',
+  ],
+  [
+    'an orphan never takes over while its configured parent is alive',
     facts({ r: silent }, { wasHeir: false, ageMs: 1e9, isExpectedElsewhere: true }),
     'wait',
   ],
@@ -67,26 +71,30 @@ const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[]
   ['an heir cannot be reached: it may live', facts({ r: gone, h: { is: 'unreachable' }, i: gone }), 'wait'],
   ['any other server is connected but silent', facts({ r: gone, h: gone, i: gone, c: silent }), 'wait'],
   [
-    'a contact cannot be reached: that is no heir',
+    'an unreachable contact is ignored, since it is not an heir',
     facts({ r: gone, h: gone, i: gone, c: { is: 'unreachable' } }),
     'take-over',
   ],
   ['the lost root itself does not count', facts({ r: silent, h: gone, i: gone }), 'take-over'],
-  ['somebody is just merging', facts({ r: gone, h: gone, i: gone, c: { is: 'busy' } }), 'wait'],
-  ['who was not core waits for the grace', facts({ r: gone, h: gone, i: gone }, { wasHeir: false }), 'wait'],
+  ['another server is busy merging', facts({ r: gone, h: gone, i: gone, c: { is: 'busy' } }), 'wait'],
+  ['a non-heir waits for the grace period', facts({ r: gone, h: gone, i: gone }, { wasHeir: false }), 'wait'],
   [
-    'and takes over after it',
+    'a non-heir takes over after the grace period',
     facts({ r: gone, h: gone, i: gone }, { wasHeir: false, ageMs: 2_001 }),
     'take-over',
   ],
   [
-    'three times the grace while somebody holds back',
+    'an unaccounted server extends the wait to three grace periods',
     facts({ c: silent }, { wasHeir: false, ageMs: 2_001 }),
     'wait',
   ],
-  ['but not for ever', facts({ c: silent }, { wasHeir: false, ageMs: 6_001 }), 'take-over'],
   [
-    'an empty log waits longer',
+    'an orphan takes over after three grace periods',
+    facts({ c: silent }, { wasHeir: false, ageMs: 6_001 }),
+    'take-over',
+  ],
+  [
+    'an orphan with an empty log waits longer',
     facts({ c: gone }, { wasHeir: false, ageMs: 2_001, freshAloneMs: 10_000 }),
     'wait',
   ],

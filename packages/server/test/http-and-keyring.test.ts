@@ -98,7 +98,7 @@ test('HTTP: a loopback request with a foreign Host header or proxy headers needs
   t.is(
     await statusWith(port, { host: 'evil.example', via: '1.1 x' }, '/healthz'),
     200,
-    'health is for everybody',
+    '/healthz needs no token',
   )
 })
 
@@ -118,7 +118,7 @@ test('keyring: a running server is found by its port, and the file of a dead ser
   t.is(findSecret(2), undefined)
 
   await server.leave()
-  t.is(findSecret(server.port), undefined, 'it takes its entry with it')
+  t.is(findSecret(server.port), undefined, 'a leaving server removes its keyring entry')
 })
 
 test('a server that cannot start throws an error with a code', async (t) => {

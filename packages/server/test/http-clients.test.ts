@@ -191,7 +191,7 @@ test('an idempotency key makes a retry safe, at any server', async (t) => {
   const first = await publish(root, '{"n":1}', headers)
   t.is(typeof (JSON.parse(first.text) as Line)['index'], 'number')
   for (const server of [root, child])
-    t.deepEqual(await publish(server, '{"n":1}', headers), first, 'the same place')
+    t.deepEqual(await publish(server, '{"n":1}', headers), first, 'the same position')
   await publish(child, '{"n":2}')
   t.deepEqual((await witness.next())['activity'], { n: 1, authenticated_user: 'anonymous' })
   t.deepEqual((await witness.next())['activity'], { n: 2, authenticated_user: 'anonymous' })
@@ -305,17 +305,17 @@ test('a reader that does not read costs no memory, and gets everything when it d
 })
 
 const refused: readonly (readonly [string, string, Record<string, string>, number, RegExp])[] = [
-  ['no JSON', 'hello', json, 400, /JSON parse error/],
+  ['invalid JSON', 'hello', json, 400, /JSON parse error/],
   ['more than an activity', '{"a":1},"x":{}', json, 400, /JSON parse error/],
-  ['no object', '[1]', json, 400, /the body must be a JSON object/],
+  ['a value that is not an object', '[1]', json, 400, /the body must be a JSON object/],
   [
-    'what a form of a foreign page may send',
+    'a content type that cross-origin forms can send',
     '{"a":1}',
     { 'content-type': 'text/plain' },
     415,
     /content-type/,
   ],
-  ['too much', `{"a":"${'x'.repeat(1_048_576)}"}`, json, 413, /at most 1048576 bytes/],
+  ['an oversized body', `{"a":"${'x'.repeat(1_048_576)}"}`, json, 413, /at most 1048576 bytes/],
   ['deep nesting', `{"a":${'['.repeat(200)}${']'.repeat(200)}}`, json, 400, /nested deeper than 128/],
   ['a foreign origin', '{"a":1}', { ...json, origin: 'http://evil.example' }, 403, /--allow-origin/],
 ]
@@ -339,7 +339,7 @@ test('a wrong method, a wrong secret and a full server each get a descriptive er
     headers: { authorization: basic('x', 'y')['authorization']! },
   })
   t.is(wrong.status, 401)
-  t.is(wrong.headers.get('www-authenticate'), 'Bearer realm="jwp"', 'no browser asks its user')
+  t.is(wrong.headers.get('www-authenticate'), 'Bearer realm="jwp"', 'browsers show no login prompt')
   await wrong.text()
   const only = listen(t, server)
   await eventually('it listens', () => (only.code === 200 ? true : undefined))

@@ -107,7 +107,7 @@ test("a partial acknowledgement restarts a child's lag timer", (t) => {
   bench.inSync.awaitAck(x!)
   bench.time.nowMs = 1_500
   bench.inSync.awaitAck(x!)
-  t.is(bench.inSync.nextDeadlineMs(), 2_000, 'it has owed since the first')
+  t.is(bench.inSync.nextDeadlineMs(), 2_000, 'the lag timer runs from the first unacknowledged entry')
   bench.inSync.acknowledged(x!, 150, 0)
   t.is(bench.inSync.nextDeadlineMs(), 3_500)
   bench.inSync.acknowledged(x!, 200, 0)
@@ -126,11 +126,7 @@ test('if all in-sync children lag, none is dropped, because a safe commit needs 
   bench.inSync.dropLaggards()
   t.deepEqual(bench.heirs(), ['x', 'y'])
   t.is(bench.changes, before)
-  t.is(
-    bench.inSync.nextDeadlineMs(),
-    undefined,
-    'a limit that has passed is no reason to wake at once, again and again',
-  )
+  t.is(bench.inSync.nextDeadlineMs(), undefined, 'an expired lag limit must not cause a busy loop')
 })
 
 test('the loss of a child is announced only by a root, and only if the child was an heir', (t) => {

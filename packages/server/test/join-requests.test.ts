@@ -224,7 +224,7 @@ test('a full server redirects joins to the child with the smallest subtree, coun
     bench.asked(asking(name))
     return sentOf(bench.take(), 'REFUSE').message.redirect?.name
   })
-  t.deepEqual(redirects, ['small', 'big', 'small'], 'ten askers must not all go to one child')
+  t.deepEqual(redirects, ['small', 'big', 'small'], 'joining servers are spread over the children')
 })
 
 test('a reconnecting child replaces its old link, even if the parent is full', (t) => {
@@ -247,7 +247,7 @@ test('a name in use is refused from another port, but counts as a restart from t
   bench.take()
   bench.asked(asking('x', { port: 2 }))
   bench.asked(asking('me', { id: idOf('me of another run') }))
-  t.deepEqual(bench.answers(), ['taken', 'taken'], 'nobody else may have our own name')
+  t.deepEqual(bench.answers(), ['taken', 'taken'], 'no other server may use our own name')
   bench.asked(asking('x'))
   t.deepEqual(bench.answers(), ['taken in'])
 })
@@ -290,7 +290,7 @@ test('a server that has dropped entries unknown to this tree is refused, because
   bench.asked(lost)
   t.deepEqual(bench.answers(), ['senior'])
   bench.asked({ ...lost, base: 1 })
-  t.deepEqual(bench.answers(), ['taken in'], 'what it has not dropped it can send again')
+  t.deepEqual(bench.answers(), ['taken in'], 'entries that are not dropped can be resent')
 })
 
 test('a joining server gets a snapshot if the common prefix ends before the retained log begins', (t) => {

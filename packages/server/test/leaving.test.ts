@@ -18,13 +18,13 @@ test('a leaving child stops only once its parent holds the logout of its last cl
   held()
   hop.logsWhatWentUp()
   const asked = hop.turn({ type: 'leave' }).filter((effect) => effect.type === 'dial')
-  t.is(asked.length, 1, 'where its client may go')
+  t.is(asked.length, 1, 'the server looks for a redirect target')
   const sentAway = hop.turn({
     ...{ type: 'link-failed', link: asked[0]!.link, why: 'refused', info: 'connection refused' },
   })
   t.true(sentAway.some(({ type }) => type === 'close-client'))
-  t.false(hasStopped(sentAway), 'that it has gone is known here only')
-  t.false(hasStopped(hop.turn()), 'it has gone up, and may be lost')
+  t.false(hasStopped(sentAway), 'the logout is only in the local queue')
+  t.false(hasStopped(hop.turn()), 'the logout is sent but not confirmed')
   t.deepEqual(
     hop.sentTo(hop.parent, 'UP').flatMap(({ runs }) => pendingIn(runs).map(({ kind }) => kind)),
     ['logout'],

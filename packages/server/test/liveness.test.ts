@@ -77,7 +77,7 @@ test('the heartbeat timeout is four round trips plus one interval on a slow link
   }
   t.is(limitOf(1), 1_000)
   t.is(limitOf(500), 2_250)
-  t.is(limitOf(500, 10), 1_000, 'what heartbeats measure counts for more than the opening')
+  t.is(limitOf(500, 10), 1_000, 'heartbeat samples override the round trip of the handshake')
   t.is(limitOf(1, 800), 3_450)
   t.is(limitOf(1e6), 4_250, 'bounded')
 })
@@ -116,7 +116,7 @@ test("a parent's heartbeat is passed on, and answered, in the same moment; a chi
   liveness.beat(peers[0]!, { type: 'HEARTBEAT', sentMs: 1, echoMs: undefined })
   t.deepEqual(sent(), [0, 1, 2])
   liveness.beat(peers[0]!, { type: 'HEARTBEAT', sentMs: 2, echoMs: undefined })
-  t.deepEqual(sent(), [], 'a parent that beats often is answered no more often for it')
+  t.deepEqual(sent(), [], 'frequent heartbeats from the parent get no extra answers')
 })
 
 test('with a silent parent, a server still sends heartbeats to each neighbour, then once per interval', (t) => {
@@ -125,7 +125,7 @@ test('with a silent parent, a server still sends heartbeats to each neighbour, t
   peers[1]!.sentMs += 100
   time.nowMs += 500
   t.deepEqual(liveness.tick(), [])
-  t.deepEqual(sent(), [0, 1], 'what is due soon leaves as well')
+  t.deepEqual(sent(), [0, 1], 'heartbeats that are due soon are sent together')
   t.is(liveness.nextDeadlineMs(), time.nowMs + 250)
 })
 

@@ -36,7 +36,7 @@ test('the load report counts topics and their readers since the last query, and 
   await heard(1)
   type Report = { busy: { upTo: number; messages: number; seen: number; topics: object[] } }
   const { busy } = (await ask(server.port, '/load'))['report'] as Report
-  t.deepEqual(busy.topics, [], 'the first question has nothing to begin from')
+  t.deepEqual(busy.topics, [], 'the first query has no baseline')
   for (const topic of ['a', 'a', 'a', '$user/ann', '$user/bob']) say(topic)
   say()
   await heard(1)

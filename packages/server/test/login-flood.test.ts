@@ -32,7 +32,7 @@ test('a request is forwarded to all branches but its origin, and is denied when 
   t.deepEqual(server.floodTo(left), [])
   const [up, down] = [nonceAt(server, parent), nonceAt(server, right)]
   server.hears(parent, { ...nobody, nonce: up })
-  t.deepEqual(server.floodTo(left), [], 'one branch still owes an answer')
+  t.deepEqual(server.floodTo(left), [], 'one branch has not answered yet')
   server.hears(right, { ...nobody, nonce: down })
   t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 77 }])
 })
@@ -51,7 +51,7 @@ test('a server that knows the name sends its salt, allows the right secret and d
     { ...nobody, nonce: 3, salts: [salt] },
     { ...nobody, nonce: 4, salts: [salt] },
   ])
-  t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'nobody else is bothered')
+  t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'the request is not forwarded')
 })
 
 test('an account that no server could have created is not offered, since the reply would be invalid', (t) => {
@@ -167,7 +167,7 @@ for (const [story, forge] of forged)
     forge(tree, nonce)
     t.deepEqual(server.floodTo(left), [])
     server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann })
-    t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the true one still counts')
+    t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the genuine answer still counts')
   })
 
 test('a LOGIN_ALLOWED in the first round, which checks no secret, admits no client', (t) => {
@@ -221,7 +221,7 @@ test('a flood of requests from one branch is refused, and those of other branche
   server.pass(defaultTiming.decideWithinMs)
   server.floodTo(left)
   server.hears(left, { type: 'LOGIN_REQUEST', nonce: 9_999, username: 'ben' })
-  t.deepEqual(server.floodTo(left), [], 'what nobody has answered in time makes room')
+  t.deepEqual(server.floodTo(left), [], 'timed-out requests free their slots')
 })
 
 /** Answers every pending LOGIN_REQUEST on this link. */
@@ -328,5 +328,5 @@ test('a hash that completes after the client has left, or the log has decided, i
   server.turn({ type: 'client-closed', client: asClientId(1) })
   server.floodTo(parent)
   server.turn({ type: 'secret-hashed', job: 1, salt, verifier: ann.verifier })
-  t.deepEqual(server.floodTo(parent), [], 'nobody is asked for who has gone')
+  t.deepEqual(server.floodTo(parent), [], 'no request is sent for a client that has left')
 })

@@ -91,7 +91,7 @@ test('after too many failures an address waits, and is told how long; others do 
   t.is(guarded.begin(home), undefined, 'it costs no hash')
   t.is(guarded.logIn(elsewhere, true), 'logged in as user ann')
   guarded.server.pass(6_100)
-  t.is(guarded.logIn(home, false), 'wrong secret for ann', 'one a turn of the bucket')
+  t.is(guarded.logIn(home, false), 'wrong secret for ann', 'one attempt per refill of the bucket')
   t.regex(guarded.logIn(home, true), /too many failed/)
   guarded.server.pass(60_000)
   for (let i = 0; i < 10; i++) t.is(guarded.logIn(home, false), 'wrong secret for ann')
@@ -115,7 +115,7 @@ test('an address with failures under many usernames can still log in with correc
   t.regex(
     guarded.logIn(home, true),
     /^not decided: too many failed logins from 192\.0\.2\.1 \(100 a minute at most\), try again in 1 s$/,
-    'one that has failed',
+    'a username that has failed before',
   )
   t.is(guarded.logIn(home, true, 'bob'), 'logged in as user bob')
   // Failures under further usernames are still counted.
@@ -124,7 +124,7 @@ test('an address with failures under many usernames can still log in with correc
   t.not(guarded.begin(home, 'bob'), undefined)
   t.is(guarded.begin(home, 'nobody'), undefined)
   t.regex(guarded.answer, /^not decided: too many failed logins from 192\.0\.2\.1 /)
-  t.not(guarded.begin(home, 'bob'), undefined, 'those that are known are')
+  t.not(guarded.begin(home, 'bob'), undefined, 'known usernames are still checked')
   t.is(guarded.logIn(elsewhere, true), 'logged in as user ann')
 })
 
@@ -178,7 +178,7 @@ test('the number of concurrent pending logins per address is limited', (t) => {
   )
   t.not(guarded.begin(elsewhere), undefined)
   guarded.server.turn({ type: 'secret-checked', job: jobs[0]!, ok: false })
-  t.not(guarded.begin(home), undefined, 'a place is free again')
+  t.not(guarded.begin(home), undefined, 'a slot is free again')
 })
 
 test('IPv6 addresses in the same /64 are throttled together', (t) => {

@@ -199,18 +199,18 @@ test('a named login succeeds only once its secret is verified, it is admitted an
   const bench = new Bench()
   bench.hasPlace = false
   const client = bench.begin(ann)
-  t.is(bench.place, undefined, 'nobody looks for a place before the secret is known to be right')
+  t.is(bench.place, undefined, 'no slot is requested before the secret is verified')
   bench.owner = account('v')
   bench.credentials!.right(proof)
-  t.deepEqual(bench.told, [], 'a place is looked for')
+  t.deepEqual(bench.told, [], 'the login waits for a slot')
   bench.place!.admit()
   t.deepEqual(bench.told.splice(0), ['ann comes'])
-  t.deepEqual([bench.answers(), client.member], [[], undefined], 'everybody must know of ann first')
+  t.deepEqual([bench.answers(), client.member], [[], undefined], 'the login entry must be logged first')
   bench.whenLogged!({ after: 3, skippedRanges: [] })
   t.like(bench.answers()[0], { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
   t.deepEqual(client.member, { username: 'ann', secret: 'pw', ...proof })
   t.deepEqual(bench.told, ['deliver plain after 3', 'begins at 3', 'is new'])
-  t.is(bench.decisions.of(client), undefined, 'its further lines wait no longer')
+  t.is(bench.decisions.of(client), undefined, 'later commands are no longer held back')
 })
 
 test('a wrong secret gets an error, counts as a failed attempt and closes the connection', (t) => {
@@ -400,7 +400,7 @@ test('a client that presents a position resumes after it, once this server has r
     ...{ command: 'LOGIN_SUCCESS', session: token, publisher: seen.publisher, expect: 7, at: 1 },
     lineage: [[term(1), 1]],
   })
-  t.is(client.session?.stamp, 9, 'when it was resumed decides between two that hold it')
+  t.is(client.session?.stamp, 9, 'the resume stamp decides between two holders')
   // The client states its own position, so no backlog is started for it.
   t.deepEqual(bench.told, [
     'ann comes again',
@@ -431,7 +431,7 @@ test('a client with a session but no position resumes after its last confirmatio
   bench.cursors.set(seen.publisher, 2)
   bench.begin({ ...ann, features: ['ack', 'resume'], resume: seen })
   bench.credentials!.right(proof)
-  t.is(bench.caughtUp, undefined, 'it is announced like one that comes for the first time')
+  t.is(bench.caughtUp, undefined, 'the client is announced as a new login')
   bench.told.splice(0)
   bench.whenLogged!({ after: 1, skippedRanges: [] })
   t.like(bench.answers()[0], { session: token, at: 2 })
@@ -461,7 +461,7 @@ test('a session that was given to another user is refused', (t) => {
     t.deepEqual(bench.answers(), [
       { command: 'LOGIN_FAILED', info: 'that session belongs to another client', code: 'bad-session' },
     ])
-    t.deepEqual(bench.told, ['close 1'], 'nobody is told that ann comes')
+    t.deepEqual(bench.told, ['close 1'], 'the login is not announced')
     t.deepEqual([client.member, client.session], [undefined, undefined])
   }
 })
@@ -472,7 +472,7 @@ test('a session is taken from another local connection before the new client is 
   bench.hasPlace = false
   bench.begin({ ...ann, features: ['ack'], resume: resume('ann') })
   bench.credentials!.right(proof)
-  t.is(bench.place!.replaces, bench.holder, 'it needs no place beside the one that it ends')
+  t.is(bench.place!.replaces, bench.holder, 'the client reuses the slot of the connection that it replaces')
   bench.told.splice(0)
   bench.place!.admit()
   t.deepEqual(bench.told, ['end 7', 'ann comes'])

@@ -131,7 +131,7 @@ test('a branch that dies during a roll call is not waited for, and triggers anot
   bench.answer(left, number, x)
   bench.children = [left]
   bench.sweep.childLost(childOn(right))
-  t.deepEqual(bench.gone, [y], 'nobody else can name it')
+  t.deepEqual(bench.gone, [y], 'no remaining branch can list y')
   bench.take()
   bench.sweep.flush()
   bench.pass(500)
@@ -152,7 +152,7 @@ test('late answers and answers to other roll calls are ignored', (t) => {
   bench.answer(left, number)
   bench.answer(left, number, x, y)
   bench.answer(right, number, y)
-  t.deepEqual(bench.gone, [x], 'only what both branches have said, once each')
+  t.deepEqual(bench.gone, [x], 'only the first answer of each branch counts')
   bench.answer(right, number, x)
   t.deepEqual(bench.gone, [x])
 })
@@ -191,7 +191,7 @@ test('a login from a server that was declared gone triggers another roll call', 
   bench.sweep.heardOf(x)
   bench.sweep.flush()
   bench.pass(500)
-  t.deepEqual(bench.take(), [], 'a login of others is nothing to look at')
+  t.deepEqual(bench.take(), [], 'a login at a live server triggers no roll call')
 })
 
 test('a delayed login from a server that answered and was then lost triggers another roll call (seed 149)', (t) => {
@@ -211,7 +211,7 @@ test('a delayed login from a server that answered and was then lost triggers ano
   bench.sweep.heardOf(y)
   bench.sweep.flush()
   bench.answer(left, again, x)
-  t.deepEqual(bench.gone, [], 'it was not known to be a home when the call began')
+  t.deepEqual(bench.gone, [], 'y had no known users when the roll call began')
   bench.take()
   bench.sweep.flush()
   bench.pass(500)

@@ -7,7 +7,7 @@ import { serve } from './support/server-under-test.js'
 test('the metrics library is loaded before the first request for /metrics', async (t) => {
   const { cache } = createRequire(import.meta.url)
   const isLoaded = (): boolean => Object.keys(cache).some((path) => /[/\\]prom-client[/\\]/.test(path))
-  t.false(isLoaded(), 'it slows down no start')
+  t.false(isLoaded(), 'the library does not delay start-up')
   const server = await serve(t)
   await eventually('it is loaded', () => (isLoaded() ? true : undefined))
   const answer = await fetch(`http://127.0.0.1:${server.port}/metrics`)

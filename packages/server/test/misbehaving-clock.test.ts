@@ -32,14 +32,14 @@ const timestampsOf = (server: CoreAtHand): number[] => {
 }
 
 for (const [what, wrong] of [
-  ['a number that it has given before', ({ atLeast }: Asked) => ({ start: atLeast })],
-  ['a number from the past', ({ atLeast }: Asked) => ({ start: atLeast - 1_000_000 })],
+  ['a repeated timestamp', ({ atLeast }: Asked) => ({ start: atLeast })],
+  ['a timestamp from the past', ({ atLeast }: Asked) => ({ start: atLeast - 1_000_000 })],
   ['nothing', () => ({ count: 0 })],
-  ['less than nothing', () => ({ count: -3 })],
+  ['a negative count', () => ({ count: -3 })],
   ['more than was asked for', () => ({ count: 1_000 })],
-  ['half a number', ({ atLeast }: Asked) => ({ start: atLeast + 0.5 })],
-  ['no number', () => ({ start: Number.NaN })],
-  ['numbers that end beyond what a number can hold', () => ({ start: Number.MAX_SAFE_INTEGER })],
+  ['a fraction', ({ atLeast }: Asked) => ({ start: atLeast + 0.5 })],
+  ['NaN', () => ({ start: Number.NaN })],
+  ['a range beyond the safe integers', () => ({ start: Number.MAX_SAFE_INTEGER })],
 ] as const) {
   test(`if the clock grants ${what}, the root uses hybrid time and timestamps still increase`, (t) => {
     const { server, asked } = askingRoot()

@@ -207,7 +207,7 @@ test('a redirected client that resumes its session is not moved again, even if a
   server.join(1)
   server.hearsOf(idle, 1)
   t.false(server.goOn(2).some(isDial))
-  t.true(server.goOn(3).some(isDial), 'nobody more was sent')
+  t.true(server.goOn(3).some(isDial), 'only one client was redirected here')
 })
 
 test('a slot promised to a redirected client expires', (t) => {

@@ -58,7 +58,7 @@ test('a name that is registered in the cluster keeps its own secret', (t) => {
   t.is(lastInfo(hop), 'logged in as user ann')
   hop.logIn('ann', 'horse')
   t.is(lastInfo(hop), 'wrong secret for ann')
-  t.is(answer(hop, {}), undefined, 'nobody was asked')
+  t.is(answer(hop, {}), undefined, 'the external source was not queried')
   hop.logIn('', '', { username: undefined, secret: undefined, token: 'abc' })
   t.deepEqual(answer(hop, { username: 'ann' })?.token, 'abc')
   t.is(lastInfo(hop), 'ann is registered in this cluster: log in with its password')
@@ -116,7 +116,7 @@ test('rules that come with a login apply only to that session', (t) => {
         : [],
     )
   t.deepEqual(taken(free), ['psst'])
-  t.deepEqual(taken(bound), ['new"'], 'a wildcard does not bring what is denied')
+  t.deepEqual(taken(bound), ['new"'], 'a wildcard delivers no denied topic')
   say(bound, { command: 'ACTIVITY_MESSAGE', topic: 'news/a', activity: { text: 'no' } })
   t.regex(String(lastInfo(hop)), /ann may not publish to "news\/a"/)
 })

@@ -183,7 +183,7 @@ test('an orphan probes all known servers at once: ancestors, heirs and contacts'
   const all = ['parent', 'root', 'heir', 'far']
   bench.begin(['parent', 'root'], ['heir'], Object.fromEntries(all.map((name) => [name, silent])))
   t.deepEqual(bench.dialled, all)
-  t.deepEqual(bench.asked, all, 'and each only whether it would take us')
+  t.deepEqual(bench.asked, all, 'each server gets only a probe')
 })
 
 test('an orphan joins the server that accepts its probe, and closes its other links', (t) => {
@@ -276,11 +276,7 @@ test('an heir takes over only after two polls with the same result', (t) => {
   bench.links.forget(link)
   bench.search.lost(link, 'gone', 'it broke')
   bench.settle()
-  t.deepEqual(
-    bench.dialled,
-    ['root', 'h', 'root', 'h'],
-    'one poll spoke for it: all are asked once more, at once',
-  )
+  t.deepEqual(bench.dialled, ['root', 'h', 'root', 'h'], 'a favourable poll is repeated at once')
   t.deepEqual(bench.founded, [])
   const again = bench.linkTo('root')!
   bench.links.forget(again)
@@ -333,7 +329,7 @@ test('an heir does not wait for far contacts whose connection does not open', (t
   bench.pass(49)
   t.is(bench.dialled.filter((name) => name === 'root').length, 1)
   bench.pass(150)
-  t.deepEqual(bench.founded, [{ isCertainlyAlone: false }], 'nobody knows whether the far one lives')
+  t.deepEqual(bench.founded, [{ isCertainlyAlone: false }], 'the far contact may still be alive')
 })
 
 test('an orphan that was not an heir becomes root only after the grace period, if no heir is left', (t) => {
@@ -490,7 +486,7 @@ test('a server whose name is in use waits for its previous process to time out, 
   t.deepEqual(
     bench.events.filter(({ event }) => event === 'parent-unreachable').map(({ info }) => info),
     ['the name me is in use in that cluster'],
-    'said once',
+    'reported once',
   )
   bench.pass(300)
   t.is(bench.stops[0]?.exitCode, 4)

@@ -87,7 +87,7 @@ test('a child appends and acknowledges a consistent log', (t) => {
 const lies: readonly (readonly [string, ServerMessage])[] = [
   ['a log that begins before the first entry', log(0, [marker])],
   ['a log that leaves a hole', log(9, [marker])],
-  ['a log that leaves a gap in a publisher', log(1, [marker, entry('x', 2)])],
+  ['a log with a gap in sequence numbers', log(1, [marker, entry('x', 2)])],
   ['a log that repeats a number', log(1, [marker, entry('x', 1), entry('x', 1)])],
   [
     'a snapshot that ends elsewhere than its lineage',
@@ -106,7 +106,7 @@ const lies: readonly (readonly [string, ServerMessage])[] = [
     },
   ],
   [
-    'a path with ourselves in it',
+    'a path that contains the child itself',
     {
       type: 'PATH',
       path: [{ id: asServerId('me:2#1'), address: self }],

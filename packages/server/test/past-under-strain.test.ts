@@ -122,9 +122,9 @@ test.serial(
       refusal as string,
       /retained messages would take \d+ bytes, over the limit of 100000 \(--retained-bytes\)/,
     )
-    t.is(await refusalOf(retain('lamp/1', 'off')), undefined, 'a shorter one in the place of another')
+    t.is(await refusalOf(retain('lamp/1', 'off')), undefined, 'a shorter value may replace an existing one')
     t.is(await refusalOf({ ...retain('lamp/new', 'y'.repeat(20_000)), retain: false }), undefined)
     t.is(await refusalOf(retain('lamp/2', '')), undefined)
-    t.is(await refusalOf(retain('lamp/new', 'x'.repeat(5_000))), undefined, 'there is room again')
+    t.is(await refusalOf(retain('lamp/new', 'x'.repeat(5_000))), undefined, 'clearing has freed space')
   },
 )

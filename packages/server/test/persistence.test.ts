@@ -206,7 +206,7 @@ test('a session that has only read is forgotten after its lifetime, on the disk,
   t.deepEqual(
     again.changes.flatMap(({ cursors = [] }) => cursors),
     [],
-    'time begins anew with the server',
+    'the lifetime restarts with the server',
   )
   live(sessionLifetimeMs + 1)
   t.is(server.onDisk.cursors.length, 0)

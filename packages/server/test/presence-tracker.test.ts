@@ -137,7 +137,7 @@ test('an entry lists a bounded number of lagging connections', (t) => {
   bench.applyAll()
   const { at: mark, behind } = bench.confirm()!
   t.is(behind?.length, maxBehind)
-  t.deepEqual(mark, at((maxBehind + 2) * 10), 'the first that is not named holds the mark')
+  t.deepEqual(mark, at((maxBehind + 2) * 10), 'the slowest unlisted connection sets the mark')
 })
 
 test("a confirming client's position is its last confirmation, capped at the last index written to it", (t) => {
@@ -175,7 +175,7 @@ test('a server that is declared gone announces its logged connections again, but
   bench.connected.delete(1)
   bench.said = []
   bench.tracker.endApply()
-  t.deepEqual(bench.said, [], 'nobody has said so')
+  t.deepEqual(bench.said, [], 'the server has not been declared gone')
   bench.tracker.wasForgotten()
   bench.tracker.endApply()
   t.deepEqual(bench.said, [['login', { connections: [[1, 'user1']], again: true }]])
@@ -254,8 +254,16 @@ test("a login beside an older connection that seems alive gets that connection's
   t.deepEqual(owedTo(10, 7), { after: 7, skippedRanges: [] })
   t.deepEqual(owedTo(10, 10), { after: 10, skippedRanges: [] })
   const features: Feature[] = ['resume']
-  t.deepEqual(owedTo(10, 7, { features }), { after: 10, skippedRanges: [] }, 'this one has said what it has')
-  t.deepEqual(owedTo(10, 7, { features, hasLeft: true })?.after, 10, 'over, and the log says so only later')
+  t.deepEqual(
+    owedTo(10, 7, { features }),
+    { after: 10, skippedRanges: [] },
+    'the older connection has confirmed its position',
+  )
+  t.deepEqual(
+    owedTo(10, 7, { features, hasLeft: true })?.after,
+    10,
+    'the older connection has ended, but its logout is not logged yet',
+  )
   t.deepEqual(owedTo(10, 7, { hasLeft: true })?.after, 7)
 })
 

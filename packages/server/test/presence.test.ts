@@ -199,7 +199,7 @@ test('join and leave events carry their index, and suffice to tell which users a
       const online = new Set<string>()
       for (let index = 1; index <= log.length; index++) {
         for (const change of presence.changesAt(index)) {
-          t.not(online.has(change.username), change.online, 'only what changes is told')
+          t.not(online.has(change.username), change.online, 'only changes are reported')
           if (change.online) online.add(change.username)
           else online.delete(change.username)
         }
@@ -285,7 +285,7 @@ test('a delivery position counts, although its server was declared gone before i
   const left = (recipient?: string): LogEntry =>
     entryOf(0, 'logout', { connection: 1, at: [[epoch, 3]], recipient })
   t.like(applyAll(fresh(), [...log, left('ann')]).row('ann'), { cursor: 3, windows: [[1, 4]] })
-  t.like(applyAll(fresh(), [...log, left()]).row('ann'), { cursor: 1 }, 'whose it was is not known')
+  t.like(applyAll(fresh(), [...log, left()]).row('ann'), { cursor: 1 }, 'the logout names no recipient')
 })
 
 test('a device that stays offline is forgotten, unless it has returned since', (t) => {

@@ -70,7 +70,7 @@ test("a state change causes a full turn, and recomputes the components' deadline
   const { turn, counts, due, turnChanges } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   due.atMs = 20
-  t.is(turn.nextDeadlineMs(), 50, 'without news it is as it was')
+  t.is(turn.nextDeadlineMs(), 50, 'without a state change, the deadline is cached')
   turnChanges.note()
   t.is(turn.nextDeadlineMs(), 20)
   turn.end()
@@ -140,7 +140,7 @@ test('a turn with a client command or an incoming link is not skipped', (t) => {
   t.true(server.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 }).length > 0)
   const opened = server.turn({ type: 'link-accepted', link: asLinkId(2), remoteHost: '127.0.0.1' })
   t.deepEqual(opened, [])
-  t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the stranger has to say who it is in time')
+  t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the new link has an authentication deadline')
 })
 
 test('a root sends an "everywhere" acknowledgement in the turn in which the entry becomes stable', (t) => {

@@ -25,14 +25,14 @@ const questions: Readonly<Record<string, ServerMessage>> = {
   },
   STATUS: { type: 'STATUS', secret },
   'a report': { type: 'REPORT', applied: 5, size: 9, members: [stranger], strangers: [stranger] },
-  'a place in the tree': {
+  'a path to the root': {
     type: 'PATH',
     path: [{ id: asServerId('stranger#1'), address: stranger }],
     succession: [],
     clock: { host: 'stranger', port: 1 },
     epochNumber: 99,
   } as unknown as ServerMessage,
-  'the mark of everybody': { type: 'EVERYWHERE', index: 1_000 },
+  'a stable index': { type: 'EVERYWHERE', index: 1_000 },
 }
 
 const started = (): CoreAtHand => {

@@ -120,12 +120,12 @@ test('a replay starts at the last N, after a position or at a time, and retained
   t.deepEqual(
     await past(['room/#'], { last: 1, epoch, index }),
     ['replayed room/2: two', 'replayed room/1: three'],
-    'the last one up to a place, and all after it',
+    'the last message up to a position, and all after it',
   )
   t.deepEqual(await past([], { last: 10 }, { broadcasts: true }), ['replayed -: all'])
   t.is((await past(['#'], { time: 0 })).length, 5)
   t.deepEqual(await past(['room/#'], { time: Date.now() + 1e6 }), ['retained room/2: two'])
-  t.deepEqual(await past(['room/1'], { epoch, index: 1e9 }), [], 'a place that is not there yet')
+  t.deepEqual(await past(['room/1'], { epoch, index: 1e9 }), [], 'a position in the future')
   const unknown = await subscribe(reader, ['room/1'], { from: { epoch: '7.nobody', index: 3 } })
   t.is(unknown.answer['info'], 'this position is not in the log: replaying all stored messages')
   t.deepEqual(unknown.past, ['replayed room/1: one', 'replayed room/1: three'])

@@ -105,7 +105,7 @@ test('one clock request covers all ready entries, which get indexes and timestam
   bench.queueUp('a1', 'b1', 'a2')
   const asked = bench.order()
   t.like(asked, { clock, count: 3, atLeast: 0 })
-  t.is(bench.log.last, 0, 'nothing has a place before the clock answers')
+  t.is(bench.log.last, 0, 'nothing is ordered before the clock answers')
   bench.grant(asked, start)
   t.deepEqual(
     bench.entries().map((entry) => [named(entry), entry.timestamp, entry.epoch]),
@@ -257,7 +257,7 @@ for (const [what, start, count] of [
   ['from the past', 3, 1],
   ['more than asked for', 50, 2],
   ['none', 50, 0],
-  ['that are no timestamps', 0.5, 1],
+  ['not an integer', 0.5, 1],
 ] as const)
   test(`an invalid clock grant (${what}) is reported, and the root falls back to hybrid time`, (t) => {
     const bench = new Bench()

@@ -25,6 +25,6 @@ test('a client with features is disconnected only if it does not answer PING', a
   })
   t.true(asked > 0)
   t.false(alive.closed)
-  t.false(plain.closed, 'who asked for no features hears no PING, and is left to the system')
+  t.false(plain.closed, 'a plain client gets no PING, and is left to TCP')
   t.deepEqual(plain.lines, [])
 })

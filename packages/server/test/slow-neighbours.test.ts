@@ -106,7 +106,7 @@ test('a lagging server pauses publishers until it has caught up', (t) => {
     root.hear(report(root.core.inspect().lastIndex))
     root.sleep(250)
   }
-  t.false(root.isPaused, 'everybody has it: the log is short again')
+  t.false(root.isPaused, 'the child has caught up, so the log is trimmed')
   t.true(root.logBytes <= retentionBytes)
 })
 

@@ -94,7 +94,7 @@ test('changes during a snapshot transfer appear in the following log, not in the
   const { lastIndex } = server.core.inspect()
   effects.push(...tell({ type: 'ACK', index: lastIndex }))
   t.like(server.core.inspect(), { applied: lastIndex })
-  t.like(server.core.status(), { users: 21, online: 0 }, 'the tables are other ones now')
+  t.like(server.core.status(), { users: 21, online: 0 }, 'the tables have changed since the snapshot began')
 
   const rest = above.sendAll(link).slice(1).flat()
   const sent = [...begun, ...sentTo(effects, link), ...rest]
@@ -109,7 +109,7 @@ test('a blocked link gets no further snapshot part until it has drained', (t) =>
   const link = above.join()
   t.is(parts(sentTo(above.server.effects, link)).length, 1)
   above.server.turn({ type: 'link-blocked', link })
-  t.false(above.wantsTurn, 'and nobody spins on it')
+  t.false(above.wantsTurn, 'a blocked link causes no busy loop')
   t.deepEqual(parts(sentTo(above.server.turn({ type: 'tick' }), link)), [])
   above.server.turn({ type: 'link-drained', link })
   t.is(parts(above.sendAll(link).flat()).at(-1)?.type, 'SNAPSHOT')
@@ -177,7 +177,7 @@ test('a server refuses children as busy while it receives a snapshot', (t) => {
   t.is(ofType(below.asked(), 'AUTHENTICATION_SUCCESS').length, 1)
 })
 
-test('a server that has dropped entries unknown to the tree keeps reporting that until its snapshot arrives', (t) => {
+test('a server whose dropped entries are unknown to the tree reports applied index 0 until its snapshot arrives', (t) => {
   const { all } = sentInSmallParts()
   const mine = storedWithUsers(2).base
   const lineage = [['7.other#1' as typeof term, 900]] as const
@@ -186,7 +186,7 @@ test('a server that has dropped entries unknown to the tree keeps reporting that
   })
   const reported = (): number[] =>
     ofType(sentTo(below.server.effects, below.link), 'REPORT').map(({ applied }) => applied)
-  t.deepEqual(reported(), [0], 'of its own 900 places the tree has none')
+  t.deepEqual(reported(), [0], 'the tree has none of its 900 entries')
   for (const message of all) below.hears(message)
   below.server.pass(1_000)
   below.server.turn({ type: 'tick' })
@@ -200,7 +200,7 @@ const lies: readonly (readonly [string, (honest: ReturnType<typeof sentInSmallPa
     ['a part that is missing', ({ first, second }) => [first, { ...second, part: 2 }]],
     ['parts of two snapshots', ({ first, second }) => [first, { ...second, index: 51 }]],
     [
-      'a last one for another place',
+      'a final message with a different log index',
       ({ first, last }) => [first, { ...last, parts: 1, index: 51, lineage: [[term, 51]] }],
     ],
     ['an end before all parts are there', ({ first, last }) => [first, last]],
@@ -219,10 +219,10 @@ const lies: readonly (readonly [string, (honest: ReturnType<typeof sentInSmallPa
       ({ all }) => [...all.slice(0, -1), { ...(all.at(-2) as Last), parts: 0 }],
     ],
     [
-      'more than it says',
+      'more rows than it declares',
       ({ first }) => Array.from({ length: 30 }, (_, part) => ({ ...first, ...tooManyOthers, part })),
     ],
-    ['more than memory is for', ({ first }) => tooLong(first)],
+    ['more bytes than the memory limit', ({ first }) => tooLong(first)],
   ]
 
 const nothing: SnapshotRows = {

@@ -8,7 +8,7 @@ test('a stability demand is sent to the parent once', (t) => {
   demand.ask()
   t.true(demand.takePending())
   t.false(demand.takePending())
-  t.is(demand.upTo, 0, 'it has no place yet')
+  t.is(demand.upTo, 0, 'the entry has no index yet')
 })
 
 test('at a root, the demand follows the last ordered index until all ready entries are ordered', (t) => {

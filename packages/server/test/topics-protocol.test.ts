@@ -145,20 +145,24 @@ test('the topic field is ignored without the feature', async (t) => {
 const many = Array.from({ length: 10_000 }, (_, k) => `topic/${k}`)
 const refused: readonly (readonly [string, object, RegExp])[] = [
   [
-    'no topic',
+    'an invalid topic',
     { command: 'ACTIVITY_MESSAGE', topic: 'a/#', activity: {} },
     /not published: a topic must not contain \+ or #/,
   ],
-  ['a topic of the servers', { command: 'ACTIVITY_MESSAGE', topic: '$a', activity: {} }, /reserved/],
+  ['a reserved topic', { command: 'ACTIVITY_MESSAGE', topic: '$a', activity: {} }, /reserved/],
   [
     'a topic that is a number',
     { command: 'ACTIVITY_MESSAGE', topic: 7, activity: {} },
     /a topic must be a string/,
   ],
   ['no filters', { command: 'SUBSCRIBE' }, /filters must be an array/],
-  ['a filter that is none', { command: 'SUBSCRIBE', filters: ['a', 'a#'] }, /filters: in a filter, \+ and #/],
+  ['an invalid filter', { command: 'SUBSCRIBE', filters: ['a', 'a#'] }, /filters: in a filter, \+ and #/],
   ['10,000 filters', { command: 'SUBSCRIBE', filters: many }, /at most 1024 filters/],
-  ['a filter to end that is none', { command: 'UNSUBSCRIBE', filters: [''] }, /a filter must not be empty/],
+  [
+    'an UNSUBSCRIBE with an empty filter',
+    { command: 'UNSUBSCRIBE', filters: [''] },
+    /a filter must not be empty/,
+  ],
 ]
 for (const [story, command, words] of refused)
   test(`a topics client that sends ${story} gets an error and is disconnected`, async (t) => {
@@ -181,9 +185,9 @@ test('filters that are added one by one also count against the limit', async (t)
 })
 
 for (const [story, more, words] of [
-  ['a filter that is none', { subscribe: ['#/a'] }, /subscribe: in a filter, # must be the last level/],
-  ['a text', { subscribe: 'a' }, /subscribe must be an array/],
-  ['broadcasts that are neither', { broadcasts: 'no' }, /broadcasts must be true or false/],
+  ['an invalid filter', { subscribe: ['#/a'] }, /subscribe: in a filter, # must be the last level/],
+  ['a string instead of a filter list', { subscribe: 'a' }, /subscribe must be an array/],
+  ['a non-boolean broadcasts field', { broadcasts: 'no' }, /broadcasts must be true or false/],
 ] as const)
   test(`a login with ${story} is refused as invalid`, async (t) => {
     const client = new Talker(t, await serve(t))

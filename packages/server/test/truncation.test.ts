@@ -78,7 +78,7 @@ test('a truncation stops at the dropped entries, and reports the actual end of t
   bench.log.dropTo(2)
   t.deepEqual(namesIn(bench.truncation.truncateTo(0)), ['a3', 'a4'])
   t.deepEqual(bench.told, ['log ends at 2', 'undo after 2: a3 a4'])
-  t.deepEqual(bench.truncation.truncateTo(0), [], 'nothing is left to cut')
+  t.deepEqual(bench.truncation.truncateTo(0), [], 'nothing is left to truncate')
 })
 
 test("attaching to a new parent truncates the log to its common prefix with the root's log", (t) => {
@@ -138,7 +138,7 @@ test('a truncated message that has left the queue cannot count as replaced later
   t.is(replaced(back), 0, 'it came back as it was')
   const skipped = cutA2()
   skipped.queue.removeUpTo(a, 2)
-  t.is(replaced(skipped), 0, 'the log passed over it')
+  t.is(replaced(skipped), 0, 'a skip entry covered the message')
 })
 
 test('within a run, only truncated entries with changed bodies count as replaced', (t) => {
@@ -157,5 +157,9 @@ test('a truncated entry does not overwrite a queued entry with the same number',
   bench.queue.add(EntryRun.of(sooner))
   bench.truncation.truncateTo(0)
   t.deepEqual(bench.queue.get(a, 1), sooner)
-  t.is(bench.truncation.replaced(bench.queue.take(a, 1, 1), pendingRun('a', 1)), 0, 'that one was never cut')
+  t.is(
+    bench.truncation.replaced(bench.queue.take(a, 1, 1), pendingRun('a', 1)),
+    0,
+    'the queued entry was never truncated',
+  )
 })

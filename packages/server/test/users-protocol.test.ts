@@ -63,7 +63,11 @@ test('a banned user is disconnected everywhere with the reason, and can log in o
       info: 'ann is banned: spam',
       code: 'banned',
     })
-  t.is((await tryTo(t, below, 'guess'))['info'], 'wrong secret for ann', 'others are told nothing')
+  t.is(
+    (await tryTo(t, below, 'guess'))['info'],
+    'wrong secret for ann',
+    'other clients do not learn of the ban',
+  )
   t.is((await change(below, 'unban')).code, 200)
   t.deepEqual(await change(below, 'unban'), { code: 409, body: { error: 'ann is not banned' } })
   await logIn(t, below, 'horse')

@@ -74,7 +74,7 @@ test('without a clock, a machine whose wall clock is days off goes on from the t
     clockIsGone(server)
     t.true(Math.abs(stampOf(server) - (server.now - offMs)) < 100, `wall clock off by ${offMs} ms`)
     const { machineMs, logMs } = server.core.status().times!
-    t.true(Math.abs(machineMs - logMs! - offMs) < 100, 'both are told')
+    t.true(Math.abs(machineMs - logMs! - offMs) < 100, 'the status shows both times')
   }
 })
 

@@ -184,7 +184,7 @@ test('a server with a slow wall clock still issues resume stamps above those fro
   t.is(bench.resume(), now + 80_000)
   bench.lastTimestamp = timestampAtUnixMs(now + 90_000)
   t.is(bench.resume(), now + 90_000)
-  t.deepEqual(new Bench().takeovers.stampForChildren(), {}, 'who knows of none says nothing')
+  t.deepEqual(new Bench().takeovers.stampForChildren(), {}, 'a server that knows no stamp sends none')
 })
 
 test('the resumes of one turn are published together, in entries of bounded length, and new sessions are not', (t) => {

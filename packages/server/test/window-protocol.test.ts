@@ -52,7 +52,7 @@ test('a full window blocks no other client, and queued messages arrive in order'
 const refused: readonly (readonly [what: string, login: object, count: unknown, says: RegExp])[] = [
   ['more than was sent', { window: 3 }, 1, /credit must carry a count of delivered lines/],
   ['no count', { window: 3 }, undefined, /credit must carry a count/],
-  ['less than nothing', { window: 3 }, -1, /credit must carry a count/],
+  ['a negative count', { window: 3 }, -1, /credit must carry a count/],
   ['without a window', {}, 1, /credit requires a window/],
   ['without the feature', { features: ['ack'], window: 3 }, 1, /unknown command "RECEIVED"/],
 ]
