@@ -5,19 +5,19 @@ import test from 'ava'
 import { TestAuthority } from '#certificates'
 import { startChromium } from '../support/chromium.js'
 import { startNginx } from '../support/nginx.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const letters = ['a', 'b', 'c', 'd', 'e']
 
 test('a page and a program in Node fail over through the proxy, and dial no other address', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
-  const network = new RealNetwork(t)
-  network.balance = true
-  await network.startClock()
-  await network.startServer('a')
-  await Promise.all(letters.slice(1).map((letter) => network.startServer(letter, 'a')))
-  const port = await startNginx(network, { letters, certificate: authority.issue(), path: '/jwp/' })
+  const cluster = new RealCluster(t)
+  cluster.balance = true
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await Promise.all(letters.slice(1).map((letter) => cluster.startServer(letter, 'a')))
+  const port = await startNginx(cluster, { letters, certificate: authority.issue(), path: '/jwp/' })
 
   const through = { servers: [`wss://localhost:${port}/jwp`], tls: { ca: readFileSync(authority.ca) } }
   await register({ ...through, username: 'ann', secret: 'sesame' })
@@ -43,8 +43,8 @@ test('a page and a program in Node fail over through the proxy, and dial no othe
   // A connection that was lost within its first second does not begin a new round of addresses.
   await page.waitForFunction('performance.now() > since + 1100')
 
-  const statuses = await Promise.all(letters.map((letter) => network.status(letter)))
-  await network.kill(...letters.filter((_, k) => statuses[k]!.clients > 0))
+  const statuses = await Promise.all(letters.map((letter) => cluster.status(letter)))
+  await cluster.kill(...letters.filter((_, k) => statuses[k]!.clients > 0))
   await ann.send({ n: 4 })
   await page.waitForFunction('got.length === 4')
   t.deepEqual(await page.evaluate('got'), [1, 2, 3, 4])

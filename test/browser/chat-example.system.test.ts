@@ -7,7 +7,7 @@ import test from 'ava'
 import type { BrowserContext, Page } from 'playwright-core'
 import { startChromium } from '../support/chromium.js'
 import { axeFaults } from '../support/page-faults.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const chat = fileURLToPath(new URL('../../../examples/chat/index.html', import.meta.url))
 
@@ -61,9 +61,9 @@ async function recordMembers(page: Page): Promise<() => Promise<string[]>> {
 }
 
 test('two chat users see each other, exchange messages, and continue when their server is killed', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startServer('a', undefined, ['--page', chat])
-  const { port } = await network.startServer('b', 'a', ['--page', chat])
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a', undefined, ['--page', chat])
+  const { port } = await cluster.startServer('b', 'a', ['--page', chat])
   const browser = await startChromium(t)
   const context = await browser.newContext()
   const faults: string[] = []
@@ -81,13 +81,13 @@ test('two chat users see each other, exchange messages, and continue when their 
   await say(ann, 'Hello <b>Bob</b>')
   await shows(bob, 'Hello <b>Bob</b>')
 
-  await network.kill('b')
+  await cluster.kill('b')
   await say(bob, 'Are you still there?')
   await shows(ann, 'Are you still there?')
   t.is(await ann.locator('#messages li:not(.note)').count(), 3, 'each message once')
   t.is(await bob.locator('.waits').count(), 0, 'no message is pending')
 
-  const thief = await enter(context, network.server('a').port, 'ann', 'a guess')
+  const thief = await enter(context, cluster.server('a').port, 'ann', 'a guess')
   await shows(thief, 'wrong secret for ann')
   await ann.close()
   await shows(bob, 'ann has left')
@@ -95,8 +95,8 @@ test('two chat users see each other, exchange messages, and continue when their 
 })
 
 test('chat rooms are topics: inactive rooms count unread messages, and new rooms open by keyboard', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--page', chat])
   const context = await (await startChromium(t)).newContext({ viewport: { width: 1000, height: 640 } })
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
@@ -139,8 +139,8 @@ test('chat rooms are topics: inactive rooms count unread messages, and new rooms
 })
 
 test('a reloaded chat page restores its rooms and messages, and receives the messages that it missed', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--page', chat])
   const browser = await startChromium(t)
   const [hers, his] = [await browser.newContext(), await browser.newContext()]
   const faults: string[] = []
@@ -187,8 +187,8 @@ test('a reloaded chat page restores its rooms and messages, and receives the mes
 })
 
 test('a direct message reaches all pages of its sender and recipient, and no other user', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--page', chat])
   const browser = await startChromium(t)
   const faults: string[] = []
   const open = async (name: string): Promise<Page> => {
@@ -227,21 +227,21 @@ test('a direct message reaches all pages of its sender and recipient, and no oth
 })
 
 test('a new browser scrolls back through history after all servers were restarted', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, [
+    cluster.startServer(letter, parent, [
       '--page',
       chat,
       '--data',
-      join(network.folder, letter),
+      join(cluster.folder, letter),
       '--retention-bytes',
       '1MiB',
     ])
-  await network.startClock()
+  await cluster.startClock()
   const { port } = await start('a')
   await start('b', 'a')
   t.is(
-    await network.start('retention', 0, ['retention', 'set', 'chat/#', '--age', '30d', '-rp', `${port}`])
+    await cluster.start('retention', 0, ['retention', 'set', 'chat/#', '--age', '30d', '-rp', `${port}`])
       .ended,
     0,
   )
@@ -251,14 +251,14 @@ test('a new browser scrolls back through history after all servers were restarte
     texts.map((text) => writer.send({ text, padding: 'x'.repeat(4_000) }, { topic: 'chat/lobby' })),
   )
   await writer.close()
-  await network.kill('a', 'b')
+  await cluster.kill('a', 'b')
   await Promise.all([start('a'), start('b', 'a')])
-  await network.untilOneTree('a', 'b')
+  await cluster.untilOneTree('a', 'b')
 
   const context = await (await startChromium(t)).newContext()
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
-  const page = await enter(context, network.server('b').port, 'ann')
+  const page = await enter(context, cluster.server('b').port, 'ann')
   await shows(page, 'message 619')
   const shown = page.locator('#messages li:not(.note) span')
   t.true((await shown.count()) < texts.length, 'older pages are loaded on demand')
@@ -276,8 +276,8 @@ test('a new browser scrolls back through history after all servers were restarte
 })
 
 test('a room shows who is in it and who is typing, each user once', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--page', chat])
   const context = await (await startChromium(t)).newContext({ bypassCSP: true })
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
@@ -322,9 +322,9 @@ test('a room shows who is in it and who is typing, each user once', async (t) =>
 })
 
 test('the members of a room do not flicker when a server is killed', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a', undefined, ['--page', chat])
-  const b = await network.startServer('b', 'a', ['--page', chat])
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a', undefined, ['--page', chat])
+  const b = await cluster.startServer('b', 'a', ['--page', chat])
   const context = await (await startChromium(t)).newContext()
   const faults: string[] = []
   context.on('weberror', (error) => faults.push(String(error.error())))
@@ -335,7 +335,7 @@ test('the members of a room do not flicker when a server is killed', async (t) =
   await doomed.evaluate('WebSocket = class extends EventTarget { close() {} }')
   const records = [await recordMembers(ann), await recordMembers(bob)]
 
-  await network.kill('b')
+  await cluster.kill('b')
   for (const page of [ann, bob]) await hasMembers(page, 'ann', 'bob')
   await typeUntilSeen(bob, ann, 'bob')
   for (const lists of records) t.deepEqual(await lists(), ['ann,bob,carl', 'ann,bob'])
@@ -343,11 +343,11 @@ test('the members of a room do not flicker when a server is killed', async (t) =
 })
 
 test('a user who may not join or watch a room still has a working chat', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--page', chat])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--page', chat])
   for (const rule of ['publish chat/lobby', 'subscribe chat/music']) {
     const argv = `access deny ${rule} --who user:bob -rp ${port}`.split(' ')
-    t.is(await network.start('access', 0, argv).ended, 0)
+    t.is(await cluster.start('access', 0, argv).ended, 0)
   }
   const context = await (await startChromium(t)).newContext()
   const faults: string[] = []

@@ -9,22 +9,22 @@ import type { Page } from 'playwright-core'
 import { TestAuthority } from '#certificates'
 import { startChromium } from '../support/chromium.js'
 import { startNginx } from '../support/nginx.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** An empty page on an origin of its own, and three servers that allow it. */
-async function startAll(t: ExecutionContext): Promise<{ network: RealNetwork; page: Page }> {
+async function startAll(t: ExecutionContext): Promise<{ cluster: RealCluster; page: Page }> {
   const site = createServer((_, response) =>
     response.writeHead(200, { 'content-type': 'text/html' }).end('<p>'),
   )
   await once(site.listen(0, '127.0.0.1'), 'listening')
   t.teardown(() => void site.close())
   const origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`
-  const network = new RealNetwork(t)
-  network.balance = true
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  cluster.balance = true
+  await cluster.startClock()
   const flags = ['--allow-origin', `${origin}/`]
-  await network.startServer('a', undefined, flags)
-  await Promise.all(['b', 'c'].map((letter) => network.startServer(letter, 'a', flags)))
+  await cluster.startServer('a', undefined, flags)
+  await Promise.all(['b', 'c'].map((letter) => cluster.startServer(letter, 'a', flags)))
   const page = await (await startChromium(t)).newPage({ ignoreHTTPSErrors: true })
   await page.goto(origin)
   await page.evaluate(`
@@ -36,11 +36,11 @@ async function startAll(t: ExecutionContext): Promise<{ network: RealNetwork; pa
       source.onmessage = ({ data }) => stream.got.push(JSON.parse(data).activity.n)
       source.onopen = () => resolve(++stream.opens)
     })`)
-  return { network, page }
+  return { cluster, page }
 }
 
-async function publish(network: RealNetwork, letter: string, topic: string, n: number): Promise<void> {
-  const url = `http://localhost:${network.server(letter).port}/publish?topic=${topic}`
+async function publish(cluster: RealCluster, letter: string, topic: string, n: number): Promise<void> {
+  const url = `http://localhost:${cluster.server(letter).port}/publish?topic=${topic}`
   const answer = await fetch(url, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -56,35 +56,35 @@ const untilLast = (page: Page, n: number): Promise<{ got: number[]; opens: numbe
   })
 
 test.serial('five EventSources at one of three servers stay there and get every message', async (t) => {
-  const { network, page } = await startAll(t)
+  const { cluster, page } = await startAll(t)
   for (let k = 0; k < 5; k++)
-    await page.evaluate(`listen('http://localhost:${network.server('a').port}/events?subscribe=news')`)
+    await page.evaluate(`listen('http://localhost:${cluster.server('a').port}/events?subscribe=news')`)
   await eventually('the other servers could have taken some', async () => {
-    const { clients } = (await network.status('a'))!
+    const { clients } = (await cluster.status('a'))!
     return clients === 5 || undefined
   })
   const numbers = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]
-  for (const n of numbers) await publish(network, 'b', 'news', n)
+  for (const n of numbers) await publish(cluster, 'b', 'news', n)
   t.deepEqual(await untilLast(page, 10), Array(5).fill({ got: numbers, opens: 1 }))
 })
 
 test.serial(
   'behind nginx with TLS, streams miss and repeat nothing when their server is killed',
   async (t) => {
-    const { network, page } = await startAll(t)
+    const { cluster, page } = await startAll(t)
     const authority = new TestAuthority()
     t.teardown(() => authority.end())
-    const base = `https://localhost:${await startNginx(network, { letters: ['b', 'c'], certificate: authority.issue() })}`
-    await publish(network, 'a', 'old', 1)
-    await publish(network, 'a', 'old', 2)
+    const base = `https://localhost:${await startNginx(cluster, { letters: ['b', 'c'], certificate: authority.issue() })}`
+    await publish(cluster, 'a', 'old', 1)
+    await publish(cluster, 'a', 'old', 2)
     // Open each query twice, so that both servers have one. No stream gets a live message before the failover.
     for (const query of ['subscribe=quiet', 'subscribe=quiet&subscribe=old&last=5'])
       for (let k = 0; k < 2; k++) await page.evaluate(`listen('${base}/events?${query}')`)
     await page.waitForFunction('streams.slice(2).every(({ got }) => got.length === 2)')
-    await network.kill('b')
-    await publish(network, 'a', 'quiet', 3)
+    await cluster.kill('b')
+    await publish(cluster, 'a', 'quiet', 3)
 
-    await register({ servers: [`localhost:${network.server('a').port}`], username: 'ann', secret: 'sesame' })
+    await register({ servers: [`localhost:${cluster.server('a').port}`], username: 'ann', secret: 'sesame' })
     const post = (password: string): Promise<number> =>
       page.evaluate(`fetch('${base}/publish?topic=quiet', {
       method: 'POST',
@@ -104,12 +104,12 @@ test.serial(
 )
 
 test.serial('the live page keeps running after a topic with a Unicode line separator', async (t) => {
-  const { network, page } = await startAll(t)
-  await page.goto(`http://localhost:${network.server('a').port}/tree`)
+  const { cluster, page } = await startAll(t)
+  await page.goto(`http://localhost:${cluster.server('a').port}/tree`)
   await eventually('the page shows the topic', async () => {
-    await publish(network, 'a', 'odd%E2%80%A8topic', 1)
+    await publish(cluster, 'a', 'odd%E2%80%A8topic', 1)
     return (await page.textContent('body'))?.includes('odd') || undefined
   })
-  await network.startServer('d', 'a', ['--name', 'latecomer'])
+  await cluster.startServer('d', 'a', ['--name', 'latecomer'])
   await t.notThrowsAsync(page.getByText('latecomer').first().waitFor())
 })

@@ -7,7 +7,7 @@ import { eventually, freePortRange } from '@jwp/transport'
 import { startChromium } from '../support/chromium.js'
 import { axeFaults, watchFaults } from '../support/page-faults.js'
 import { views, wide } from '../support/page-views.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 
@@ -31,7 +31,7 @@ async function open(
 
 const server = (page: Page, words: string) => page.getByRole('button', { name: words, exact: true })
 
-async function isWhole(page: Page): Promise<void> {
+async function untilHealthy(page: Page): Promise<void> {
   await page.getByText('Healthy: all servers are in one tree').waitFor()
 }
 
@@ -40,7 +40,7 @@ async function isLost(page: Page, name: string): Promise<void> {
 }
 
 /** Saves a screenshot for the README if UPDATE_DOCS is set. */
-async function keepPicture(page: Page, file: string): Promise<void> {
+async function saveScreenshot(page: Page, file: string): Promise<void> {
   if (process.env['UPDATE_DOCS'] !== undefined)
     writeFileSync(docs + file, await page.screenshot({ animations: 'disabled' }))
 }
@@ -48,21 +48,21 @@ async function keepPicture(page: Page, file: string): Promise<void> {
 test.serial(
   'the live page draws the tree, and redraws it with recovery times when a server dies',
   async (t) => {
-    const network = new RealNetwork(t)
-    await network.startClock()
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
     for (const [letter, parent] of ['a', 'ba', 'ca', 'db', 'ed', 'fd'].map(([letter, parent]) => [
       letter!,
       parent,
     ]))
-      await network.startServer(letter!, parent, ['--name', letter!])
+      await cluster.startServer(letter!, parent, ['--name', letter!])
     const browser = await startChromium(t)
-    const { page, faults } = await open(browser, `http://localhost:${network.server('a').port}/`)
+    const { page, faults } = await open(browser, `http://localhost:${cluster.server('a').port}/`)
     await server(page, 'Server a, the root, 0 clients').waitFor()
     await server(page, 'Server e, below d, 0 clients').waitFor()
-    await isWhole(page)
-    await keepPicture(page, 'tree.png')
+    await untilHealthy(page)
+    await saveScreenshot(page, 'tree.png')
 
-    await network.kill('d')
+    await cluster.kill('d')
     await server(page, 'Server d, gone').waitFor()
     await isLost(page, 'd')
     for (const letter of ['e', 'f'])
@@ -72,40 +72,40 @@ test.serial(
           hasText: new RegExp(`${letter} lost d, and is attached to \\w after [\\d,]+ ms`),
         })
         .waitFor()
-    await keepPicture(page, 'tree-healed.png')
+    await saveScreenshot(page, 'tree-healed.png')
 
     // A page that is opened after the loss, at another server, shows it too.
-    const { page: later } = await open(browser, `http://localhost:${network.server('c').port}/`)
+    const { page: later } = await open(browser, `http://localhost:${cluster.server('c').port}/`)
     await isLost(later, 'd')
     await server(later, 'Server d, gone').waitFor()
 
-    await network.startServer('d', 'a', ['--name', 'd'])
+    await cluster.startServer('d', 'a', ['--name', 'd'])
     await server(page, 'Server d, below a, 0 clients').waitFor()
-    await isWhole(page)
+    await untilHealthy(page)
     t.deepEqual(faults, [])
   },
 )
 
 test.serial('the live page reports the death of its own server, and links to another server', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await cluster.startServer('b', 'a')
   const browser = await startChromium(t)
-  const { page } = await open(browser, `http://localhost:${network.server('a').port}/`)
-  await isWhole(page)
-  await network.kill('a')
+  const { page } = await open(browser, `http://localhost:${cluster.server('a').port}/`)
+  await untilHealthy(page)
+  await cluster.kill('a')
   const other = page.getByRole('alert').getByRole('link')
   await other.click()
-  await server(page, `Server localhost:${network.server('b').port}, the root, 0 clients`).waitFor()
-  t.is(new URL(page.url()).port, String(network.server('b').port))
+  await server(page, `Server localhost:${cluster.server('b').port}, the root, 0 clients`).waitFor()
+  t.is(new URL(page.url()).port, String(cluster.server('b').port))
 })
 
 test.serial(
   'a token-protected live page asks for the token, and jwp dashboard prints a one-time link',
   async (t) => {
-    const network = new RealNetwork(t)
-    const { port } = await network.startServer('a', undefined, [], {
+    const cluster = new RealCluster(t)
+    const { port } = await cluster.startServer('a', undefined, [], {
       environment: { JWP_HTTP_TOKEN: 'open-sesame' },
     })
     const browser = await startChromium(t)
@@ -117,16 +117,16 @@ test.serial(
     await refusal.getByText('wrong token').waitFor()
     await page.getByLabel('Token').fill('open-sesame')
     await page.getByRole('button', { name: 'Show the tree' }).click()
-    await isWhole(page)
+    await untilHealthy(page)
 
-    const asked = network.start('dashboard', port, ['dashboard', '-rp', String(port)])
+    const asked = cluster.start('dashboard', port, ['dashboard', '-rp', String(port)])
     t.is(await asked.ended, 0)
     const address = asked.printed().trim()
     const { page: led, faults } = await open(browser, address)
-    await isWhole(led)
+    await untilHealthy(led)
     t.is(led.url(), `http://localhost:${port}/tree`, 'the code does not stay in the address')
     await led.reload()
-    await isWhole(led)
+    await untilHealthy(led)
     t.deepEqual(faults, [])
     const { page: late } = await open(browser, address)
     await late.getByLabel('Token').waitFor()
@@ -134,10 +134,10 @@ test.serial(
 )
 
 test.serial('jwp up --open shows a page that kills, stops and starts servers', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const clockPort = await freePortRange(4)
   const first = clockPort + 1
-  const up = network.start('up', first, [
+  const up = cluster.start('up', first, [
     ...['up', '--open', '--servers', '3', '--clock-port', String(clockPort), '--port-base', String(first)],
   ])
   const address = await eventually('the address is printed', () =>
@@ -157,7 +157,7 @@ test.serial('jwp up --open shows a page that kills, stops and starts servers', a
   await server(page, `Server ${victim}, unreachable`).waitFor()
   await press('Resume')
   await page.getByRole('button', { name: new RegExp(`^Server ${victim}, (below|the root)`) }).waitFor()
-  await isWhole(page)
+  await untilHealthy(page)
   t.deepEqual(faults, [])
 
   const { page: stranger } = await open(browser, new URL('/', address).href)
@@ -168,10 +168,10 @@ test.serial('jwp up --open shows a page that kills, stops and starts servers', a
 
 for (const [name, options] of Object.entries(views))
   test.serial(`the live page passes the axe accessibility checks: ${name}`, async (t) => {
-    const network = new RealNetwork(t)
-    await network.startClock()
-    const { port } = await network.startServer('a')
-    await network.startServer('b', 'a')
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    const { port } = await cluster.startServer('a')
+    await cluster.startServer('b', 'a')
     const browser = await startChromium(t)
     const { page, faults } = await open(browser, `http://localhost:${port}/`, { ...options, bypassCSP: true })
     await server(page, `Server localhost:${port}, the root, 0 clients`).click()

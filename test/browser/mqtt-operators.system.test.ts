@@ -5,15 +5,15 @@ import { promisify } from 'node:util'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { startChromium } from '../support/chromium.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const program = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
 
 test('mosquitto_sub with a password is listed, counted, traced and drained', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a', ['--name', 'beta'])
-  const env = { ...process.env, JWP_RUNTIME_DIR: network.folder }
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a', ['--name', 'beta'])
+  const env = { ...process.env, JWP_RUNTIME_DIR: cluster.folder }
   const jwp = async (line: string, { port } = a) => {
     const words = [program, ...line.split(' '), '-rp', String(port)]
     return (await promisify(execFile)(process.execPath, words, { env })).stdout
@@ -21,7 +21,7 @@ test('mosquitto_sub with a password is listed, counted, traced and drained', asy
   await jwp('users add sensor --new-secret horse-battery')
   const start = (name: string, port: number, flags: string) => {
     const login = `-h 127.0.0.1 -p ${port} -u sensor -P horse-battery -q 1 -t a/b`
-    return network.startCommand(name, 0, `${name} ${login} ${flags}`.split(' '))
+    return cluster.startCommand(name, 0, `${name} ${login} ${flags}`.split(' '))
   }
   start('mosquitto_pub', a.port, '-m ON --repeat 100000 --repeat-delay 0.05')
   const subscriber = start('mosquitto_sub', b.port, '-i kitchen -c')
@@ -36,7 +36,7 @@ test('mosquitto_sub with a password is listed, counted, traced and drained', asy
     user: 'sensor',
     servers: [{ from: 'client' }, { server: 'beta', clients: 1 }],
   })
-  t.like(await network.metrics('b'), { jwp_clients: 1, jwp_mqtt_clients: 1 })
+  t.like(await cluster.metrics('b'), { jwp_clients: 1, jwp_mqtt_clients: 1 })
   const page = await (await startChromium(t)).newPage()
   await page.goto(`http://localhost:${a.port}/tree`)
   await page.getByRole('button', { name: /^Server beta, .*, 1 clients?$/ }).waitFor()

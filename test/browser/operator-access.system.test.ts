@@ -6,7 +6,7 @@ import { startChromium } from '../support/chromium.js'
 import { HideableTabs } from '../support/hideable-tabs.js'
 import { startNginx } from '../support/nginx.js'
 import { callApi, operatorFlags, operatorToken } from '../support/operator-api.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { mqttAt } from '../support/request-clients.js'
 import { button, go, link, openPage, region, startCluster } from './operator-page.js'
 
@@ -14,9 +14,9 @@ const loginUrlOf = (process: { printed: () => string }): Promise<string> =>
   eventually('the URL is printed', () => /http:\S+#code=[\w-]+/.exec(process.printed())?.[0])
 
 test.serial('status access shows only the tree, and the operator token is traded for a pass', async (t) => {
-  const { network, a } = await startCluster(t)
+  const { cluster, a } = await startCluster(t)
   const flags = [...operatorFlags, '--http-token', 'status-only']
-  const { port: c } = await network.startServer('c', 'a', flags)
+  const { port: c } = await cluster.startServer('c', 'a', flags)
   await mqttAt(t, a, 'lamps/#', { clientId: 'lamp' })
   const browser = await startChromium(t)
 
@@ -79,9 +79,9 @@ test.serial('a hidden tab does not poll, and catches up when it is shown', async
 test.serial('the views work behind a proxy under a sub-path', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
-  const { network, a } = await startCluster(t)
+  const { cluster, a } = await startCluster(t)
   await mqttAt(t, a, 'lamps/#', { clientId: 'lamp' })
-  const port = await startNginx(network, { letters: ['a'], certificate: authority.issue(), path: '/jwp/' })
+  const port = await startNginx(cluster, { letters: ['a'], certificate: authority.issue(), path: '/jwp/' })
   const url = `https://localhost:${port}/jwp/tree#clients`
   const { page } = await openPage(await startChromium(t), url, { ignoreHTTPSErrors: true })
   await page.getByLabel('Operator token').fill(operatorToken)
@@ -95,11 +95,11 @@ test.serial('the views work behind a proxy under a sub-path', async (t) => {
 test.serial(
   "the page of jwp up proxies only its own routes, requires its pass, and survives a server's death",
   async (t) => {
-    const network = new RealNetwork(t)
+    const cluster = new RealCluster(t)
     const clockPort = await freePortRange(4)
     const first = clockPort + 1
     const ports = ['--clock-port', String(clockPort), '--port-base', String(first)]
-    const up = network.start('up', first, ['up', '--open', '--servers', '3', ...ports])
+    const up = cluster.start('up', first, ['up', '--open', '--servers', '3', ...ports])
     const url = await loginUrlOf(up)
     const { page } = await openPage(await startChromium(t), url)
     await page.getByText('Healthy').waitFor()
@@ -136,13 +136,13 @@ test.serial('the page of jwp up reaches servers with TLS and a token from the en
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const { cert, key } = authority.issue()
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const clockPort = await freePortRange(2)
   const argv = [
     ...['up', '--open', '--servers', '1', '--tls-cert', cert, '--tls-key', key, '--tls-ca', authority.ca],
     ...['--clock-port', String(clockPort), '--port-base', String(clockPort + 1)],
   ]
-  const up = network.start('up', clockPort + 1, argv, { JWP_OPERATOR_TOKEN: operatorToken })
+  const up = cluster.start('up', clockPort + 1, argv, { JWP_OPERATOR_TOKEN: operatorToken })
   const { page } = await openPage(await startChromium(t), await loginUrlOf(up))
   await link(page, 'Groups').click()
   await page.getByText('0 groups').waitFor()
@@ -151,7 +151,7 @@ test.serial('the page of jwp up reaches servers with TLS and a token from the en
 })
 
 test.serial('the page of jwp demo lists its clients', async (t) => {
-  const demo = new RealNetwork(t).start('demo', 0, ['demo', '--open'])
+  const demo = new RealCluster(t).start('demo', 0, ['demo', '--open'])
   const { page } = await openPage(await startChromium(t), await loginUrlOf(demo))
   await link(page, 'Clients').click()
   await region(page, 'Clients')

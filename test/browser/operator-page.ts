@@ -8,15 +8,15 @@ import { callApi, operatorFlags } from '../support/operator-api.js'
 import { watchFaults } from '../support/page-faults.js'
 import { wide } from '../support/page-views.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { libraryAt, mqttAt } from '../support/request-clients.js'
 
 export async function startCluster(t: ExecutionContext) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port: a } = await network.startServer('a', undefined, ['--name', 'a', ...operatorFlags])
-  const { port: b } = await network.startServer('b', 'a', ['--name', 'b'])
-  return { network, a, b }
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port: a } = await cluster.startServer('a', undefined, ['--name', 'a', ...operatorFlags])
+  const { port: b } = await cluster.startServer('b', 'a', ['--name', 'b'])
+  return { cluster, a, b }
 }
 
 export interface OpenPage {

@@ -171,7 +171,7 @@ test.serial('a group shows its members and dead letters, and retries them', asyn
 })
 
 test.serial('lists are paged, bad input gets an error, and a silent server is named', async (t) => {
-  const { network, a, b } = await startCluster(t)
+  const { cluster, a, b } = await startCluster(t)
   for (let k = 10; k < 65; k++) {
     const device = new RawMqtt(t, k < 60 ? a : b, 4)
     await device.connect({ clientId: `lamp-${k}` })
@@ -206,13 +206,13 @@ test.serial('lists are paged, bad input gets an error, and a silent server is na
   await link(page, 'lamp-10 of anonymous').click()
   await button(page, 'Kick…').waitFor()
 
-  network.server('b').child.kill('SIGSTOP')
+  cluster.server('b').child.kill('SIGSTOP')
   await go(page, '#clients')
   await page.getByText(/No answer from b .* Its clients are not included/).waitFor()
   await page.getByText('50 clients', { exact: true }).last().waitFor()
   await go(page, '#topics')
   await page.getByText(/No answer from b .* Its subscribers are not included/).waitFor()
-  await network.kill('b')
+  await cluster.kill('b')
 })
 
 test.serial('hostile ids, topics and payloads stay text, and do not widen a phone screen', async (t) => {

@@ -6,7 +6,7 @@ import type { BrowserContextOptions, Page } from 'playwright-core'
 import { startChromium } from '../support/chromium.js'
 import { axeFaults, watchFaults } from '../support/page-faults.js'
 import { views, wide } from '../support/page-views.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const docs = fileURLToPath(new URL('../../../docs/images/', import.meta.url))
 
@@ -18,7 +18,7 @@ interface Playground {
 }
 
 async function playground(t: ExecutionContext): Promise<Playground> {
-  const { port } = await new RealNetwork(t).startServer('a')
+  const { port } = await new RealCluster(t).startServer('a')
   const address = `http://localhost:${port}/play`
   const browser = await startChromium(t)
   const faults: string[] = []
@@ -32,14 +32,14 @@ async function playground(t: ExecutionContext): Promise<Playground> {
       watchFaults(context, address, faults)
       const page = await context.newPage()
       await page.goto(address + hash)
-      await isThere(page)
+      await untilSimulated(page)
       return page
     },
   }
 }
 
 /** Waits until the simulation has reached the time given in the URL. */
-const isThere = (page: Page): Promise<void> => page.locator('.stage[aria-busy=false]').waitFor()
+const untilSimulated = (page: Page): Promise<void> => page.locator('.stage[aria-busy=false]').waitFor()
 
 const lamp = (page: Page, text: string) => page.locator('.lamps li', { hasText: text })
 
@@ -145,11 +145,11 @@ test.serial('the playground applies clicked actions, and can rewind them', async
   t.regex(page.url(), /acts=100\.kill\.e_\d+\.start\.e_\d+\.move\.cleo_\d+\.add\.h\.c/)
 
   await page.getByRole('slider', { name: /^Time/ }).press('Home')
-  await isThere(page)
+  await untilSimulated(page)
   await page.getByRole('button', { name: 'Pause' }).click()
   await page.getByRole('button', { name: 'Undo: kill e' }).click()
   await page.waitForURL(({ hash }) => !hash.includes('kill'))
-  await isThere(page)
+  await untilSimulated(page)
   t.is(await lamp(page, 'No loss').count(), 1)
   t.deepEqual(faults, [])
 })

@@ -8,15 +8,15 @@ import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { parse, parseAllDocuments } from 'yaml'
 import { ask } from '../support/ask-http.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 const read = (file: string): string => readFileSync(join(root, file), 'utf8')
 const jwp = join(root, 'packages/cli/bin/jwp.js')
 
 test('the dashboard and alerts query only metrics that exist', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startOnDisk('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startOnDisk('a')
   const metrics = await ask({ port, path: '/metrics', tls: false })
   const known = new Set([...metrics!.text.matchAll(/^# TYPE (\w+)/gm)].map(([, name]) => name))
   for (const file of ['deploy/monitoring/grafana.json', 'deploy/monitoring/alerts.yaml']) {
@@ -143,15 +143,15 @@ test('the health checks of the containers pass only once their program is ready'
   const { services } = parse(read('deploy/compose.yaml'), { merge: true }) as {
     services: Record<string, { healthcheck: { test: string[] } }>
   }
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const check = (name: string, port: number): Promise<number | null> => {
     const argv = services[name]!.healthcheck.test.slice(2).map((word) => word.replace(/37\d\d/, String(port)))
-    return network.startCommand('check', 0, [process.execPath, ...argv]).ended
+    return cluster.startCommand('check', 0, [process.execPath, ...argv]).ended
   }
-  t.is(await check('clock', (await network.startClock()).port), 0)
-  const [port, absent] = [await network.portFor('a'), await network.portFor('b')]
+  t.is(await check('clock', (await cluster.startClock()).port), 0)
+  const [port, absent] = [await cluster.portFor('a'), await cluster.portFor('b')]
   t.is(await check('alpha', port), 1)
-  const waiting = network.start('a', port, [
+  const waiting = cluster.start('a', port, [
     'server',
     '-lp',
     `${port}`,
@@ -162,7 +162,7 @@ test('the health checks of the containers pass only once their program is ready'
   ])
   await eventually('it listens', () => waiting.printed().includes('listening'))
   t.is(await check('alpha', port), 1)
-  t.is(await check('alpha', (await network.startServer('c')).port), 0)
+  t.is(await check('alpha', (await cluster.startServer('c')).port), 0)
 })
 
 test('both units take further flags from a file', (t) => {

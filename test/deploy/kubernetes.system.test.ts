@@ -11,7 +11,7 @@ import { freePort } from '@jwp/transport'
 import test from 'ava'
 import { parseAllDocuments } from 'yaml'
 import { until } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 interface Container {
   readonly command: readonly string[]
@@ -82,9 +82,9 @@ test('clients reach only ready pods, which are spread out and evicted one at a t
 withMount(
   'pods are alive but not ready until all peers resolve, and an emptied first pod rejoins',
   async (t) => {
-    const network = new RealNetwork(t)
+    const cluster = new RealCluster(t)
     const [hosts, lookup, bin] = ['hosts', 'nsswitch.conf', 'bin'].map((name) =>
-      join(network.folder, name),
+      join(cluster.folder, name),
     ) as [string, string, string]
     const addressOf = (pod: number): string => `127.0.0.${2 + pod}`
     const resolve = (...pods: number[]): void =>
@@ -101,12 +101,12 @@ withMount(
     const port = await freePort()
     const startPod = (pod: number) => {
       const name = `jwp-${pod}`
-      const config = join(network.folder, `${name}.yaml`)
+      const config = join(cluster.folder, `${name}.yaml`)
       const { data } = manifests.find(({ kind }) => kind === 'ConfigMap')!
       writeFileSync(config, data['server.yaml']!.replace('3781', String(port)).replace('/data', `./${name}`))
       const own = server.command[2]!.replaceAll('3781', String(port)).replace('/etc/jwp/server.yaml', config)
       const mounts = `mount --bind ${hosts} /etc/hosts; mount --bind ${lookup} /etc/nsswitch.conf;`
-      return network.startCommand(name, port, ['unshare', '-rm', 'sh', '-c', `${mounts} ${own}`], {
+      return cluster.startCommand(name, port, ['unshare', '-rm', 'sh', '-c', `${mounts} ${own}`], {
         ...{
           HOSTNAME: name,
           NAMESPACE: 'default',
@@ -139,7 +139,7 @@ withMount(
     resolve(0, 1, 2, 3)
     for (const pod of [2, 3]) startPod(pod)
     for (const pod of [0, 1, 2, 3]) await untilReady(pod)
-    t.is(network.logs().match(/became root/g)?.length, 1)
+    t.is(cluster.logs().match(/became root/g)?.length, 1)
     for (const host of [
       'jwp-client',
       'jwp-client.default.svc.cluster.local',
@@ -152,7 +152,7 @@ withMount(
 
     first.child.kill('SIGKILL')
     await first.ended
-    rmSync(join(network.folder, 'jwp-0'), { recursive: true })
+    rmSync(join(cluster.folder, 'jwp-0'), { recursive: true })
     const emptied = startPod(0)
     await untilReady(0)
     t.notRegex(emptied.printed(), /became root/)

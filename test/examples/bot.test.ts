@@ -2,12 +2,12 @@
 import { connect } from '@jwp/client'
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('the bot answers in the room of the request, and ignores invalid requests', async (t) => {
-  const network = new RealNetwork(t)
-  const place = `localhost:${(await network.startServer('a')).port}`
-  await new ExampleProgram(network, 'bot/bot.js', place).shows(/in any room/)
+  const cluster = new RealCluster(t)
+  const place = `localhost:${(await cluster.startServer('a')).port}`
+  await new ExampleProgram(cluster, 'bot/bot.js', place).shows(/in any room/)
   const guest = await connect({ servers: [place] })
   const room = guest.subscribe('chat/games')
   for (const text of [{ toString: 1 }, '!roll 0', '!roll 1'])

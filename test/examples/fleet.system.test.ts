@@ -1,17 +1,17 @@
 /** The heaters of `examples/fleet`, and their control program. */
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('heaters report their state and obey individual or fleet-wide commands, also when their server is killed', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
   const [near, far] = [`localhost:${a.port}`, `localhost:${b.port}`]
   const devices = ['heater-1', 'heater-2'].map(
-    (name) => new ExampleProgram(network, 'fleet/device.js', name, far),
+    (name) => new ExampleProgram(cluster, 'fleet/device.js', name, far),
   )
-  const fleet = new ExampleProgram(network, 'fleet/fleet.js', near)
+  const fleet = new ExampleProgram(cluster, 'fleet/fleet.js', near)
   for (const name of ['heater-1', 'heater-2']) await fleet.shows(new RegExp(`^${name} has \\d+°`))
 
   fleet.type('heater-1 22')
@@ -22,7 +22,7 @@ test('heaters report their state and obey individual or fleet-wide commands, als
     'the other one was not asked',
   )
 
-  await network.kill('b')
+  await cluster.kill('b')
   fleet.type('all 18')
   await Promise.all([fleet.shows(/^heater-1: yes, 18°$/), fleet.shows(/^heater-2: yes, 18°$/)])
   fleet.type('all warmer')
@@ -32,7 +32,7 @@ test('heaters report their state and obey individual or fleet-wide commands, als
   fleet.type('all 19')
   await fleet.shows(/^heater-2: yes, 19°$/)
   await fleet.shows(/^heater-1: no answer, but it may have heard \(request to .* timed out after 3000 ms\)$/)
-  const late = new ExampleProgram(network, 'fleet/fleet.js', near)
+  const late = new ExampleProgram(cluster, 'fleet/fleet.js', near)
   await late.shows(/^heater-1 has \d+°, and is to have 18°$/)
   t.is(await fleet.endInput(), 0)
   t.is(await late.endInput(), 0)

@@ -1,14 +1,14 @@
 /** The lobby of `examples/lobby`: players at several servers who want the same seat. */
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('exactly one player gets the last seat, and all players agree on the winner', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
   const enter = (name: string, { port }: { port: number }): ExampleProgram =>
-    new ExampleProgram(network, 'lobby/lobby.js', name, 'sesame', `localhost:${port}`)
+    new ExampleProgram(cluster, 'lobby/lobby.js', name, 'sesame', `localhost:${port}`)
   const ann = enter('ann', a)
   const rivals = [enter('bob', a), enter('carl', b), enter('dora', b)]
   for (const player of [ann, ...rivals]) await player.shows(/^open chess/)
@@ -21,7 +21,7 @@ test('exactly one player gets the last seat, and all players agree on the winner
   for (const rival of rivals)
     if (rival !== winner) await rival.shows(/^(there is no free seat any more|nobody waits for chess: .*)$/)
 
-  await network.kill('b')
+  await cluster.kill('b')
   winner.type('e2 to e4')
   await ann.shows(/^\w+: e2 to e4$/)
   const late = enter('emil', a)

@@ -6,20 +6,20 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import test from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const run = promisify(execFile)
 const example = fileURLToPath(new URL('../../../examples/mosquitto/passwd.mjs', import.meta.url))
 
 test('both kinds of hash log in, however the file is saved, and changes apply at once', async (t) => {
-  const network = new RealNetwork(t)
-  const file = join(network.folder, 'passwd')
+  const cluster = new RealCluster(t)
+  const file = join(cluster.folder, 'passwd')
   await run('mosquitto_passwd', ['-c', '-b', file, 'ann', 'pä:ss word'])
   await run('mosquitto_passwd', ['-H', 'sha512', '-b', file, 'bob', 'old'])
   const text = readFileSync(file, 'utf8')
   t.regex(text, /^ann:\$7\$.*\nbob:\$6\$/)
   const command = `"${process.execPath}" "${example}" "${file}"`
-  const a = await network.startServer('a', undefined, ['--auth-command', command, '--auth-cache', '0'])
+  const a = await cluster.startServer('a', undefined, ['--auth-command', command, '--auth-cache', '0'])
   const logIn = async (username: string, password: string) =>
     (await new RawMqtt(t, a.port, 4).connect({ username, password: Buffer.from(password) })).returnCode
 

@@ -1,13 +1,13 @@
 /** The devices of `examples/notes`. */
 import test from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('a device that was off gets the notes that it has missed', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   const start = async (device: string): Promise<ExampleProgram> => {
-    const program = new ExampleProgram(network, 'notes/notes.js', 'ann', device, `localhost:${port}`)
+    const program = new ExampleProgram(cluster, 'notes/notes.js', 'ann', device, `localhost:${port}`)
     await program.shows(/type a note/)
     return program
   }

@@ -5,7 +5,7 @@ import { cursorAt } from '@jwp/protocol/internal'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { ExampleProgram } from '../support/example-program.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 interface ServerEvent {
   readonly event?: string
@@ -15,15 +15,15 @@ interface ServerEvent {
 
 const read = (path: string): string => readFileSync(new URL(`../../../${path}`, import.meta.url), 'utf8')
 
-async function startTrpc(network: RealNetwork, letter: string, port: number): Promise<ExampleProgram> {
-  const jwp = `localhost:${network.server(letter).port}`
-  const server = new ExampleProgram(network, 'trpc/server.js', `${port}`, jwp)
+async function startTrpc(cluster: RealCluster, letter: string, port: number): Promise<ExampleProgram> {
+  const jwp = `localhost:${cluster.server(letter).port}`
+  const server = new ExampleProgram(cluster, 'trpc/server.js', `${port}`, jwp)
   await server.shows(/^listening/)
   return server
 }
 
-async function startPublisher(t: ExecutionContext, network: RealNetwork): Promise<Connection> {
-  const connection = await connect({ servers: [`localhost:${network.server('a').port}`] })
+async function startPublisher(t: ExecutionContext, cluster: RealCluster): Promise<Connection> {
+  const connection = await connect({ servers: [`localhost:${cluster.server('a').port}`] })
   t.teardown(() => connection.close({ now: true }))
   return connection
 }
@@ -32,12 +32,12 @@ async function startPublisher(t: ExecutionContext, network: RealNetwork): Promis
 async function startAll(
   t: ExecutionContext,
   flags: readonly string[] = [],
-): Promise<{ network: RealNetwork; port: number; publisher: Connection; trpc: ExampleProgram }> {
-  const network = new RealNetwork(t)
-  await network.startServer('a', undefined, flags)
+): Promise<{ cluster: RealCluster; port: number; publisher: Connection; trpc: ExampleProgram }> {
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a', undefined, flags)
   const port = await freePort()
-  const trpc = await startTrpc(network, 'a', port)
-  return { network, port, trpc, publisher: await startPublisher(t, network) }
+  const trpc = await startTrpc(cluster, 'a', port)
+  return { cluster, port, trpc, publisher: await startPublisher(t, cluster) }
 }
 
 /** The events that an EventSource would get, except tRPC's own `connected`. Leaving the loop ends the request. */
@@ -77,27 +77,27 @@ test('the tRPC page shows the router of the example', (t) => {
 })
 
 test('a tRPC client that reconnects at another process gets exactly what it missed', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startServer('a')
-  await network.startServer('b', 'a')
-  const publisher = await startPublisher(t, network)
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a')
+  await cluster.startServer('b', 'a')
+  const publisher = await startPublisher(t, cluster)
   const publish = (text: string, topic = 'news'): Promise<unknown> => publisher.send({ text }, { topic })
   await publisher.send({ text: 'old' }, { topic: 'news', retain: true })
   const ports = [await freePort(), await freePort()] as const
-  const first = await startTrpc(network, 'a', ports[0])
-  const client = new ExampleProgram(network, 'trpc/client.js', ...ports.map(String))
+  const first = await startTrpc(cluster, 'a', ports[0])
+  const client = new ExampleProgram(cluster, 'trpc/client.js', ...ports.map(String))
   await client.shows(/^subscribed/)
 
   // The client has not received any message yet.
   await first.kill()
   await publish('1')
-  const second = await startTrpc(network, 'b', ports[1])
+  const second = await startTrpc(cluster, 'b', ports[1])
   await publish('2')
   await client.shows(/^news: 2/)
 
   await second.kill()
   await Promise.all([publish('3'), publish('other', 'weather'), publish('4')])
-  await startTrpc(network, 'a', ports[0])
+  await startTrpc(cluster, 'a', ports[0])
   await client.shows(/^news: 4/)
   await publish('5')
   await client.shows(/^news: 5/)
@@ -108,8 +108,8 @@ test('a tRPC client that reconnects at another process gets exactly what it miss
 })
 
 test('server-sent events resume after Last-Event-ID, and an aborted request leaves JWP', async (t) => {
-  const { network, port, publisher } = await startAll(t)
-  const clients = async (): Promise<number | undefined> => (await network.metrics('a'))['jwp_clients']
+  const { cluster, port, publisher } = await startAll(t)
+  const clients = async (): Promise<number | undefined> => (await cluster.metrics('a'))['jwp_clients']
   const had = await publisher.send({ text: 'had' }, { topic: 'news' })
   const missed = await publisher.send({ text: 'missed' }, { topic: 'news' })
   const events = eventsAt(port, had.cursor)

@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url'
 import test, { type ExecutionContext } from 'ava'
 import { build } from 'esbuild'
 import { emptyProject, versionsInUse } from '../support/installation.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { registryEnvironment } from '../support/registry.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
@@ -69,7 +69,7 @@ for (const tools of [
 ])
   test.serial(`a CommonJS project compiles, runs and is tested with ${tools.join(' and ')}`, async (t) => {
     const home = await projectWith(t, ...tools)
-    const { port } = await new RealNetwork(t).startServer('a')
+    const { port } = await new RealCluster(t).startServer('a')
     for (const module of ['node16', 'nodenext', 'commonjs']) {
       await compile(home, module, 'main.ts')
       const program = `require('./main').main('localhost:${port}').then(console.log)`

@@ -6,7 +6,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { compare, type Outcome } from './comparison.js'
 import { sequenceOf } from './generator.js'
 import { rules, type RuleName } from './rules.js'
@@ -23,13 +23,13 @@ const maxReplays = 3
 const maxReported = 6
 const shrinkForMs = 30_000
 
-async function startMosquitto(network: RealNetwork): Promise<number[]> {
+async function startMosquitto(cluster: RealCluster): Promise<number[]> {
   const port = await freePort()
-  const file = join(network.folder, 'mosquitto.conf')
+  const file = join(cluster.folder, 'mosquitto.conf')
   // Mosquitto allows 20 messages in flight by default, where JWP allows 1,024.
   const settings = ['allow_anonymous true', 'max_inflight_messages 1024', 'set_tcp_nodelay true']
   writeFileSync(file, [`listener ${port} 127.0.0.1`, ...settings, 'log_type information', ''].join('\n'))
-  const broker = network.startCommand('mosquitto', port, ['mosquitto', '-c', file], {
+  const broker = cluster.startCommand('mosquitto', port, ['mosquitto', '-c', file], {
     PATH: `${process.env['PATH']}:/usr/sbin`,
   })
   await eventually('Mosquitto listens', () => broker.printed().includes(' running'))
@@ -37,14 +37,14 @@ async function startMosquitto(network: RealNetwork): Promise<number[]> {
 }
 
 async function startTargets(t: ExecutionContext): Promise<Target[]> {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   // A busy machine must not cause a failover.
-  const start = (letter: string, parent?: string) => network.startServer(letter, parent)
+  const start = (letter: string, parent?: string) => cluster.startServer(letter, parent)
   const [lone, root] = await Promise.all([start('z'), start('a')])
   const children = await Promise.all(['b', 'c'].map((letter) => start(letter, 'a')))
   const targets = [
-    new Target('Mosquitto', 'mosquitto', await startMosquitto(network)),
+    new Target('Mosquitto', 'mosquitto', await startMosquitto(cluster)),
     new Target('one server', 'jwp', [lone.port]),
     new Target('three servers', 'jwp', [root.port, ...children.map(({ port }) => port)]),
   ]

@@ -2,7 +2,7 @@
 import type { Packet } from 'mqtt-packet'
 import { RawMqtt, type Version } from '../support/raw-mqtt.js'
 
-const patienceMs = 60_000
+const timeoutMs = 60_000
 
 export class Wire extends RawMqtt {
   readonly #waiting = new Set<() => void>()
@@ -19,7 +19,7 @@ export class Wire extends RawMqtt {
   /** Waits until the condition holds or the connection closes. */
   until(what: string, isTrue: () => boolean): Promise<void> {
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`timed out waiting for ${what}`)), patienceMs)
+      const timer = setTimeout(() => reject(new Error(`timed out waiting for ${what}`)), timeoutMs)
       const check = (): void => {
         if (!isTrue() && !this.isClosed) return
         clearTimeout(timer)

@@ -13,7 +13,7 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { createContext, runInContext } from 'node:vm'
 import { gzipSync } from 'node:zlib'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const run = promisify(execFile)
 const root = fileURLToPath(new URL('../../..', import.meta.url))
@@ -119,9 +119,9 @@ test('a bundle for Node talks to a real server, with nothing installed beside it
   const file = join(alone, 'main.mjs')
   writeFileSync(file, text)
 
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a')
   const { stdout } = await run(process.execPath, [file, `localhost:${port}`], { cwd: alone })
   t.is(stdout, 'anonymous from a bundle\n')
 })

@@ -35,7 +35,7 @@ export class Content {
   /** A backup has neither sessions nor a queue. */
   async assertBackup(): Promise<void> {
     const [zoe] = await this.#login('zoë')
-    zoe.say({ command: 'ACTIVITY_MESSAGE', activity: last })
+    zoe.send({ command: 'ACTIVITY_MESSAGE', activity: last })
     await this.#assertShared([
       ...this.#fixture.manifest.delivered.map((line) => line['activity']),
       asZoes(last),
@@ -89,8 +89,8 @@ export class Content {
     t.is(answer['command'], 'LOGIN_SUCCESS', JSON.stringify(answer))
     const sent = delivered.length + queued.length
     await eventually('the queue is delivered', () => zoe.lines.some((line) => line['n'] === sent))
-    zoe.say({ command: 'ACTIVITY_MESSAGE', id: sent, activity: { text: 'a duplicate' } })
-    zoe.say({ command: 'ACTIVITY_MESSAGE', id: sent + 1, activity: last })
+    zoe.send({ command: 'ACTIVITY_MESSAGE', id: sent, activity: { text: 'a duplicate' } })
+    zoe.send({ command: 'ACTIVITY_MESSAGE', id: sent + 1, activity: last })
     const lines = await broadcasts(zoe)
     const replayed = delivered.slice(confirmed)
     // The comparison includes epoch, index, timestamp, publisher and sequence number.
@@ -131,7 +131,7 @@ export class Content {
 
   /** Default: the server that the fixture's clients used. */
   #port(server = this.#servers[1] ?? this.#servers[0]!): number {
-    return this.#fixture.network.server(server).port
+    return this.#fixture.cluster.server(server).port
   }
 }
 

@@ -16,8 +16,8 @@ const sessionOf = (set: DataSet) =>
 
 async function joinGroup(t: ExecutionContext, port: number, set: DataSet): Promise<LineClient> {
   const worker = new LineClient(t, port)
-  worker.say({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
-  worker.say({ command: 'CONSUME', id: 1, group: `${set}-mailer`, filter: `${set}/jobs/#` })
+  worker.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
+  worker.send({ command: 'CONSUME', id: 1, group: `${set}-mailer`, filter: `${set}/jobs/#` })
   await worker.take('CONSUMING')
   return worker
 }
@@ -35,7 +35,7 @@ export async function writeLevel3(
   await sensor.subscribe(`${set}/commands`, { qos: 1 })
   await sensor.disconnect()
   const worker = await joinGroup(t, port, set)
-  worker.say({ command: 'LOGOUT' })
+  worker.send({ command: 'LOGOUT' })
   await worker.untilClosed()
   await eventually('the member has left', async () => {
     const { groups } = JSON.parse(await jwp('groups', '--json')) as { groups: { members: unknown[] }[] }

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import test, { type ExecutionContext } from 'ava'
-import type { JwpProcess } from '../support/real-network.js'
+import type { JwpProcess } from '../support/real-cluster.js'
 import { Content } from './content.js'
 import { Unpacked } from './unpacked.js'
 
@@ -44,12 +44,12 @@ class Format1 extends Unpacked {
 
 test.serial('a migration logs its progress, keeps the original, and runs once', async (t) => {
   const fixture = new Format1(t)
-  const folder = join(fixture.network.folder, 'tmp.A b')
+  const folder = join(fixture.cluster.folder, 'tmp.A b')
   renameSync(fixture.folder, folder)
-  await fixture.network.startClock()
+  await fixture.cluster.startClock()
   const first = await fixture.start('a', folder)
   t.regex(first.printed(), /migrating .* from format 1[^]*converted .*100%[^]*verified .*100%[^]*migrated /)
-  await fixture.network.kill('a')
+  await fixture.cluster.kill('a')
   t.notRegex((await fixture.start('a', folder)).printed(), /migrat/)
   await new Content(t, fixture).assertFolder()
   t.true(readFileSync(join(folder, 'format-1.mdb')).equals(fixture.original))
@@ -105,11 +105,11 @@ for (const [damage, change, error] of [
 test.serial('--set-aside keeps a damaged folder and starts an empty one', async (t) => {
   const fixture = new Format1(t)
   fixture.damage(corrupt('forwarded'))
-  await fixture.network.startClock()
+  await fixture.cluster.startClock()
   await fixture.start('a', fixture.folder, ['--set-aside'])
   const aside = readdirSync(fixture.folder).find((name) => name.startsWith('aside-'))!
   t.true(readFileSync(join(fixture.folder, aside, 'data.mdb')).equals(fixture.original))
-  t.like(await fixture.network.status('a'), { users: 0 })
+  t.like(await fixture.cluster.status('a'), { users: 0 })
 })
 
 test.serial("another server's folder is not migrated", async (t) => {
@@ -121,7 +121,7 @@ test.serial(
   'a folder is not migrated while a server of fe26327 uses it, only after that has died',
   async (t) => {
     const fixture = new Format1(t)
-    const owner = fixture.network.startCommand('owner', 0, [process.execPath, '-e', 'process.stdin.resume()'])
+    const owner = fixture.cluster.startCommand('owner', 0, [process.execPath, '-e', 'process.stdin.resume()'])
     const lock = join(fixture.folder, 'server.lock')
     writeFileSync(lock, `${owner.child.pid} `)
     await fixture.assertRefused(await fixture.attempt(), new RegExp(`process ${owner.child.pid} uses `))

@@ -33,10 +33,10 @@ for (const [name, protocol] of [
 ] as const)
   test.serial(`backup ${protocol} is restored with all its content`, async (t) => {
     const fixture = new Unpacked(t, name)
-    const [backup, folder] = [join(fixture.network.folder, 'backup'), fixture.folderOf('r')]
+    const [backup, folder] = [join(fixture.cluster.folder, 'backup'), fixture.folderOf('r')]
     t.regex(readFileSync(backup, 'latin1'), new RegExp(`^JWP backup {"protocol":${protocol},`))
     t.regex(await fixture.jwp('restore', backup, '--data', folder), /^0 /)
-    await fixture.network.startClock()
+    await fixture.cluster.startClock()
     await fixture.start('r')
     await new Content(t, fixture, ['r']).assertBackup()
   })
@@ -45,27 +45,27 @@ test.serial(
   'a backup is restored into a mount point with a dot and a space, named through a symlink',
   async (t) => {
     const fixture = new Unpacked(t, 'backup-2')
-    const { folder } = fixture.network
+    const { folder } = fixture.cluster
     mkdirSync(join(folder, 'my disk.1', 'lost+found'), { recursive: true })
     symlinkSync('my disk.1', join(folder, 'alpha.lan'))
     const before = readdirSync(folder)
     t.regex(await fixture.jwp('restore', join(folder, 'backup'), '--data', `${folder}/alpha.lan/`), /^0 /)
     t.deepEqual(readdirSync(folder), before)
-    await fixture.network.startClock()
+    await fixture.cluster.startClock()
     await fixture.start('r', join(folder, 'my disk.1'))
     await new Content(t, fixture, ['r']).assertBackup()
   },
 )
 
 test.serial('the clock continues above the ceiling in the file of fe26327', async (t) => {
-  const { network } = new Unpacked(t, 'format-1-killed')
-  const file = join(network.folder, 'clock.json')
+  const { cluster } = new Unpacked(t, 'format-1-killed')
+  const file = join(cluster.folder, 'clock.json')
   const ceiling = (): number => (JSON.parse(readFileSync(file, 'utf8')) as { ceiling: number }).ceiling
   const released = ceiling()
   // With the wall clock in the past, only the file can keep timestamps from repeating.
   const setBack = encodeURIComponent('const { now } = Date, by = now() - 1e12; Date.now = () => now() - by')
-  await network.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
-  const { port } = await network.startServer('n')
+  await cluster.startClock({ NODE_OPTIONS: `--import=data:text/javascript,${setBack}` })
+  const { port } = await cluster.startServer('n')
   const connection = await connect({ servers: [`localhost:${port}`], broadcasts: false })
   t.teardown(() => connection.close({ now: true }))
   await eventually('the clock reserves timestamps', async () => {

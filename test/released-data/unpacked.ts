@@ -5,7 +5,7 @@ import type { ExecutionContext } from 'ava'
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
 import type * as RecordModule from '../../packages/server/src/shell/disk/record.js'
 import type * as TablesModule from '../../packages/server/src/shell/disk/tables.js'
-import { RealNetwork, type JwpProcess, type ProcessLimits } from '../support/real-network.js'
+import { RealCluster, type JwpProcess, type ProcessLimits } from '../support/real-cluster.js'
 import { keepEverything, unpack, type Manifest } from './fixture.js'
 
 const diskModule = (name: string): Promise<unknown> =>
@@ -15,29 +15,29 @@ const { decodeRecord, encodeRecord } = (await diskModule('record')) as typeof Re
 const { openEnvironment } = (await diskModule('tables')) as typeof TablesModule
 
 export class Unpacked {
-  readonly network: RealNetwork
+  readonly cluster: RealCluster
   readonly manifest: Manifest
 
   constructor(t: ExecutionContext, name: string, environment: Readonly<Record<string, string>> = {}) {
-    this.network = new RealNetwork(t, { environment })
-    this.manifest = unpack(name, this.network.folder)
+    this.cluster = new RealCluster(t, { environment })
+    this.manifest = unpack(name, this.cluster.folder)
   }
 
   folderOf(server: string): string {
-    return join(this.network.folder, `data-${server}`)
+    return join(this.cluster.folder, `data-${server}`)
   }
 
   /** Starts the clock and all servers. None is given a parent: they find each other by their stored contacts. */
   async startAll(): Promise<void> {
     const { servers } = this.manifest
     if (servers.length > 1) for (const server of servers) await this.#moveContacts(server)
-    await this.network.startClock()
+    await this.cluster.startClock()
     await Promise.all(servers.map((server) => this.start(server)))
-    await this.network.untilOneTree(...servers)
+    await this.cluster.untilOneTree(...servers)
   }
 
   start(server: string, folder = this.folderOf(server), more: readonly string[] = []): Promise<JwpProcess> {
-    return this.network.startServer(server, undefined, [
+    return this.cluster.startServer(server, undefined, [
       '--name',
       server,
       '--data',
@@ -49,14 +49,14 @@ export class Unpacked {
 
   /** Starts server `a` without waiting for it. */
   async attempt(more: readonly string[] = ['--name', 'a'], limits: ProcessLimits = {}): Promise<JwpProcess> {
-    const port = await this.network.portFor('a')
+    const port = await this.cluster.portFor('a')
     const argv = ['server', '-lp', String(port), '--data', this.folderOf('a'), ...keepEverything, ...more]
-    return this.network.start('a', port, argv, limits.environment, limits)
+    return this.cluster.start('a', port, argv, limits.environment, limits)
   }
 
   /** Runs a command to its end. @returns its exit code, a space, and its output */
   async jwp(...argv: string[]): Promise<string> {
-    const command = this.network.start(argv[0]!, 0, argv)
+    const command = this.cluster.start(argv[0]!, 0, argv)
     return `${await command.ended} ${command.printed()}`
   }
 
@@ -64,8 +64,8 @@ export class Unpacked {
   async #moveContacts(server: string): Promise<void> {
     const path = this.folderOf(server)
     const moved = (contacts: readonly Address[]): Promise<Address[]> =>
-      Promise.all(contacts.map(async (each) => ({ ...each, port: await this.network.portFor(each.name) })))
-    for (const each of this.manifest.servers) await this.network.portFor(each)
+      Promise.all(contacts.map(async (each) => ({ ...each, port: await this.cluster.portFor(each.name) })))
+    for (const each of this.manifest.servers) await this.cluster.portFor(each)
     const root = await openEnvironment(path, { sync: false })
     const facts = root.openDB<Buffer, string>('facts', { encoding: 'binary' })
     const read = (name: string): unknown => decodeRecord(facts.get(name)!, name)

@@ -25,7 +25,7 @@ import type { ServerStatus } from '@jwp/protocol'
 import { eventually, freePort } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import { LineClient, type Line } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { fixtures, keepEverything, pack } from './fixture.js'
 import { writeLevel3 } from './level-3.js'
 import { writeLevel4 } from './level-4.js'
@@ -52,12 +52,12 @@ if (checkout === undefined || name === undefined)
 const teardowns: (() => unknown)[] = []
 const t = { teardown: (step: () => unknown) => teardowns.push(step), log: console.error, passed: false }
 const context = t as unknown as ExecutionContext
-const network = new RealNetwork(context)
+const cluster = new RealCluster(context)
 const program = resolve(checkout, 'packages/cli/bin/jwp.js')
 const library = (await import(
   pathToFileURL(resolve(checkout, 'packages/client/dist/shell/index.js')).href
 )) as typeof ClientLibrary
-const out = join(network.folder, 'out')
+const out = join(cluster.folder, 'out')
 const servers = flags.cluster ? ['a', 'b', 'c'] : ['a']
 /** The server that clients use. */
 const home = flags.cluster ? 'b' : 'a'
@@ -66,24 +66,24 @@ const accounts: Record<string, string> = { ann: 'correct horse', zoë: 'pässwö
 async function startServers(more: readonly string[]): Promise<void> {
   for (const [k, letter] of servers.entries()) {
     const argv = ['--name', letter, '--data', join(out, `data-${letter}`), ...more]
-    await network.startServer(letter, servers[k - 1], argv, { program })
+    await cluster.startServer(letter, servers[k - 1], argv, { program })
   }
-  await network.untilOneTree(...servers)
+  await cluster.untilOneTree(...servers)
 }
 
 async function stopServers(): Promise<void> {
   for (const letter of servers.toReversed()) {
-    network.server(letter).child.kill('SIGTERM')
-    await network.server(letter).ended
+    cluster.server(letter).child.kill('SIGTERM')
+    await cluster.server(letter).ended
   }
 }
 
 const until = (what: string, holds: (status: ServerStatus) => boolean): Promise<true> =>
-  eventually(what, async () => (holds((await network.status(home))!) ? true : undefined))
+  eventually(what, async () => (holds((await cluster.status(home))!) ? true : undefined))
 
 async function ask(command: object, answer: string): Promise<[LineClient, Line]> {
-  const client = new LineClient(context, network.server(home).port)
-  client.say(command)
+  const client = new LineClient(context, cluster.server(home).port)
+  client.send(command)
   return [client, await client.take(answer)]
 }
 
@@ -92,12 +92,12 @@ async function register(username: string): Promise<void> {
     { command: 'REGISTER', username, secret: accounts[username] },
     'REGISTER_SUCCESS',
   )
-  client.say({ command: 'LOGOUT' })
+  client.send({ command: 'LOGOUT' })
 }
 
 async function jwp(...argv: string[]): Promise<string> {
-  const withPort = [...argv, '-rp', String(network.server(home).port)]
-  const command = network.start(argv[0]!, 0, withPort, { JWP_AS: 'operator' }, { program })
+  const withPort = [...argv, '-rp', String(cluster.server(home).port)]
+  const command = cluster.start(argv[0]!, 0, withPort, { JWP_AS: 'operator' }, { program })
   if ((await command.ended) !== 0) throw new Error(command.printed())
   return command.printed()
 }
@@ -106,23 +106,23 @@ async function writeFixture(name: string): Promise<void> {
   mkdirSync(out)
   const clockPort = await freePort()
   const clockArgv = ['clock', '-lp', String(clockPort), '--file', join(out, 'clock.json')]
-  network.clock = network.start('clock', clockPort, clockArgv, {}, { program })
+  cluster.clock = cluster.start('clock', clockPort, clockArgv, {}, { program })
 
   // The first run compacts its log, so that one account exists only in the tables below the log.
   await startServers(['--retention-age', '1s', ...(flags['level-3'] ? ['--backlog-age', '36500d'] : [])])
   await register('ann')
   if (flags['level-3']) {
     await jwp('level', flags['level-5'] ? '5' : '3')
-    await writeLevel3(context, network.server(home).port, jwp, 'old')
+    await writeLevel3(context, cluster.server(home).port, jwp, 'old')
   }
   if (flags['level-4']) await writeLevel4(jwp, 'old')
-  if (flags['level-5']) await writeLevel5(network.server(home).port, 'old')
+  if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'old')
   await until('the log is compacted', ({ log }) => log.first > log.last)
   await stopServers()
 
   await startServers(keepEverything)
   await register('zoë')
-  const options = { servers: [`localhost:${network.server(home).port}`], broadcasts: false }
+  const options = { servers: [`localhost:${cluster.server(home).port}`], broadcasts: false }
   if (flags['level-2']) {
     if (!flags['level-3']) await jwp('level', '2')
     await jwp('users', 'passwd', 'ann', '--new-secret', (accounts['ann'] = 'battery staple'))
@@ -146,15 +146,15 @@ async function writeFixture(name: string): Promise<void> {
       { id: 1, activity: { is: 'on' }, topic: 'lamp', retain: true },
       { id: 2, activity: { text: 'a letter' }, topic: 'mail/ann' },
     ]) {
-      writer.say({ command: 'ACTIVITY_MESSAGE', ...message })
+      writer.send({ command: 'ACTIVITY_MESSAGE', ...message })
       await writer.take('ACTIVITY_ACK')
     }
-    writer.say({ command: 'LOGOUT' })
+    writer.send({ command: 'LOGOUT' })
     await jwp('access', 'deny', 'publish', 'secret/#')
   }
-  if (flags['level-3']) await writeLevel3(context, network.server(home).port, jwp, 'new')
+  if (flags['level-3']) await writeLevel3(context, cluster.server(home).port, jwp, 'new')
   if (flags['level-4']) await writeLevel4(jwp, 'new')
-  if (flags['level-5']) await writeLevel5(network.server(home).port, 'new')
+  if (flags['level-5']) await writeLevel5(cluster.server(home).port, 'new')
   let savedSession: string | undefined
   if (flags['level-2']) {
     const reader = await library.connect({ ...options, broadcasts: true })
@@ -163,7 +163,7 @@ async function writeFixture(name: string): Promise<void> {
   }
   const [ann] = await ask({ command: 'LOGIN', username: 'ann', secret: accounts['ann'] }, 'LOGIN_SUCCESS')
   await until('ann is online', ({ online }) => online === 1)
-  ann.say({ command: 'LOGOUT' })
+  ann.send({ command: 'LOGOUT' })
   await until('ann is offline', ({ online }) => online === 0)
 
   const [zoe, login] = await ask(
@@ -171,7 +171,7 @@ async function writeFixture(name: string): Promise<void> {
     'LOGIN_SUCCESS',
   )
   let id = 0
-  const publish = (activity: object): void => zoe.say({ command: 'ACTIVITY_MESSAGE', id: ++id, activity })
+  const publish = (activity: object): void => zoe.send({ command: 'ACTIVITY_MESSAGE', id: ++id, activity })
   const delivered: Line[] = []
   for (const activity of [
     { text: 'first' },
@@ -181,22 +181,22 @@ async function writeFixture(name: string): Promise<void> {
     { text: 'larger than a page '.repeat(300) },
   ]) {
     // One server of a cluster lags behind.
-    if (flags.cluster && id === 3) await network.kill('c')
+    if (flags.cluster && id === 3) await cluster.kill('c')
     publish(activity)
     delivered.push(await zoe.take('ACTIVITY_BROADCAST'))
   }
   const confirmed = 2
   const { epoch, index } = delivered[confirmed - 1]!
-  zoe.say({ command: 'DELIVERED', epoch, index })
+  zoe.send({ command: 'DELIVERED', epoch, index })
   if (flags.backup) await jwp('backup', join(out, 'backup'))
 
   const queued = flags.cluster ? [{ text: 'queued 1' }, { text: 'queued 2' }] : []
-  if (flags.cluster) network.server('a').child.kill('SIGSTOP')
+  if (flags.cluster) cluster.server('a').child.kill('SIGSTOP')
   queued.forEach(publish)
   await until('the messages are queued', ({ pending }) => pending >= queued.length)
   // A release does not report when its writes have finished.
   await setTimeout(300)
-  if (flags.kill) await network.killEverything()
+  if (flags.kill) await cluster.killEverything()
   else await stopServers()
 
   rmSync(join(fixtures, name), { recursive: true, force: true })

@@ -2,7 +2,7 @@
 import type * as Library from '@jwp/client'
 import { until } from '@jwp/transport'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf, releases } from '../support/releases.js'
 
 for (const commit of releases) {
@@ -10,11 +10,11 @@ for (const commit of releases) {
     const { connect, register, LoginFailed } = (await import(
       (await buildOf(commit)).client
     )) as typeof Library
-    const network = new RealNetwork(t)
-    await network.startClock()
-    const a = await network.startServer('a')
-    const b = await network.startServer('b', 'a')
-    await network.startServer('c', 'a')
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    const a = await cluster.startServer('a')
+    const b = await cluster.startServer('b', 'a')
+    await cluster.startServer('c', 'a')
     const servers = [`localhost:${a.port}`]
     await register({ servers, username: 'ann', secret: 'horse' })
     await t.throwsAsync(connect({ servers, username: 'ann', secret: 'guess' }), { instanceOf: LoginFailed })
@@ -31,7 +31,7 @@ for (const commit of releases) {
     const send = (from: number, to: number): Promise<unknown> =>
       Promise.all(numbers.slice(from, to).map((n) => ann.send({ n })))
     await send(0, 100)
-    await Promise.all([send(100, 200), network.kill('a')])
+    await Promise.all([send(100, 200), cluster.kill('a')])
     await send(200, 300)
     t.not(ann.server?.port, a.port)
     await until(() => received.every((lines) => lines.length >= numbers.length), 'every message arrives')

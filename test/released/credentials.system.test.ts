@@ -8,7 +8,7 @@ import { until } from '@jwp/transport'
 import test from 'ava'
 import { WebSocket } from 'ws'
 import { TestAuthority } from '#certificates'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -20,7 +20,7 @@ function tokenFor(seconds: number, padding = '', key = privateKey): string {
   return `${signed}.${sign('sha256', Buffer.from(signed), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`
 }
 
-function keyFlags({ folder }: RealNetwork): string[] {
+function keyFlags({ folder }: RealCluster): string[] {
   const file = join(folder, 'issuer.pem')
   writeFileSync(file, publicKey.export({ type: 'spki', format: 'pem' }))
   return ['--auth-jwt-key', file]
@@ -28,8 +28,8 @@ function keyFlags({ folder }: RealNetwork): string[] {
 
 test('at a server of cc1a9ffd the library reconnects when its token expires, even past an expired one', async (t) => {
   const { jwp } = await buildOf('cc1a9ffd')
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, keyFlags(network), { program: jwp })
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, keyFlags(cluster), { program: jwp })
   const lifetimes = [0, -60]
   const ann = await connect({ servers: `localhost:${port}`, token: () => tokenFor(lifetimes.shift() ?? 600) })
   t.teardown(() => ann.close({ now: true }))
@@ -43,36 +43,36 @@ test('at a server of cc1a9ffd the library reconnects when its token expires, eve
 test('tickets cross a rolling upgrade from 2d5258b8 in both directions', async (t) => {
   const { jwp, client } = await buildOf('2d5258b8')
   const released = (await import(client)) as { connect: typeof connect }
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, [], { program: jwp })
-  await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, [], { program: jwp })
+  await cluster.startServer('b', 'a')
   const login = { servers: `localhost:${port}`, username: 'ann', secret: 'horse' }
   await register(login)
   // A server that has just joined may not be in the client's list yet when its parent is killed.
-  const later = [await network.portFor('c'), await network.portFor('d')].map((each) => `localhost:${each}`)
+  const later = [await cluster.portFor('c'), await cluster.portFor('d')].map((each) => `localhost:${each}`)
   const ann = await released.connect({ ...login, servers: [login.servers, ...later] })
   t.teardown(() => ann.close({ now: true }))
   const failOver = async (from: string, to: string): Promise<number | undefined> => {
     await ann.send({})
-    await network.kill(from)
+    await cluster.kill(from)
     await ann.send({})
-    return (await network.metrics(to))['jwp_password_hashes_total']
+    return (await cluster.metrics(to))['jwp_password_hashes_total']
   }
   t.is(await failOver('a', 'b'), 0, 'a released ticket at a new server')
-  await network.startServer('c', 'b')
+  await cluster.startServer('c', 'b')
   t.is(await failOver('b', 'c'), 0, 'a new ticket from the released library')
-  await network.startServer('d', 'c', [], { program: jwp })
+  await cluster.startServer('d', 'c', [], { program: jwp })
   t.is(await failOver('c', 'd'), 1, 'a new ticket at a released server')
 })
 
 test('a token signed with the key of the second certificate in a file is accepted', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const { ca, cert, key } = authority.issue()
-  const file = join(network.folder, 'chain.pem')
+  const file = join(cluster.folder, 'chain.pem')
   writeFileSync(file, Buffer.concat([readFileSync(ca), readFileSync(cert)]))
-  const { port } = await network.startServer('a', undefined, ['--auth-jwt-key', file])
+  const { port } = await cluster.startServer('a', undefined, ['--auth-jwt-key', file])
   const token = tokenFor(600, '', createPrivateKey(readFileSync(key)))
   const ann = await connect({ servers: `localhost:${port}`, token })
   t.is(ann.username, 'ann')
@@ -80,8 +80,8 @@ test('a token signed with the key of the second certificate in a file is accepte
 })
 
 test('a token of 60 kB works over a WebSocket', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, keyFlags(network))
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, keyFlags(cluster))
   const socket = new WebSocket(`ws://localhost:${port}/`, 'jwp.v1')
   t.teardown(() => socket.terminate())
   await once(socket, 'open')

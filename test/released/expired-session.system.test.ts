@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import * as current from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf, releases } from '../support/releases.js'
 
 /** Publishes once, and once more on SIGUSR2. */
@@ -16,11 +16,11 @@ const program = `
 
 const returns = test.macro(async (t, commit: string | undefined, isStrict: boolean) => {
   const library = commit === undefined ? import.meta.resolve('@jwp/client') : (await buildOf(commit)).client
-  const network = new RealNetwork(t)
-  const flags = ['--session-lifetime', '2s', '--data', join(network.folder, 'a')]
+  const cluster = new RealCluster(t)
+  const flags = ['--session-lifetime', '2s', '--data', join(cluster.folder, 'a')]
   if (isStrict) flags.push('--strict', '--min-in-sync', '1')
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined, flags)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined, flags)
   const retained = { topic: 'config', retain: true }
   // The first release has no topics.
   const options = commit === 'fe26327' ? {} : { ...retained, ...(isStrict && { ifLast: null }) }
@@ -32,15 +32,15 @@ const returns = test.macro(async (t, commit: string | undefined, isStrict: boole
     `localhost:${port}`,
     JSON.stringify(options),
   ]
-  const ann = network.startCommand('ann', 0, [process.execPath, ...argv])
+  const ann = cluster.startCommand('ann', 0, [process.execPath, ...argv])
   await eventually('ann has published', () => ann.printed().includes('sent'))
   ann.child.kill('SIGSTOP')
   // The restart ends ann's connection without a wait for its timeout.
-  await network.kill('a')
-  await network.startServer('a', undefined, flags)
+  await cluster.kill('a')
+  await cluster.startServer('a', undefined, flags)
 
   const log = async (): Promise<string> => {
-    const command = network.start('log', 0, ['log', '-rp', String(port), '--from', '1', '--json'])
+    const command = cluster.start('log', 0, ['log', '-rp', String(port), '--from', '1', '--json'])
     t.is(await command.ended, 0, command.printed())
     return command.printed()
   }

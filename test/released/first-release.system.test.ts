@@ -1,6 +1,6 @@
 /** Servers of release fe26327 and of today cannot join each other. Both sides say so, and what to do. */
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 const advice = /no protocol version in common: .*release fe26327.*stop all servers/
@@ -8,11 +8,11 @@ const wrongHints = /--name|new token|-s <secret>|--tls/
 
 test.serial("today's server refuses one of fe26327", async (t) => {
   const { jwp: program } = await buildOf('fe26327')
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a')
-  const argv = ['server', '-lp', String(await network.portFor('b')), '-rp', String(port), '-s', 'aaa']
-  const old = network.start('b', 0, argv, {}, { program })
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a')
+  const argv = ['server', '-lp', String(await cluster.portFor('b')), '-rp', String(port), '-s', 'aaa']
+  const old = cluster.start('b', 0, argv, {}, { program })
   t.is(await old.ended, 4)
   t.regex(old.printed(), advice)
   t.notRegex(old.printed(), wrongHints)
@@ -20,13 +20,13 @@ test.serial("today's server refuses one of fe26327", async (t) => {
 
 test.serial("today's server and tools explain why they cannot use a server of fe26327", async (t) => {
   const { jwp: program } = await buildOf('fe26327')
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const at = ['-rp', String((await network.startServer('a', undefined, [], { program })).port)]
-  const server = network.start('b', 0, [
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const at = ['-rp', String((await cluster.startServer('a', undefined, [], { program })).port)]
+  const server = cluster.start('b', 0, [
     'server',
     '-lp',
-    String(await network.portFor('b')),
+    String(await cluster.portFor('b')),
     ...at,
     '-s',
     'aaa',
@@ -37,7 +37,7 @@ test.serial("today's server and tools explain why they cannot use a server of fe
     ['pub', 'news', '{}'],
     ['tree', '-s', 'aaa'],
   ]
-  for (const command of [server, ...tools.map((argv) => network.start(argv[0]!, 0, [...argv, ...at]))]) {
+  for (const command of [server, ...tools.map((argv) => cluster.start(argv[0]!, 0, [...argv, ...at]))]) {
     t.not(await command.ended, 0)
     t.regex(command.printed(), /release fe26327.*\ntry: .*(same|server's) JWP version/)
     t.notRegex(command.printed(), wrongHints)

@@ -6,26 +6,26 @@ import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 async function setUp(t: ExecutionContext) {
   const released = { program: (await buildOf('885565d1')).jwp }
-  const network = new RealNetwork(t)
-  const data = (name: string): string[] => ['--data', join(network.folder, name)]
+  const cluster = new RealCluster(t)
+  const data = (name: string): string[] => ['--data', join(cluster.folder, name)]
   const run = async (argv: string[], limits = {}): Promise<string> => {
-    const command = network.start(argv[0]!, 0, argv, {}, limits)
+    const command = cluster.start(argv[0]!, 0, argv, {}, limits)
     return `${await command.ended} ${command.printed()}`
   }
-  await network.startClock()
-  return { released, network, data, run }
+  await cluster.startClock()
+  return { released, cluster, data, run }
 }
 
 test.serial('sessions and groups at level 4 survive a move to 885565d1, and a rollback', async (t) => {
-  const { released, network, data, run } = await setUp(t)
-  const old = await network.startServer('a', undefined, data('a'), released)
+  const { released, cluster, data, run } = await setUp(t)
+  const old = await cluster.startServer('a', undefined, data('a'), released)
   t.regex(await run(['level', '4', '-rp', String(old.port)]), /^0 /)
-  const { port } = await network.startServer('b', 'a', data('b'))
+  const { port } = await cluster.startServer('b', 'a', data('b'))
   const atNew = ['-rp', String(port)]
 
   const session = { clientId: 'lamp', clean: false }
@@ -42,15 +42,15 @@ test.serial('sessions and groups at level 4 survive a move to 885565d1, and a ro
   await backend.send({ turn: 'off' }, { topic: 'commands' })
   await backend.close()
   t.regex(await run(['groups', 'retry', 'mailer', ...atNew]), /^1 .*then run "jwp level 5"/s)
-  const backup = join(network.folder, 'backup')
+  const backup = join(cluster.folder, 'backup')
   t.regex(await run(['backup', backup, ...atNew]), /^0 /)
   t.regex(await run(['restore', backup, ...data('restored')], released), /^0 /)
 
-  await network.kill('b')
-  await network.kill('a')
+  await cluster.kill('b')
+  await cluster.kill('a')
   t.notRegex(old.printed(), /malformed|protocol error/)
-  await network.startServer('b', undefined, data('b'), released)
-  t.like(await network.status('b'), { levels: { log: 4 } })
+  await cluster.startServer('b', undefined, data('b'), released)
+  t.like(await cluster.status('b'), { levels: { log: 4 } })
   const returned = new RawMqtt(t, port, 4)
   t.true((await returned.connect(session)).sessionPresent)
   t.regex(await returned.text(), /"turn":"off"/)
@@ -64,15 +64,15 @@ test.serial('sessions and groups at level 4 survive a move to 885565d1, and a ro
 })
 
 test.serial('885565d1 refuses a strict cluster, its folder and its backup', async (t) => {
-  const { released, network, data, run } = await setUp(t)
-  const { port } = await network.startServer('a', undefined, ['--strict', '--min-in-sync', '1', ...data('a')])
-  const backup = join(network.folder, 'backup')
-  await eventually('a serves', async () => (await network.status('a'))?.strict?.service === 'on')
+  const { released, cluster, data, run } = await setUp(t)
+  const { port } = await cluster.startServer('a', undefined, ['--strict', '--min-in-sync', '1', ...data('a')])
+  const backup = join(cluster.folder, 'backup')
+  await eventually('a serves', async () => (await cluster.status('a'))?.strict?.service === 'on')
   t.regex(await run(['backup', backup, '-rp', String(port)]), /^0 /)
   t.regex(await run(['restore', backup, ...data('restored')], released), /^[1-9].*a newer version of JWP/s)
 
-  const own = ['server', '-lp', String(await network.portFor('b')), '-ms', 'bbb']
+  const own = ['server', '-lp', String(await cluster.portFor('b')), '-ms', 'bbb']
   t.regex(await run([...own, '-rp', String(port), '-s', 'aaa'], released), /^4 /)
-  await network.kill('a')
+  await cluster.kill('a')
   t.regex(await run([...own, ...data('a')], released), /^[1-9].*written by another version of JWP/s)
 })

@@ -3,19 +3,19 @@ import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { connectAsync, type IClientOptions } from 'mqtt'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 const state = '$SYS/broker/connection/site/state'
 
 test('an older root orders and stores the state of a bridge, and publishes its will', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const { jwp: program } = await buildOf('2d5258b8')
   const flags = ['--mqtt-will-grace', '1s']
   const startOld = () =>
-    network.startServer('a', undefined, [...flags, '--data', join(network.folder, 'a')], { program })
+    cluster.startServer('a', undefined, [...flags, '--data', join(cluster.folder, 'a')], { program })
   const a = await startOld()
-  const [b, c] = await Promise.all(['b', 'c'].map((letter) => network.startServer(letter, 'a', flags)))
+  const [b, c] = await Promise.all(['b', 'c'].map((letter) => cluster.startServer(letter, 'a', flags)))
   const open = async (port: number, filters: string[], options: IClientOptions = {}) => {
     const client = await connectAsync({ host: '127.0.0.1', port, reconnectPeriod: 0, ...options })
     t.teardown(() => void client.end(true))
@@ -35,15 +35,15 @@ test('an older root orders and stores the state of a bridge, and publishes its w
   await bridge.client.publishAsync(state, '1', { qos: 1, retain: true })
   await bridge.client.publishAsync('site/a', 'up', { qos: 1, retain: true })
   await Promise.all([dashboard.until(`${state} 1`), dashboard.until('$SYS/broker/version')])
-  await network.kill('b')
+  await cluster.kill('b')
   await Promise.all([dashboard.until(`${state} 0`), old.until('site/a up')])
   t.deepEqual(old.seen, ['site/a up'])
   t.notRegex(a.printed(), /malformed|protocol error/)
 
-  await network.kill('c')
-  await network.kill('a')
+  await cluster.kill('c')
+  await cluster.kill('a')
   await startOld()
-  const later = await open((await network.startServer('d', 'a', flags)).port, [state, 'site/#'])
+  const later = await open((await cluster.startServer('d', 'a', flags)).port, [state, 'site/#'])
   await Promise.all([later.until(`${state} 0`), later.until('site/a up')])
-  t.like(await network.status('d'), { levels: { log: 3 } })
+  t.like(await cluster.status('d'), { levels: { log: 3 } })
 })

@@ -3,15 +3,15 @@ import type * as Library from '@jwp/client'
 import { NotPublished } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
 
 test('requests and properties pass through an older root, and unsupported operations fail with an error', async (t) => {
   const released = await buildOf('873154ce')
-  const network = new RealNetwork(t)
-  const old = await network.startServer('a', undefined, [], { program: released.jwp })
-  const { port } = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  const old = await cluster.startServer('a', undefined, [], { program: released.jwp })
+  const { port } = await cluster.startServer('b', 'a')
   const oldLibrary = await libraryAt(t, port, {}, ((await import(released.client)) as typeof Library).connect)
   const [atNew, atOld] = [await libraryAt(t, port), await libraryAt(t, old.port)]
   const mqtt = await mqttAt(t, old.port, 'device')
@@ -33,13 +33,13 @@ test('requests and properties pass through an older root, and unsupported operat
   // A failover skips the older server, which would drop the properties.
   const reasons: string[] = []
   atNew.on('disconnected', (_server, why) => reasons.push(why))
-  network.server('b').child.kill('SIGSTOP')
+  cluster.server('b').child.kill('SIGSTOP')
   const sent = atNew.sendRaw('device', '', { contentType })
-  await network.kill('b')
+  await cluster.kill('b')
   await eventually('the older server is skipped', () =>
     reasons.some((why) => why.includes('message properties')),
   )
-  await network.startServer('b', 'a')
+  await cluster.startServer('b', 'a')
   await sent
   t.like((await mqtt.next()).properties, { contentType })
 })

@@ -6,50 +6,50 @@ import { connect, register } from '@jwp/client'
 import { newestLevel } from '@jwp/protocol'
 import test from 'ava'
 import { join } from 'node:path'
-import { Audience } from '../support/audience.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { Workload } from '../support/workload.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 /** @param speaks the newest feature level of that commit */
 const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   const { jwp: old } = await buildOf(commit)
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const run = async (
     letter: string,
     ...argv: string[]
   ): Promise<{ exitCode: number | null; said: string }> => {
-    const command = network.start(letter, 0, argv)
+    const command = cluster.start(letter, 0, argv)
     return { exitCode: await command.ended, said: command.printed() }
   }
   /** Starts a server with its previous data folder and address. */
   const start = (letter: string, parent?: string, program?: string): Promise<JwpProcess> =>
-    network.startServer(
+    cluster.startServer(
       letter,
       parent,
-      ['--data', join(network.folder, `data-${letter}`)],
+      ['--data', join(cluster.folder, `data-${letter}`)],
       program === undefined ? {} : { program },
     )
   const replace = async (letter: string, parent?: string, program?: string): Promise<void> => {
-    const { child, ended } = network.server(letter)
+    const { child, ended } = cluster.server(letter)
     child.kill('SIGTERM')
     t.is(await ended, 0, `${letter} leaves in order`)
     await start(letter, parent, program)
-    await network.untilOneTree('a', 'b', 'c')
-    await audience.untilAcknowledged(10)
+    await cluster.untilOneTree('a', 'b', 'c')
+    await workload.untilAcknowledged(10)
   }
-  const levelOf = async (letter: string): Promise<unknown> => (await network.status(letter))?.levels
+  const levelOf = async (letter: string): Promise<unknown> => (await cluster.status(letter))?.levels
 
-  await network.startClock()
+  await cluster.startClock()
   await start('a', undefined, old)
   await start('b', 'a', old)
   await start('c', 'a', old)
-  const audience = new Audience(t, network)
-  await audience.join('a', 'b', 'c')
-  await audience.publishSteadily()
+  const workload = new Workload(t, cluster)
+  await workload.join('a', 'b', 'c')
+  await workload.publishSteadily()
 
   await replace('b', 'a')
   if (speaks < newestLevel) {
-    const early = await run('early', 'level', String(newestLevel), '-rp', String(network.server('b').port))
+    const early = await run('early', 'level', String(newestLevel), '-rp', String(cluster.server('b').port))
     t.is(early.exitCode, 1)
     t.regex(early.said, new RegExp(`cannot go to .*localhost:\\d+.*, which speaks? level ${speaks} only`))
   }
@@ -60,7 +60,7 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   await replace('a')
   if (speaks === 1) {
     // No old server is left, but a rollback must stay possible.
-    const account = { servers: [`localhost:${network.server('a').port}`], username: 'ann', secret: 'horse' }
+    const account = { servers: [`localhost:${cluster.server('a').port}`], username: 'ann', secret: 'horse' }
     await register(account)
     const ann = await connect(account)
     await t.throwsAsync(ann.changeSecret('horse', 'battery'), { message: /then run "jwp level 2"/ })
@@ -68,17 +68,17 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
   }
   t.like(await levelOf('c'), { log: 1 })
 
-  const raised = await run('raise', 'level', String(newestLevel), '-rp', String(network.server('c').port))
+  const raised = await run('raise', 'level', String(newestLevel), '-rp', String(cluster.server('c').port))
   t.is(raised.exitCode, 0, raised.said)
-  await audience.untilAcknowledged(10)
+  await workload.untilAcknowledged(10)
   for (const letter of ['a', 'b', 'c'])
     t.deepEqual(await levelOf(letter), { log: newestLevel, speaks: newestLevel })
 
-  if (speaks === newestLevel) return audience.judge()
+  if (speaks === newestLevel) return workload.assertDelivery()
 
-  const { port } = network.server('a')
-  const late = network.startCommand('late', 0, [
-    ...[process.execPath, old, 'server', '-lp', String(await network.portFor('late'))],
+  const { port } = cluster.server('a')
+  const late = cluster.startCommand('late', 0, [
+    ...[process.execPath, old, 'server', '-lp', String(await cluster.portFor('late'))],
     ...['-rp', String(port), '-s', 'aaa', '-ms', 'late'],
   ])
   t.is(await late.ended, 4)
@@ -89,15 +89,15 @@ const upgrade = test.macro(async (t, commit: string, speaks: number) => {
     ),
   )
 
-  network.server('c').child.kill('SIGTERM')
-  await network.server('c').ended
-  const back = network.startCommand('back', 0, [
-    ...[process.execPath, old, 'server', '-lp', String(network.server('c').port), '-rp', String(port)],
-    ...['-s', 'aaa', '-ms', 'ccc', '--data', join(network.folder, 'data-c')],
+  cluster.server('c').child.kill('SIGTERM')
+  await cluster.server('c').ended
+  const back = cluster.startCommand('back', 0, [
+    ...[process.execPath, old, 'server', '-lp', String(cluster.server('c').port), '-rp', String(port)],
+    ...['-s', 'aaa', '-ms', 'ccc', '--data', join(cluster.folder, 'data-c')],
   ])
   t.not(await back.ended, 0)
   t.regex(back.printed(), /was written by another version of JWP/)
-  await audience.judge()
+  await workload.assertDelivery()
 })
 
 test.serial('rolling upgrade from release 873154ce', upgrade, '873154ce', 5)

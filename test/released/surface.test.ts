@@ -6,7 +6,7 @@ import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { ask } from '../support/ask-http.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { releases } from '../support/releases.js'
 import { Declarations } from './declarations.js'
 
@@ -166,19 +166,19 @@ test.serial('all released commands, flags, exit codes and environment variables 
 })
 
 test.serial('a running cluster still has all released status fields, metrics and JSON output', async (t) => {
-  const network = new RealNetwork(t)
-  const clock = await network.startClock()
-  const a = await network.startServer('a', undefined, ['--json', '--data', join(network.folder, 'a')])
-  const b = await network.startServer('b', 'a', ['--data', join(network.folder, 'b')])
+  const cluster = new RealCluster(t)
+  const clock = await cluster.startClock()
+  const a = await cluster.startServer('a', undefined, ['--json', '--data', join(cluster.folder, 'a')])
+  const b = await cluster.startServer('b', 'a', ['--data', join(cluster.folder, 'b')])
   const get = async (port: number, path: string): Promise<string> =>
     (await ask({ port, path, tls: false }))!.text
   const output = async (...argv: string[]): Promise<string> => {
-    const command = network.start(argv[0]!, 0, argv)
+    const command = cluster.start(argv[0]!, 0, argv)
     t.is(await command.ended, 0, command.printed())
     return command.printed()
   }
 
-  const listener = network.start('listener', 0, ['client', '-rp', String(b.port), '--listen', '--count', '1'])
+  const listener = cluster.start('listener', 0, ['client', '-rp', String(b.port), '--listen', '--count', '1'])
   const publisher = await connect({ servers: [`localhost:${b.port}`] })
   t.teardown(() => publisher.close({ now: true }))
   const piped = await eventually('the listener prints a message', async () => {
@@ -188,10 +188,10 @@ test.serial('a running cluster still has all released status fields, metrics and
   expectAll(t, 'client pipe', pathsIn(piped))
 
   // The parent's latency is measured with the first heartbeat.
-  await eventually('b has measured its parent', async () => (await network.status('b'))?.parentLatencyMs)
+  await eventually('b has measured its parent', async () => (await cluster.status('b'))?.parentLatencyMs)
   expectAll(t, 'status server', [
-    ...pathsIn(await network.status('a')),
-    ...pathsIn(await network.status('b')),
+    ...pathsIn(await cluster.status('a')),
+    ...pathsIn(await cluster.status('b')),
   ])
   expectAll(t, 'status clock', pathsIn(JSON.parse(await get(clock.port, '/status'))))
   for (const [name, { port }] of Object.entries({ server: a, clock }))

@@ -1,20 +1,20 @@
 import { newestLevel, softwareVersion } from '@jwp/protocol'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 test('jwp tree and jwp level show every version in a cluster with release 873154ce', async (t) => {
   const old = { program: (await buildOf('873154ce')).jwp }
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, ['--name', 'a'], old)
-  await network.startServer('b', 'a', ['--name', 'b'])
-  await network.startServer('c', 'a', ['--name', 'c'], old)
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, ['--name', 'a'], old)
+  await cluster.startServer('b', 'a', ['--name', 'b'])
+  await cluster.startServer('c', 'a', ['--name', 'c'], old)
   const run = async (server: string, argv: readonly string[], release = {}): Promise<string> => {
-    const command = network.start(
+    const command = cluster.start(
       'jwp',
       0,
-      [...argv, '-rp', String(network.server(server).port)],
+      [...argv, '-rp', String(cluster.server(server).port)],
       {},
       release,
     )

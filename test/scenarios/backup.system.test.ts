@@ -5,23 +5,23 @@ import { join } from 'node:path'
 import { connect, register, type Connection } from '@jwp/client'
 import { timestampAtUnixMs } from '@jwp/protocol'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const anHourMs = 3_600_000
 const account = { username: 'ann', secret: "ann's" }
 
 test('a backup restores users, ACLs, retained messages and backlogs after the loss of all machines', async (t) => {
-  const network = new RealNetwork(t)
-  const clockFile = join(network.folder, 'clock.json')
+  const cluster = new RealCluster(t)
+  const clockFile = join(cluster.folder, 'clock.json')
   writeFileSync(clockFile, JSON.stringify({ ceiling: timestampAtUnixMs(Date.now() + anHourMs) }))
-  await network.startClock()
-  await network.startOnDisk('a')
-  await network.startServer('b', 'a')
+  await cluster.startClock()
+  await cluster.startOnDisk('a')
+  await cluster.startServer('b', 'a')
   const servers = await Promise.all(
-    ['b', 'a', 'r'].map(async (letter) => `localhost:${await network.portFor(letter)}`),
+    ['b', 'a', 'r'].map(async (letter) => `localhost:${await cluster.portFor(letter)}`),
   )
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start(argv[0]!, 0, argv)
+    const command = cluster.start(argv[0]!, 0, argv)
     return `${await command.ended} ${command.printed()}`
   }
   const open = async (options: object): Promise<Connection> => {
@@ -41,9 +41,9 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
   t.regex(await jwp('access', 'deny', 'publish', 'secret/#'), /^0 /)
 
   // Take the backup from the diskless server.
-  const file = join(network.folder, 'network.backup')
+  const file = join(cluster.folder, 'network.backup')
   t.regex(
-    await jwp('backup', file, '-rp', String(network.server('b').port)),
+    await jwp('backup', file, '-rp', String(cluster.server('b').port)),
     /^0 .*: 1 name, 1 retained topic, /,
   )
   const last = await writer.send({ text: 'too late' }, { topic: 'mail/ann' })
@@ -51,13 +51,13 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
   const seen = once(writer, 'broadcast')
   await writer.send({ text: 'too late, too' })
   await seen
-  await network.killEverything()
+  await cluster.killEverything()
   rmSync(clockFile)
-  await network.startClock()
-  const folder = join(network.folder, 'data-r')
+  await cluster.startClock()
+  const folder = join(cluster.folder, 'data-r')
   t.regex(await jwp('restore', file, '--data', folder), /^0 /)
   t.regex(await jwp('restore', file, '--data', folder), /^1 .* is not empty/)
-  await network.startOnDisk('r')
+  await cluster.startOnDisk('r')
 
   const [{ missed }] = (await gap) as [{ missed: number }]
   t.true(missed > 0)
@@ -77,9 +77,9 @@ test('a backup restores users, ACLs, retained messages and backlogs after the lo
     t.deepEqual([activity['is'], past], ['on', 'retained'])
     break
   }
-  t.regex(await jwp('access', 'list', '-rp', String(network.server('r').port)), /deny publish secret\/#/)
+  t.regex(await jwp('access', 'list', '-rp', String(cluster.server('r').port)), /deny publish secret\/#/)
 
-  const { argv } = network.server('a')
-  const joining = ['-rh', 'localhost', '-rp', String(network.server('r').port), '-s', 'rrr']
+  const { argv } = cluster.server('a')
+  const joining = ['-rh', 'localhost', '-rp', String(cluster.server('r').port), '-s', 'rrr']
   t.regex(await jwp(...argv, ...joining), /^4 [^]*one cluster was restored from a backup/)
 })

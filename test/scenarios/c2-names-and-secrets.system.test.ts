@@ -2,16 +2,16 @@
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 test('C2: the client connects anonymously, registers or logs in, depending on -u and -s', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a')
   const witness = new LineClient(t, port)
   await witness.ask({ command: 'LOGIN', username: 'anonymous' })
   const says = async (text: string, ...who: string[]): Promise<{ client: JwpProcess; user: unknown }> => {
-    const client = network.start('client', port, ['client', '-rp', String(port), ...who])
+    const client = cluster.start('client', port, ['client', '-rp', String(port), ...who])
     client.child.stdin!.end(`${JSON.stringify({ text })}\n`)
     const broadcast = await witness.take('ACTIVITY_BROADCAST')
     const activity = broadcast['activity'] as Record<string, unknown>
@@ -29,7 +29,7 @@ test('C2: the client connects anonymously, registers or logs in, depending on -u
 
   t.is((await says('the same again', '-u', 'aaron', '-s', secret!)).user, 'aaron')
 
-  const impostor = network.start('client', port, [
+  const impostor = cluster.start('client', port, [
     'client',
     '-rp',
     String(port),

@@ -9,34 +9,34 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
 import { identityFrom, TestAuthority, type CertificateFiles } from '#certificates'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
-const cluster = new TestAuthority('cluster')
+const clusterCa = new TestAuthority('cluster')
 const devices = new TestAuthority('devices')
 const factory = new TestAuthority('factory', devices)
 /** A CA with the name of the cluster's CA, but a different key. */
 const namesake = new TestAuthority('cluster', devices)
-const belowCluster = new TestAuthority('below the cluster', cluster)
-const stranger = new TestAuthority('stranger')
+const belowCluster = new TestAuthority('below the cluster', clusterCa)
+const unrelatedCa = new TestAuthority('stranger')
 test.after.always(() =>
-  [cluster, devices, factory, namesake, belowCluster, stranger].forEach((each) => each.end()),
+  [clusterCa, devices, factory, namesake, belowCluster, unrelatedCa].forEach((each) => each.end()),
 )
 
-const ca = readFileSync(cluster.ca)
+const ca = readFileSync(clusterCa.ca)
 const flags = ['--client-ca', devices.ca, '--anonymous', 'deny']
 
 /** Issues a certificate, and appends its issuer's certificate to the file. */
 function filesOf(subject: string, issuer = devices, days = 365): CertificateFiles {
   const files = issuer.issue({ subject, days })
   appendFileSync(files.cert, readFileSync(issuer.ca))
-  return { ...files, ca: cluster.ca }
+  return { ...files, ca: clusterCa.ca }
 }
 const tlsOf = (...args: Parameters<typeof filesOf>) => identityFrom(filesOf(...args))
 
 async function start(t: ExecutionContext, more = flags) {
-  const network = new RealNetwork(t)
-  network.authority = cluster
-  const server = await network.startServer('a', undefined, more)
+  const cluster = new RealCluster(t)
+  cluster.authority = clusterCa
+  const server = await cluster.startServer('a', undefined, more)
   const { port } = server
   const logIn = async (options: ConnectOptions) => {
     const connection = await connect({ servers: `localhost:${port}`, ...options })
@@ -44,21 +44,21 @@ async function start(t: ExecutionContext, more = flags) {
     return connection
   }
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start('tool', 0, argv)
+    const command = cluster.start('tool', 0, argv)
     command.child.stdin!.end()
     return `${await command.ended} ${command.printed()}`
   }
   const users = async (...argv: string[]): Promise<string> => {
-    const printed = await jwp('users', ...argv, ...network.tlsFlags())
+    const printed = await jwp('users', ...argv, ...cluster.tlsFlags())
     t.regex(printed, /^0 /)
     return printed
   }
-  return { network, server, port, logIn, jwp, users }
+  return { cluster, server, port, logIn, jwp, users }
 }
 
 test.serial('the common name is the user on every protocol, and after a failover', async (t) => {
-  const { network, port, logIn, jwp } = await start(t)
-  const b = await network.startServer('b', 'a', flags)
+  const { cluster, port, logIn, jwp } = await start(t)
+  const b = await cluster.startServer('b', 'a', flags)
   const reader = await logIn({ tls: tlsOf('reader'), device: 'wall' })
   const senders: string[] = []
   const topic = reader.subscribe('t')
@@ -82,8 +82,8 @@ test.serial('the common name is the user on every protocol, and after a failover
       }).end('{}'),
       'response',
     )
-  t.regex(await jwp('pub', 't', '{}', '-rp', String(port), ...network.tlsFlags(filesOf('cli'))), /^0 /)
-  await network.kill('a')
+  t.regex(await jwp('pub', 't', '{}', '-rp', String(port), ...cluster.tlsFlags(filesOf('cli'))), /^0 /)
+  await cluster.kill('a')
   await socket.send({}, { topic: 't' })
   for await (const { user } of topic) if (senders.push(user) === 7) break
   t.deepEqual(senders, ['Gerät 1', 'mqtts', 'wss', 'http', 'other', 'cli', 'Gerät 1'])
@@ -94,8 +94,8 @@ test.serial('certificates that name no user are refused with the reason; passwor
   const { port, logIn, users } = await start(t)
   const refusals: [ConnectOptions, RegExp][] = [
     [{ tls: { ca } }, /does not accept anonymous/],
-    [{ tls: tlsOf('lamp', stranger) }, /not signed by the server's --client-ca/],
-    [{ tls: tlsOf('lamp', cluster) }, /not signed by the server's --client-ca/],
+    [{ tls: tlsOf('lamp', unrelatedCa) }, /not signed by the server's --client-ca/],
+    [{ tls: tlsOf('lamp', clusterCa) }, /not signed by the server's --client-ca/],
     [{ tls: tlsOf('lamp', devices, -1) }, /has expired/],
     [{ tls: tlsOf('anonymous') }, /not a valid user name/],
     [{ tls: tlsOf('a\u200bb') }, /not a valid user name/],
@@ -107,7 +107,7 @@ test.serial('certificates that name no user are refused with the reason; passwor
   const squatter = { servers: `localhost:${port}`, tls: { ca }, username: 'lamp', secret: 'x' }
   await t.throwsAsync(register(squatter), { code: 'forbidden' })
   const secret = /password for ann: (\S+)/.exec(await users('add', 'ann'))![1]
-  for (const tls of [{ ca }, tlsOf('lamp', stranger), tlsOf('ann')])
+  for (const tls of [{ ca }, tlsOf('lamp', unrelatedCa), tlsOf('ann')])
     t.is((await logIn({ tls, username: 'ann', secret })).username, 'ann')
 })
 
@@ -153,20 +153,20 @@ test.serial('the ban of a certificate outlasts "add" and "delete" of its name', 
 })
 
 test.serial('the library and the commands switch to a renewed certificate at the expiry', async (t) => {
-  const { network, port, logIn } = await start(t)
+  const { cluster, port, logIn } = await start(t)
   const files = filesOf('lamp', devices, 8 / 86_400)
-  const sub = network.start('sub', 0, [
+  const sub = cluster.start('sub', 0, [
     'sub',
     't',
     '--count',
     '1',
     '-rp',
     String(port),
-    ...network.tlsFlags(files),
+    ...cluster.tlsFlags(files),
   ])
   const lamp = await logIn({ tls: () => Promise.resolve(identityFrom(files)) })
   const topic = lamp.subscribe('t')
-  await eventually('both are online', async () => (await network.status('a'))?.clients === 2)
+  await eventually('both are online', async () => (await cluster.status('a'))?.clients === 2)
   const renewed = filesOf('lamp')
   for (const file of ['cert', 'key'] as const) copyFileSync(renewed[file], files[file])
   await new Promise((resolve) => lamp.once('connected', resolve))
@@ -177,10 +177,10 @@ test.serial('the library and the commands switch to a renewed certificate at the
   // A key that is not the certificate's, as in the middle of a renewal.
   copyFileSync(filesOf('lamp').key, files.key)
   const warning = new Promise((resolve) => lamp.once('warning', resolve))
-  await network.kill('a')
+  await cluster.kill('a')
   t.regex(JSON.stringify(await warning), /previous TLS settings stay in use/)
   const back = new Promise((resolve) => lamp.once('connected', resolve))
-  await network.startServer('a', undefined, flags)
+  await cluster.startServer('a', undefined, flags)
   await back
 })
 
@@ -203,10 +203,10 @@ test.serial('a login ends with its intermediate CA, and the log names expired ce
 })
 
 test.serial('a client certificate admits no server and no tool, even with the secret', async (t) => {
-  const { network, port, jwp } = await start(t)
-  const listenPort = String(await network.portFor('b'))
+  const { cluster, port, jwp } = await start(t)
+  const listenPort = String(await cluster.portFor('b'))
   for (const issuer of [devices, namesake]) {
-    const tls = network.tlsFlags(filesOf('localhost', issuer))
+    const tls = cluster.tlsFlags(filesOf('localhost', issuer))
     const joined = await jwp('server', '-lp', listenPort, '-rp', String(port), '-s', 'aaa', ...tls)
     t.regex(joined, /^4 .*not signed by the cluster's CA/s)
     t.notRegex(await jwp('tree', `localhost:${port}`, ...tls), /^0 /)
@@ -226,7 +226,7 @@ test.serial(
       [root + root.slice(0, 200), /incomplete/],
     ] as const) {
       writeFileSync(clientCa, contents)
-      await t.throwsAsync(startServer({ listenPort: 0, clientCa, tls: identityFrom(cluster.issue()) }), {
+      await t.throwsAsync(startServer({ listenPort: 0, clientCa, tls: identityFrom(clusterCa.issue()) }), {
         message,
       })
     }
@@ -247,9 +247,9 @@ test.serial('SIGHUP reloads the client CA, and keeps it if the file is bad', asy
   }
   await reload(ca, 'the client CA not reloaded')
   await logIn({ tls: tlsOf('lamp') })
-  const asWindowsSaves = `\ufeff${readFileSync(stranger.ca, 'utf8').replaceAll('\n', '\r\n')}`
+  const asWindowsSaves = `\ufeff${readFileSync(unrelatedCa.ca, 'utf8').replaceAll('\n', '\r\n')}`
   await reload(Buffer.from(asWindowsSaves, 'utf16le'), 'reloaded the client CA')
-  t.is((await logIn({ tls: tlsOf('new', stranger) })).username, 'new')
+  t.is((await logIn({ tls: tlsOf('new', unrelatedCa) })).username, 'new')
   await t.throwsAsync(logIn({ tls: tlsOf('lamp') }), { code: 'bad-credentials' })
 })
 

@@ -7,18 +7,18 @@ import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { callApi, operatorFlags } from '../support/operator-api.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { libraryAt, mqttAt } from '../support/request-clients.js'
 
 const ann = { username: 'ann', secret: 'a long password' }
 const persistent = { properties: { sessionExpiryInterval: 600 } }
 
 /** Runs commands against the server at `port`. The words of `line` are split at spaces, those of `more` are not. */
-function commandsAt(network: RealNetwork, port: number) {
+function commandsAt(cluster: RealCluster, port: number) {
   const run = async (line: string, ...more: string[]) => {
     const [command = '', ...words] = line.split(' ')
     const argv = [command, '-rp', String(port), ...operatorFlags, ...words, ...more]
-    const { child } = network.start(command, 0, argv, { JWP_AS: 'default-name' })
+    const { child } = cluster.start(command, 0, argv, { JWP_AS: 'default-name' })
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const)
       child[name]!.on('data', (text) => (output[name] += String(text)))
@@ -37,12 +37,12 @@ function commandsAt(network: RealNetwork, port: number) {
 
 /** Starts two servers. Commands go to a, and clients connect to b. */
 async function setUp(t: ExecutionContext) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port: a } = await network.startServer('a', undefined, ['--name', 'a', ...operatorFlags])
-  const { port: b } = await network.startServer('b', 'a', ['--name', 'b', ...operatorFlags])
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port: a } = await cluster.startServer('a', undefined, ['--name', 'a', ...operatorFlags])
+  const { port: b } = await cluster.startServer('b', 'a', ['--name', 'b', ...operatorFlags])
   await register({ servers: [`localhost:${b}`], ...ann })
-  return { network, a, b, ...commandsAt(network, a) }
+  return { cluster, a, b, ...commandsAt(cluster, a) }
 }
 
 test.serial('anonymous clients, unsent messages and pending messages are counted correctly', async (t) => {
@@ -82,7 +82,7 @@ test.serial('anonymous clients, unsent messages and pending messages are counted
 })
 
 test.serial('lists are filtered, sorted and paged, and name the servers that did not answer', async (t) => {
-  const { network, a, b, run, jwp, json } = await setUp(t)
+  const { cluster, a, b, run, jwp, json } = await setUp(t)
   for (const [k, port] of [a, b, b].entries()) await mqttAt(t, port, `dev/${k}`, { clientId: `lamp-${k}` })
   await libraryAt(t, b, { ...ann, device: 'phone' })
   const idsOf = async (flags: string) =>
@@ -111,7 +111,7 @@ test.serial('lists are filtered, sorted and paged, and name the servers that did
   })
   t.is(await jwp('topics nothing/#'), '0 no topics\n')
 
-  network.server('b').child.kill('SIGSTOP')
+  cluster.server('b').child.kill('SIGSTOP')
   const [clients, topics] = await Promise.all([run('clients --json'), run('topics')])
   t.like(JSON.parse(clients.stdout), { unanswered: [{ server: 'b' }] })
   for (const { code, stderr } of [clients, topics])
@@ -205,9 +205,9 @@ test.serial(
 )
 
 test.serial('a server without the new routes gets a clear error, and still lists its users', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const real = await network.startServer('a', undefined, operatorFlags)
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const real = await cluster.startServer('a', undefined, operatorFlags)
   const answers: Record<string, object> = {
     '/users': await fetch(`http://127.0.0.1:${real.port}/users`, {
       headers: { authorization: `Bearer ${operatorFlags[1]}` },
@@ -221,7 +221,7 @@ test.serial('a server without the new routes gets a clear error, and still lists
   const port = await freePort()
   await once(older.listen(port, 'localhost'), 'listening')
   t.teardown(() => void older.close())
-  const { jwp } = commandsAt(network, port)
+  const { jwp } = commandsAt(cluster, port)
   for (const line of ['clients', 'topics', 'dashboard --operator'])
     t.regex(await jwp(line), new RegExp(`^5 error: the server does not support "jwp ${line}"`))
   t.is(await jwp('users'), '0 no users online\n')

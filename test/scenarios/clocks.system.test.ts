@@ -6,10 +6,10 @@ import { TimestampChecker } from '@jwp/cli/dist/chaos/timestamp-checker.js'
 import { connect } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { Audience } from '../support/audience.js'
+import { Workload } from '../support/workload.js'
 import { ClockGroup } from '../support/clock-group.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 async function startEtcd(t: ExecutionContext): Promise<EtcdProcess> {
   const etcd = await EtcdProcess.start()
@@ -22,56 +22,56 @@ async function put(etcd: EtcdProcess, text: string): Promise<void> {
   await fetch(`${etcd.url}/v3/kv/put`, { method: 'POST', body: JSON.stringify({ key, value }) })
 }
 
-interface Stage {
-  readonly network: RealNetwork
+interface Fixture {
+  readonly cluster: RealCluster
   readonly clocks: ClockGroup
-  readonly audience: Audience
-  readonly hunter: TimestampChecker
+  readonly workload: Workload
+  readonly checker: TimestampChecker
 }
 
 /** Starts three clocks, three servers with a publisher each, and a checker that requests timestamps from all clocks. */
-async function busyNetwork(t: ExecutionContext, etcd: EtcdProcess): Promise<Stage> {
-  const network = new RealNetwork(t)
-  const clocks = await ClockGroup.start(network, etcd.url, 3)
-  await network.startServer('a')
+async function busyCluster(t: ExecutionContext, etcd: EtcdProcess): Promise<Fixture> {
+  const cluster = new RealCluster(t)
+  const clocks = await ClockGroup.start(cluster, etcd.url, 3)
+  await cluster.startServer('a')
   // The children are given no working clock address, so they must learn all three from their parent.
-  network.clockPlaces = undefined
-  await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
-  const hunter = new TimestampChecker(
+  cluster.clockAddresses = undefined
+  await Promise.all([cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
+  const checker = new TimestampChecker(
     clocks.names.map((name) => ({ hostname: '127.0.0.1', port: clocks.port(name) })),
     { askEveryMs: 2, aheadMs: 60_000 },
   )
   t.teardown(() => {
-    hunter.stop()
+    checker.stop()
   })
-  const audience = new Audience(t, network)
-  await audience.join('a', 'b', 'c')
-  await audience.publishSteadily()
-  await untilMode(network, 'a', 'clock')
-  return { network, clocks, audience, hunter }
+  const workload = new Workload(t, cluster)
+  await workload.join('a', 'b', 'c')
+  await workload.publishSteadily()
+  await untilMode(cluster, 'a', 'clock')
+  return { cluster, clocks, workload, checker }
 }
 
-const untilMode = (network: RealNetwork, letter: string, wanted: string): Promise<true> =>
+const untilMode = (cluster: RealCluster, letter: string, wanted: string): Promise<true> =>
   eventually(`the root's time is ${wanted}`, async () =>
-    (await network.status(letter))?.clock.mode === wanted ? true : undefined,
+    (await cluster.status(letter))?.clock.mode === wanted ? true : undefined,
   )
 
 /** Waits until the root gets its timestamps from this clock. */
-const untilServedBy = (stage: Stage, root: string, name: string): Promise<true> =>
+const untilServedBy = (fixture: Fixture, root: string, name: string): Promise<true> =>
   eventually(`the root is served by ${name}`, async () => {
-    const clock = (await stage.network.status(root))?.clock
-    return clock?.mode === 'clock' && clock.port === stage.clocks.port(name) ? true : undefined
+    const clock = (await fixture.cluster.status(root))?.clock
+    return clock?.mode === 'clock' && clock.port === fixture.clocks.port(name) ? true : undefined
   })
 
-async function judge(t: ExecutionContext, { audience, hunter }: Stage): Promise<void> {
-  await audience.untilAcknowledged(20)
-  const { length } = hunter.grants
+async function assertGuarantees(t: ExecutionContext, { workload, checker }: Fixture): Promise<void> {
+  await workload.untilAcknowledged(20)
+  const { length } = checker.grants
   await eventually(
     'the program that asks all clocks gets more',
-    () => hunter.grants.length > length + 100 || undefined,
+    () => checker.grants.length > length + 100 || undefined,
   )
-  t.deepEqual(hunter.judge(), [])
-  await audience.judge()
+  t.deepEqual(checker.judge(), [])
+  await workload.assertDelivery()
 }
 
 const untilHealth = (port: number, wanted: number): Promise<true> =>
@@ -89,30 +89,30 @@ const healthOf = async (port: number): Promise<number> =>
 test.serial(
   'after kill -9 of the clock leader, another clock takes over and the root finds it',
   async (t) => {
-    const stage = await busyNetwork(t, await startEtcd(t))
-    const { clocks, audience } = stage
+    const fixture = await busyCluster(t, await startEtcd(t))
+    const { clocks, workload } = fixture
     for (let round = 0; round < 3; round++) {
       const leader = await clocks.untilLed()
-      await untilServedBy(stage, 'a', leader)
+      await untilServedBy(fixture, 'a', leader)
       await clocks.kill(leader)
       const next = await clocks.untilLed(clocks.others(leader))
-      await untilServedBy(stage, 'a', next)
-      await audience.untilAcknowledged(20)
+      await untilServedBy(fixture, 'a', next)
+      await workload.untilAcknowledged(20)
       await clocks.start(leader)
     }
-    await judge(t, stage)
+    await assertGuarantees(t, fixture)
   },
 )
 
 test.serial('a clock leader that is paused beyond its lease resumes as a standby', async (t) => {
-  const stage = await busyNetwork(t, await startEtcd(t))
-  const { clocks } = stage
+  const fixture = await busyCluster(t, await startEtcd(t))
+  const { clocks } = fixture
   for (let round = 0; round < 2; round++) {
     const leader = await clocks.untilLed()
     const { child, port } = clocks.process(leader)
     child.kill('SIGSTOP')
     const next = await clocks.untilLed(clocks.others(leader))
-    await untilServedBy(stage, 'a', next)
+    await untilServedBy(fixture, 'a', next)
     child.kill('SIGCONT')
     await eventually(`${leader} stands by`, async () => {
       const status = await clocks.status(leader)
@@ -121,39 +121,39 @@ test.serial('a clock leader that is paused beyond its lease resumes as a standby
     t.is(await healthOf(port), 200)
     t.is(await clocks.leader(), next)
   }
-  await judge(t, stage)
+  await assertGuarantees(t, fixture)
 })
 
 test.serial('the root dies and its clock with it: the next root finds the next clock', async (t) => {
-  const stage = await busyNetwork(t, await startEtcd(t))
-  const { clocks, network } = stage
+  const fixture = await busyCluster(t, await startEtcd(t))
+  const { clocks, cluster } = fixture
   const leader = await clocks.untilLed()
-  await Promise.all([network.kill('a'), clocks.kill(leader)])
-  const root = await network.untilOneTree('b', 'c')
-  await untilServedBy(stage, root, await clocks.untilLed(clocks.others(leader)))
-  await judge(t, stage)
+  await Promise.all([cluster.kill('a'), clocks.kill(leader)])
+  const root = await cluster.untilOneTree('b', 'c')
+  await untilServedBy(fixture, root, await clocks.untilLed(clocks.others(leader)))
+  await assertGuarantees(t, fixture)
 })
 
 test.serial(
   'when etcd is killed, the clock leader stops at the end of its lease, reports why, and recovers with etcd',
   async (t) => {
     const etcd = await startEtcd(t)
-    const stage = await busyNetwork(t, etcd)
-    const { clocks, network, audience } = stage
+    const fixture = await busyCluster(t, etcd)
+    const { clocks, cluster, workload } = fixture
     for (let round = 0; round < 2; round++) {
       const leader = await clocks.untilLed()
       await etcd.kill()
-      await untilMode(network, 'a', 'hybrid')
+      await untilMode(cluster, 'a', 'hybrid')
       for (const name of clocks.names) await untilHealth(clocks.port(name), 503)
       const asked = new LineClient(t, clocks.port(leader))
       t.deepEqual(await asked.ask({ command: 'GET_TIME' }), { command: 'NOT_LEADER' })
       t.regex(clocks.process(leader).printed(), /lost clock leadership: etcd at http:\S+ is unreachable: /)
-      await audience.untilAcknowledged(20)
+      await workload.untilAcknowledged(20)
       await etcd.start()
       await clocks.untilLed()
-      await untilMode(network, 'a', 'clock')
+      await untilMode(cluster, 'a', 'clock')
     }
-    await judge(t, stage)
+    await assertGuarantees(t, fixture)
   },
 )
 
@@ -163,8 +163,8 @@ test.serial(
     const etcd = await startEtcd(t)
     const gone = { leader: 'x', place: { host: 'x', port: 1 }, leaseMs: 1_000, ceiling: 1, released: true }
     await put(etcd, JSON.stringify(gone))
-    const network = new RealNetwork(t)
-    const clocks = new ClockGroup(network, etcd.url, 2)
+    const cluster = new RealCluster(t)
+    const clocks = new ClockGroup(cluster, etcd.url, 2)
     // The lease is longer than this test would wait.
     await clocks.start('c1', ['--lease', '60s'])
     await clocks.untilLed(['c1'])
@@ -179,7 +179,7 @@ test.serial(
 
 test.serial("a standby clock gives clients the leader's address", async (t) => {
   const etcd = await startEtcd(t)
-  const clocks = await ClockGroup.start(new RealNetwork(t), etcd.url, 2)
+  const clocks = await ClockGroup.start(new RealCluster(t), etcd.url, 2)
   const leader = await clocks.untilLed()
   const [standby] = clocks.others(leader)
   await untilHealth(clocks.port(standby!), 200)
@@ -205,9 +205,9 @@ test.serial(
   async (t) => {
     const etcd = await startEtcd(t)
     await etcd.kill()
-    const network = new RealNetwork(t)
+    const cluster = new RealCluster(t)
     const port = await freePort()
-    const clock = network.start('clock', port, ['clock', '-lp', String(port), '--peers', etcd.url])
+    const clock = cluster.start('clock', port, ['clock', '-lp', String(port), '--peers', etcd.url])
     await eventually(
       'it says so',
       () =>
@@ -227,16 +227,16 @@ test.serial(
 test.serial('a clock neither overwrites nor leads on an etcd key that holds foreign data', async (t) => {
   const etcd = await startEtcd(t)
   await put(etcd, '{"a":1}')
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const port = await freePort()
-  const clock = network.start('clock', port, ['clock', '-lp', String(port), '--peers', etcd.url])
+  const clock = cluster.start('clock', port, ['clock', '-lp', String(port), '--peers', etcd.url])
   await eventually(
     'it says so',
     () => /jwp\/clock does not hold a clock record .*use another --key/.test(clock.printed()) || undefined,
   )
   t.is(await healthOf(port), 503)
   const other = await freePort()
-  network.start('other', other, ['clock', '-lp', String(other), '--peers', etcd.url, '--key', 'mine'])
+  cluster.start('other', other, ['clock', '-lp', String(other), '--peers', etcd.url, '--key', 'mine'])
   await untilHealth(other, 200)
 })
 
@@ -244,9 +244,9 @@ test.serial(
   'idle clocks write no revisions, serve at once when asked, and replace a dead leader',
   async (t) => {
     const etcd = await startEtcd(t)
-    const network = new RealNetwork(t)
-    const clocks = await ClockGroup.start(network, etcd.url, 3)
-    await network.startServer('a')
+    const cluster = new RealCluster(t)
+    const clocks = await ClockGroup.start(cluster, etcd.url, 3)
+    await cluster.startServer('a')
     const revision = async (): Promise<string> => {
       const answer = await fetch(`${etcd.url}/v3/kv/range`, { method: 'POST', body: '{"key":"AA=="}' })
       return ((await answer.json()) as { header: { revision: string } }).header.revision
@@ -266,7 +266,7 @@ test.serial(
         0,
       )
     t.is((await clocks.status(next))!.served, 0)
-    const client = await connect({ servers: [`localhost:${network.server('a').port}`] })
+    const client = await connect({ servers: [`localhost:${cluster.server('a').port}`] })
     t.teardown(() => client.close({ now: true }))
     const before = await served()
     await eventually('a clock serves', async () => {

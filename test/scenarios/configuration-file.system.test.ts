@@ -6,12 +6,12 @@ import test from 'ava'
 import { TestAuthority } from '#certificates'
 import { ask } from '../support/ask-http.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const anonymous = { command: 'LOGIN', username: 'anonymous' }
 
-function saved(network: RealNetwork, text: string | Buffer, name = 'jwp.yaml'): string {
-  const path = join(network.folder, name)
+function saved(cluster: RealCluster, text: string | Buffer, name = 'jwp.yaml'): string {
+  const path = join(cluster.folder, name)
   writeFileSync(path, text, { mode: 0o600 })
   return path
 }
@@ -20,27 +20,27 @@ const untilPrinted = (process: { printed(): string }, text: string, after = 0) =
   eventually(`"${text}" is printed`, () => process.printed().includes(text, after))
 
 test('a clock and a server start from files that Windows saved', async (t) => {
-  const network = new RealNetwork(t)
-  const [clockPort, port] = [await network.portFor('clock'), await network.portFor('a')]
+  const cluster = new RealCluster(t)
+  const [clockPort, port] = [await cluster.portFor('clock'), await cluster.portFor('a')]
   const clockFile = saved(
-    network,
+    cluster,
     `\ufeff{\r\n\t"lp": ${clockPort},\r\n\t"data": "clock"\r\n}\r\n`,
     'clock.json',
   )
-  await untilPrinted(network.start('clock', clockPort, ['clock', '--config', clockFile]), 'listening')
+  await untilPrinted(cluster.start('clock', clockPort, ['clock', '--config', clockFile]), 'listening')
   const text = `\ufefflp: ${port}\r\nclock: ${clockPort}\r\ndata: a\r\nanonymous: deny\r\n`
-  const environment = { JWP_CONFIG: saved(network, Buffer.from(text, 'utf16le')), JWP_ACESS: 'closed' }
-  const server = network.start('a', port, ['server'], environment)
+  const environment = { JWP_CONFIG: saved(cluster, Buffer.from(text, 'utf16le')), JWP_ACESS: 'closed' }
+  const server = cluster.start('a', port, ['server'], environment)
   await untilPrinted(server, 'ignoring the unknown variable JWP_ACESS: did you mean JWP_ACCESS?')
   t.is((await new LineClient(t, port).ask(anonymous))['command'], 'LOGIN_FAILED')
-  t.true(existsSync(join(network.folder, 'a')) && existsSync(join(network.folder, 'clock/clock.json')))
+  t.true(existsSync(join(cluster.folder, 'a')) && existsSync(join(cluster.folder, 'clock/clock.json')))
 })
 
 test('jwp config check shows sources, hides secrets and finds what would stop a start', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const check = async (text: string, ...flags: string[]) => {
-    const argv = ['config', 'check', saved(network, text), ...flags]
-    const process = network.start('check', 0, argv, { JWP_HTTP_TOKEN: 'hunter2', JWP_MAX_RATE: '7' })
+    const argv = ['config', 'check', saved(cluster, text), ...flags]
+    const process = cluster.start('check', 0, argv, { JWP_HTTP_TOKEN: 'hunter2', JWP_MAX_RATE: '7' })
     return { exitCode: await process.ended, printed: process.printed() }
   }
   const text = 'lp: 1\nms: hunter2\nauth-url: https://auth.example/?key=hunter2\ndata: unopened\n'
@@ -59,7 +59,7 @@ test('jwp config check shows sources, hides secrets and finds what would stop a 
     { value: '(hidden)', source: 'file' },
   )
   t.notRegex(valid.printed + json.printed, /hunter2/)
-  t.false(existsSync(join(network.folder, 'unopened')))
+  t.false(existsSync(join(cluster.folder, 'unopened')))
   for (const line of [
     'strict: true',
     'trusted-address: 10.0.0.0/99',
@@ -73,21 +73,21 @@ test('jwp config check shows sources, hides secrets and finds what would stop a 
 })
 
 test('SIGHUP applies limits and tokens, names what needs a restart, and takes nothing from a bad file', async (t) => {
-  const network = new RealNetwork(t)
-  const { port: clockPort } = await network.startClock()
-  const port = await network.portFor('a')
+  const cluster = new RealCluster(t)
+  const { port: clockPort } = await cluster.startClock()
+  const port = await cluster.portFor('a')
   const base = `lp: ${port}\nclock: ${clockPort}\n`
-  const server = network.start('a', port, [
+  const server = cluster.start('a', port, [
     'server',
     '--config',
-    saved(network, `${base}operator-token: one`),
+    saved(cluster, `${base}operator-token: one`),
     '--max-rate',
     '50',
   ])
   await untilPrinted(server, 'became root')
   const reload = async (text: string): Promise<string> => {
     const after = server.printed().length
-    saved(network, base + text)
+    saved(cluster, base + text)
     server.child.kill('SIGHUP')
     await eventually('the reload ends', () =>
       /SIGHUP: (nothing changed|reloaded)/.test(server.printed().slice(after)),
@@ -119,51 +119,51 @@ test('SIGHUP applies limits and tokens, names what needs a restart, and takes no
 })
 
 test('TLS and the data folder come from variables, and SIGHUP follows a certificate to another path', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const [first, second] = [
     authority.issue({ names: 'DNS:localhost' }),
     authority.issue({ names: 'DNS:localhost' }),
   ]
-  const port = await network.portFor('a')
+  const port = await cluster.portFor('a')
   const textOf = ({ cert, key }: typeof first): string => `tls-cert: ${cert}\ntls-key: ${key}`
-  const data = join(network.folder, 'data')
-  const server = network.start('a', port, ['server', '--config', saved(network, textOf(first))], {
+  const data = join(cluster.folder, 'data')
+  const server = cluster.start('a', port, ['server', '--config', saved(cluster, textOf(first))], {
     ...{
       JWP_LP: String(port),
       JWP_TLS_CA: first.ca,
       JWP_DATA: data,
-      JWP_CLOCK: String(await network.portFor('clock')),
+      JWP_CLOCK: String(await cluster.portFor('clock')),
     },
   })
   await untilPrinted(server, 'listening')
   t.true((await ask({ port, path: '/livez', tls: true }))?.ok)
   t.true(existsSync(data))
-  saved(network, textOf(second))
+  saved(cluster, textOf(second))
   server.child.kill('SIGHUP')
   await untilPrinted(server, 'reloaded the certificate (tls-cert, tls-key)')
 })
 
 test('an autoscaled server gets the settings of the file and the variables, but its own folder and ports', async (t) => {
-  const network = new RealNetwork(t)
-  const { port: clockPort } = await network.startClock()
-  const [port, mqttPort] = [await network.portFor('a'), await network.portFor('mqtt')]
+  const cluster = new RealCluster(t)
+  const { port: clockPort } = await cluster.startClock()
+  const [port, mqttPort] = [await cluster.portFor('a'), await cluster.portFor('mqtt')]
   const text = `lp: ${port}\nname: a\nclock: ${clockPort}\nautoscale: true\nmax-clients: 1\nregistration: closed\nhttp-token: hunter2`
   const environment = {
-    JWP_CONFIG: saved(network, text),
-    JWP_DATA: join(network.folder, 'a'),
+    JWP_CONFIG: saved(cluster, text),
+    JWP_DATA: join(cluster.folder, 'a'),
     JWP_MQTT_PORT: String(mqttPort),
   }
-  const server = network.start('a', port, ['server'], environment)
+  const server = cluster.start('a', port, ['server'], environment)
   await untilPrinted(server, 'became root')
   await new LineClient(t, port).ask(anonymous)
   const second = new LineClient(t, port)
-  second.say(anonymous)
+  second.send(anonymous)
   const redirect = await second.take('REDIRECT')
-  const [started] = network.started()
+  const [started] = cluster.started()
   t.is(redirect['port'], started!.port)
-  t.true(existsSync(join(network.folder, `a-${started!.port}`)))
+  t.true(existsSync(join(cluster.folder, `a-${started!.port}`)))
   const answer = await new LineClient(t, started!.port).ask({
     command: 'REGISTER',
     username: 'ann',
@@ -178,15 +178,15 @@ test('an autoscaled server gets the settings of the file and the variables, but 
 })
 
 test('jwp up passes on the variables of a cluster, and ignores those of one server', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const base = await freePortRange(3)
-  const data = join(network.folder, 'inherited')
-  const up = network.start(
+  const data = join(cluster.folder, 'inherited')
+  const up = cluster.start(
     'up',
     base + 1,
     ['up', '--servers', '2', '--clock-port', `${base}`, '--port-base', `${base + 1}`],
     {
-      ...{ JWP_DATA: data, JWP_CONFIG: saved(network, `data: ${data}`), JWP_NAME: 'same' },
+      ...{ JWP_DATA: data, JWP_CONFIG: saved(cluster, `data: ${data}`), JWP_NAME: 'same' },
       ...{ JWP_ANONYMOUS: 'deny', JWP_STRICT: 'true' },
     },
   )
@@ -202,15 +202,15 @@ test('jwp up passes on the variables of a cluster, and ignores those of one serv
 })
 
 test("an autoscale command inherits the file's settings that must match in a cluster", async (t) => {
-  const network = new RealNetwork(t)
-  const { port: clockPort } = await network.startClock()
-  const port = await network.portFor('a')
+  const cluster = new RealCluster(t)
+  const { port: clockPort } = await cluster.startClock()
+  const port = await cluster.portFor('a')
   const command = 'echo "registration=$JWP_REGISTRATION name=$JWP_NAME." >&2; exit 1'
   const text = `lp: ${port}\nname: a\nclock: ${clockPort}\nautoscale: true\nmax-clients: 1\nregistration: closed\nautoscale-command: ${command}`
-  const server = network.start('a', port, ['server', '--config', saved(network, text)])
+  const server = cluster.start('a', port, ['server', '--config', saved(cluster, text)])
   await untilPrinted(server, 'became root')
   await new LineClient(t, port).ask(anonymous)
-  new LineClient(t, port).say(anonymous)
+  new LineClient(t, port).send(anonymous)
   await untilPrinted(server, 'output of the new server')
   t.regex(server.printed(), /registration=closed name=\./)
 })

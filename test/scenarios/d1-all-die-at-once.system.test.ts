@@ -6,34 +6,34 @@ import { join } from 'node:path'
 import test from 'ava'
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
-import { Audience, textsOf } from '../support/audience.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { Workload, textsOf } from '../support/workload.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const parents: Readonly<Record<string, string | undefined>> = { a: undefined, b: 'a', c: 'a', d: 'b', e: 'd' }
 const letters = Object.keys(parents)
 
 test('D1: after kill -9 of all processes at once, acknowledged messages are delivered', async (t) => {
-  const network = new RealNetwork(t)
-  const start = (letter: string) => network.startOnDisk(letter, parents[letter])
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  const start = (letter: string) => cluster.startOnDisk(letter, parents[letter])
+  await cluster.startClock()
   for (const letter of letters) await start(letter)
-  const audience = new Audience(t, network)
-  await audience.join('a', 'c', 'e')
-  await audience.joinAt('d', 'held')
-  await audience.publishSteadily()
+  const workload = new Workload(t, cluster)
+  await workload.join('a', 'c', 'e')
+  await workload.joinAt('d', 'held')
+  await workload.publishSteadily()
 
-  let wereApart = false
+  let wasPartitioned = false
   for (let round = 0; round < 2; round++) {
-    await audience.untilAcknowledged(100)
-    await network.killEverything()
-    await network.startClock()
+    await workload.untilAcknowledged(100)
+    await cluster.killEverything()
+    await cluster.startClock()
     // All at once, as after a power cut: no server can wait for another.
     await Promise.all(letters.map(start))
-    await network.untilOneTree(...letters)
-    wereApart ||= someCameTooLate(letters.map((letter) => network.server(letter)))
-    await audience.untilAcknowledged(100)
+    await cluster.untilOneTree(...letters)
+    wasPartitioned ||= someCameTooLate(letters.map((letter) => cluster.server(letter)))
+    await workload.untilAcknowledged(100)
   }
-  await audience.judge({ wereApart })
+  await workload.assertDelivery({ wasPartitioned })
 })
 
 /** On a busy machine a process may take seconds to start: another server may have founded a tree before it was up. */
@@ -53,56 +53,56 @@ function someCameTooLate(servers: readonly JwpProcess[]): boolean {
 }
 
 test('D1: a single restarted server continues from its own disk, and misses nothing', async (t) => {
-  const network = new RealNetwork(t)
-  const start = (letter: string) => network.startOnDisk(letter, parents[letter])
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  const start = (letter: string) => cluster.startOnDisk(letter, parents[letter])
+  await cluster.startClock()
   for (const letter of ['a', 'b', 'c']) await start(letter)
-  const audience = new Audience(t, network)
-  await audience.join('a', 'b', 'c')
-  await audience.publishSteadily()
+  const workload = new Workload(t, cluster)
+  await workload.join('a', 'b', 'c')
+  await workload.publishSteadily()
   for (const victim of ['c', 'a', 'b']) {
-    await audience.untilAcknowledged(50)
-    const before = (await network.status(victim))!
-    await network.kill(victim)
-    await audience.untilAcknowledged(50)
+    await workload.untilAcknowledged(50)
+    const before = (await cluster.status(victim))!
+    await cluster.kill(victim)
+    await workload.untilAcknowledged(50)
     await start(victim)
-    await network.untilOneTree('a', 'b', 'c')
-    const after = (await network.status(victim))!
+    await cluster.untilOneTree('a', 'b', 'c')
+    const after = (await cluster.status(victim))!
     t.not(after.id, before.id, 'another run of the same server')
     t.is(after.name, before.name)
     t.true(after.log.last >= before.log.last)
     t.is(after.log.first, 1, 'the log begins where it began: on its own disk')
   }
-  await audience.judge()
+  await workload.assertDelivery()
 })
 
 for (const ackLevel of ['held', 'logged'] as const) {
   test(`D1: messages acknowledged as ${ackLevel} survive the death of all processes, and reach a paused server's reader`, async (t) => {
-    const network = new RealNetwork(t, { productTimeouts: true })
+    const cluster = new RealCluster(t, { productTimeouts: true })
     const start = (letter: string) =>
-      network.startServer(letter, parents[letter], ['--data', join(network.folder, `data-${letter}`)])
-    await network.startClock()
+      cluster.startServer(letter, parents[letter], ['--data', join(cluster.folder, `data-${letter}`)])
+    await cluster.startClock()
     for (const letter of ['a', 'b', 'c']) await start(letter)
-    const audience = new Audience(t, network)
-    await audience.join('a', 'c')
-    const publisher = await connect({ servers: [`localhost:${network.server('b').port}`], ackLevel })
+    const workload = new Workload(t, cluster)
+    await workload.join('a', 'c')
+    const publisher = await connect({ servers: [`localhost:${cluster.server('b').port}`], ackLevel })
     await publisher.send({ text: 'hello' })
-    for (const member of audience.members)
+    for (const member of workload.members)
       await eventually('each client has received something', () =>
         member.received.length > 0 ? true : undefined,
       )
 
     // The reader at c receives nothing from here on, so every acknowledged message goes into its backlog.
-    network.server('c').child.kill('SIGSTOP')
+    cluster.server('c').child.kill('SIGSTOP')
     const texts = Array.from({ length: 300 }, (_, n) => `m${n}`)
     await Promise.all(texts.map((text) => publisher.send({ text })))
     const gone = publisher.close({ now: true })
-    await network.killEverything()
+    await cluster.killEverything()
     await gone
 
-    await network.startClock()
+    await cluster.startClock()
     await Promise.all(['a', 'b', 'c'].map(start))
-    for (const member of audience.members) {
+    for (const member of workload.members) {
       await eventually(`all are delivered at ${member.letter}`, () =>
         member.received.length > texts.length ? true : undefined,
       )

@@ -3,19 +3,19 @@ import { join } from 'node:path'
 import { connect, register } from '@jwp/client'
 import test from 'ava'
 import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('a durable subscriber gets no denied message from a disk, or from a snapshot with copied history', async (t) => {
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, [...smallLog, '--data', join(network.folder, letter)])
+    cluster.startServer(letter, parent, [...smallLog, '--data', join(cluster.folder, letter)])
   const at = (letter: string) => ({
-    servers: [`localhost:${network.server(letter).port}`],
+    servers: [`localhost:${cluster.server(letter).port}`],
     username: 'ann',
     secret: 'a long password',
   })
-  await network.startClock()
+  await cluster.startClock()
   await start('a')
   await register(at('a'))
   for (const device of ['a', 'b']) {
@@ -29,8 +29,8 @@ test('a durable subscriber gets no denied message from a disk, or from a snapsho
   await chat.operate('a', 'access', 'reset', 'subscribe', 'chat/#', '--who', 'user:ann')
   await chat.publish('a', numbers(2, 400))
   await chat.untilArchived('a', 100)
-  network.server('a').child.kill('SIGTERM')
-  await network.server('a').ended
+  cluster.server('a').child.kill('SIGTERM')
+  await cluster.server('a').ended
   await start('a')
   await start('b', 'a')
   for (const letter of ['a', 'b']) {

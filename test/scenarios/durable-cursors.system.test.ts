@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import * as current from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 const account = { username: 'ann', secret: 'horse' }
@@ -40,44 +40,44 @@ async function deviceAt(t: ExecutionContext, servers: string[]) {
   return { publish, read }
 }
 
-const addressesOf = (network: RealNetwork, ...letters: string[]): Promise<string[]> =>
-  Promise.all(letters.map(async (letter) => `localhost:${await network.portFor(letter)}`))
+const addressesOf = (cluster: RealCluster, ...letters: string[]): Promise<string[]> =>
+  Promise.all(letters.map(async (letter) => `localhost:${await cluster.portFor(letter)}`))
 
 test.serial('cursors survive a failover, a restart from disk and a restore', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  await network.startOnDisk('b', 'a')
-  const { publish, read } = await deviceAt(t, await addressesOf(network, 'b', 'a', 'r'))
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await cluster.startOnDisk('b', 'a')
+  const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'b', 'a', 'r'))
   const check = async (round: number): Promise<void> => {
     await publish('a', [round + 1])
     t.deepEqual(await read('a', 1), [round + 1])
     t.deepEqual(await read('b', 100), range(100 * round, 100 * round + 100))
   }
-  await network.kill('a')
+  await cluster.kill('a')
   await check(0)
 
-  await network.kill('b')
-  await network.startOnDisk('b')
+  await cluster.kill('b')
+  await cluster.startOnDisk('b')
   await check(1)
 
-  const file = join(network.folder, 'cluster.backup')
-  t.is(await network.start('backup', 0, ['backup', file, '-rp', String(network.server('b').port)]).ended, 0)
-  await network.kill('b')
+  const file = join(cluster.folder, 'cluster.backup')
+  t.is(await cluster.start('backup', 0, ['backup', file, '-rp', String(cluster.server('b').port)]).ended, 0)
+  await cluster.kill('b')
   t.is(
-    await network.start('restore', 0, ['restore', file, '--data', join(network.folder, 'data-r')]).ended,
+    await cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'data-r')]).ended,
     0,
   )
-  await network.startOnDisk('r')
+  await cluster.startOnDisk('r')
   await check(2)
 })
 
 test.serial('a released client gets the backlog of an unopened filter exactly once', async (t) => {
   const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  const { publish, read } = await deviceAt(t, await addressesOf(network, 'a'))
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'a'))
   t.deepEqual(await read('b', 600, released), range(0, 600))
   t.deepEqual(await read('b', 500, released), range(600, 1_100))
   await publish('b', [1_100])
@@ -87,9 +87,9 @@ test.serial('a released client gets the backlog of an unopened filter exactly on
 
 test.serial('at a released server, an unopened filter neither stalls nor loses its backlog', async (t) => {
   const { jwp: program } = await buildOf('cc1a9ffd')
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, [], { program })
-  const { read } = await deviceAt(t, await addressesOf(network, 'a'))
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, [], { program })
+  const { read } = await deviceAt(t, await addressesOf(cluster, 'a'))
   t.deepEqual(await read('b', 1_100), range(0, 1_100))
 })

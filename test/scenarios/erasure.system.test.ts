@@ -4,7 +4,7 @@ import { join, relative } from 'node:path'
 import { connect, register } from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
 import { ChatHistory, numbers, until } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** Whether the file contains the text. The server may delete the file concurrently. */
 function holds(path: string, text: string): boolean {
@@ -17,22 +17,22 @@ function holds(path: string, text: string): boolean {
 }
 
 async function startCluster(t: ExecutionContext, letters: readonly string[]) {
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, ['--retention-age', '1s', '--data', join(network.folder, letter)])
+    cluster.startServer(letter, parent, ['--retention-age', '1s', '--data', join(cluster.folder, letter)])
   for (const letter of letters) await start(letter, letter === 'a' ? undefined : 'a')
   const holders = (text: string): string[] =>
     letters
-      .map((letter) => join(network.folder, letter))
+      .map((letter) => join(cluster.folder, letter))
       .flatMap((folder) =>
         readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((name) => join(folder, name)),
       )
       .filter((path) => holds(path, text))
-      .map((path) => relative(network.folder, path))
+      .map((path) => relative(cluster.folder, path))
   /** Publishes secrets between messages that are kept, so that no segment is worth compacting. */
   const publish = async (topic: string, retain: boolean): Promise<void> => {
-    const writer = await connect({ servers: [`localhost:${network.server('a').port}`], broadcasts: false })
+    const writer = await connect({ servers: [`localhost:${cluster.server('a').port}`], broadcasts: false })
     for (const n of numbers(0, 10)) {
       await writer.send(
         { n, text: 'SECRET'.repeat(n % 2 === 0 ? 1 : 500) },
@@ -47,24 +47,24 @@ async function startCluster(t: ExecutionContext, letters: readonly string[]) {
     )
   }
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
-  return { network, chat, start, holders, publish }
+  return { cluster, chat, start, holders, publish }
 }
 
 test('purged messages, including retained ones, are erased from every file', async (t) => {
-  const { network, chat, start, holders, publish } = await startCluster(t, ['a', 'b'])
+  const { cluster, chat, start, holders, publish } = await startCluster(t, ['a', 'b'])
   await publish('chat/private', true)
   await until('the tables have them', () => holders('SECRET').includes('b/data.mdb'))
   await chat.operate('a', 'purge', 'chat/private/#', '--yes')
   await until('no file has them', () => holders('SECRET').length === 0)
-  await network.kill('a', 'b')
+  await cluster.kill('a', 'b')
   await start('b')
   t.deepEqual((await chat.read('b')).numbers, numbers(0, 10))
 })
 
 test('purged messages are erased although an offline device holds back the log, and its backlog survives', async (t) => {
-  const { network, chat, holders } = await startCluster(t, ['a', 'b'])
+  const { cluster, chat, holders } = await startCluster(t, ['a', 'b'])
   const login = {
-    servers: [`localhost:${network.server('a').port}`],
+    servers: [`localhost:${cluster.server('a').port}`],
     username: 'ann',
     secret: 'a long password',
   }
@@ -100,47 +100,47 @@ test('expired messages are erased on a server without neighbours or clients', as
 })
 
 test('a backup and `jwp log` have no purged payload, although the log still holds it', async (t) => {
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
-  await network.startClock()
-  const { port } = await network.startOnDisk('a')
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
+  await cluster.startClock()
+  const { port } = await cluster.startOnDisk('a')
   const writer = await connect({ servers: [`localhost:${port}`] })
   for (const n of numbers(0, 20))
     await writer.send({ n, text: 'SECRET' }, { topic: 'chat/private', retain: true })
   await writer.send({ n: 20, text: 'PUBLIC' }, { topic: 'chat/room' })
   await writer.close()
   await chat.operate('a', 'purge', 'chat/private', '--yes')
-  const log = network.start('log', 0, ['log', '-rp', String(port)])
+  const log = cluster.start('log', 0, ['log', '-rp', String(port)])
   t.is(await log.ended, 0)
   t.regex(log.printed(), /PUBLIC/)
   t.notRegex(log.printed(), /SECRET/)
-  const file = join(network.folder, 'backup')
+  const file = join(cluster.folder, 'backup')
   await chat.operate('a', 'backup', file)
   t.false(holds(file, 'SECRET'))
   t.is(
-    await network.start('restore', 0, ['restore', file, '--data', join(network.folder, 'data-b')]).ended,
+    await cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'data-b')]).ended,
     0,
   )
-  await network.startOnDisk('b')
+  await cluster.startOnDisk('b')
   t.deepEqual(await chat.read('b'), { numbers: [20] })
 })
 
 test('a new server shows no expired message, before or after the policy is removed', async (t) => {
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
-  await network.startClock()
-  await network.startOnDisk('a')
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
+  await cluster.startClock()
+  await cluster.startOnDisk('a')
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '8s')
   await chat.publish('a', numbers(0, 5))
   await until('they have expired', async () => (await chat.read('a')).numbers.length === 0)
-  await network.startOnDisk('b', 'a')
+  await cluster.startOnDisk('b', 'a')
   await chat.publish('b', [5])
   t.deepEqual(
     (await chat.read('b')).numbers.filter((n) => n < 5),
     [],
   )
   await chat.operate('b', 'retention', 'remove', 'chat/#')
-  await network.startOnDisk('c', 'a')
+  await cluster.startOnDisk('c', 'a')
   for (const letter of ['a', 'b', 'c']) {
     await chat.publish(letter, [6])
     t.deepEqual(

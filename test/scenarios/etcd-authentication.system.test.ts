@@ -8,7 +8,7 @@ import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { TestAuthority } from '#certificates'
 import { ClockGroup } from '../support/clock-group.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const password = 'hunter2"ü"'
 
@@ -38,8 +38,8 @@ async function startEtcd(t: ExecutionContext, flags: readonly string[] = []): Pr
   return etcd
 }
 
-function loginFlags(network: RealNetwork): string[] {
-  const path = join(network.folder, 'etcd-password')
+function loginFlags(cluster: RealCluster): string[] {
+  const path = join(cluster.folder, 'etcd-password')
   writeFileSync(path, `${password}\r\n`, { mode: 0o600 })
   return ['--etcd-user', 'jwp-clock', '--etcd-password-file', path]
 }
@@ -51,13 +51,13 @@ function newAuthority(t: ExecutionContext): TestAuthority {
 }
 
 async function startUntil(
-  network: RealNetwork,
+  cluster: RealCluster,
   flags: readonly string[],
   text: RegExp,
   environment = {},
 ): Promise<JwpProcess> {
   const port = await freePort()
-  const clock = network.start('clock', port, ['clock', '-lp', String(port), '--json', ...flags], environment)
+  const clock = cluster.start('clock', port, ['clock', '-lp', String(port), '--json', ...flags], environment)
   await eventually(`the clock logs ${text}`, () => text.test(clock.printed()))
   return clock
 }
@@ -71,13 +71,13 @@ async function loginsAt({ port }: EtcdProcess): Promise<number> {
 
 test('a clock follows etcd through "auth enable" and a restart, and serves a strict cluster', async (t) => {
   const etcd = await startEtcd(t)
-  const network = new RealNetwork(t)
-  const clocks = new ClockGroup(network, etcd.url, 2)
-  for (const name of clocks.names) await clocks.start(name, loginFlags(network))
+  const cluster = new RealCluster(t)
+  const clocks = new ClockGroup(cluster, etcd.url, 2)
+  for (const name of clocks.names) await clocks.start(name, loginFlags(cluster))
   await clocks.untilLed()
   await etcdctl(etcd, 'auth enable')
-  network.clockPlaces = clocks.names.map((name) => `localhost:${clocks.port(name)}`).join(',')
-  await network.startServer('a', undefined, ['--strict', '--data', join(network.folder, 'a')])
+  cluster.clockAddresses = clocks.names.map((name) => `localhost:${clocks.port(name)}`).join(',')
+  await cluster.startServer('a', undefined, ['--strict', '--data', join(cluster.folder, 'a')])
   await eventually('the cluster record is stored', async () =>
     JSON.stringify(await etcdctl(etcd, '--user root:root get jwp/clock/cluster')).includes(
       'jwp/clock/cluster',
@@ -89,7 +89,7 @@ test('a clock follows etcd through "auth enable" and a restart, and serves a str
   await etcd.start()
   const successor = await clocks.untilLed(clocks.others(leader))
   t.notRegex(
-    network.logs() + JSON.stringify(await clocks.status(successor)),
+    cluster.logs() + JSON.stringify(await clocks.status(successor)),
     /hunter2|invalid auth token|permission denied/,
   )
 })
@@ -98,10 +98,10 @@ test('a token that has expired or predates a change of roles is replaced without
   const { key } = newAuthority(t).issue()
   const etcd = await startEtcd(t, ['--auth-token', `jwt,priv-key=${key},sign-method=ES256,ttl=3s`])
   await etcdctl(etcd, 'auth enable')
-  const network = new RealNetwork(t)
-  const clocks = new ClockGroup(network, etcd.url, 2)
-  for (const name of clocks.names) await clocks.start(name, loginFlags(network))
-  await eventually('one clock is on standby', () => network.logs().includes('on standby'))
+  const cluster = new RealCluster(t)
+  const clocks = new ClockGroup(cluster, etcd.url, 2)
+  for (const name of clocks.names) await clocks.start(name, loginFlags(cluster))
+  await eventually('one clock is on standby', () => cluster.logs().includes('on standby'))
   await etcdctl(etcd, '--user root:root role add other')
   // Each clock needs at most one login for that change. Further ones are due to expiry.
   const expected = (await loginsAt(etcd)) + 4
@@ -109,19 +109,19 @@ test('a token that has expired or predates a change of roles is replaced without
   const leader = await clocks.untilLed()
   await clocks.kill(leader)
   await clocks.untilLed(clocks.others(leader))
-  t.notRegex(network.logs(), /not a usable etcd endpoint/)
+  t.notRegex(cluster.logs(), /not a usable etcd endpoint/)
 })
 
 test('a clock gives up a token that a restored etcd has not issued yet', async (t) => {
   const etcd = await startEtcd(t)
   await etcdctl(etcd, 'auth enable')
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const clock = await startUntil(
-    network,
-    ['--peers', etcd.url, ...loginFlags(network)],
+    cluster,
+    ['--peers', etcd.url, ...loginFlags(cluster)],
     /became clock leader/,
   )
-  const [snapshot, restored] = [join(network.folder, 'snapshot'), join(network.folder, 'restored')]
+  const [snapshot, restored] = [join(cluster.folder, 'snapshot'), join(cluster.folder, 'restored')]
   await etcdctl(etcd, '--user root:root snapshot save', snapshot)
   await etcd.kill()
   await etcdctl(etcd, 'snapshot restore', snapshot, '--data-dir', restored)
@@ -135,15 +135,15 @@ test('a clock gives up a token that a restored etcd has not issued yet', async (
 test('missing credentials, a wrong password and a missing permission are explained', async (t) => {
   const etcd = await startEtcd(t)
   await etcdctl(etcd, 'auth enable')
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const peers = ['--peers', etcd.url]
   const user = [...peers, '--etcd-user', 'jwp-clock']
   const clocks = [
-    await startUntil(network, peers, /requires authentication: set --etcd-user/),
-    await startUntil(network, user, /invalid user ID or password: check --etcd-user/, {
+    await startUntil(cluster, peers, /requires authentication: set --etcd-user/),
+    await startUntil(cluster, user, /invalid user ID or password: check --etcd-user/, {
       JWP_ETCD_PASSWORD: 'hunter3',
     }),
-    await startUntil(network, [...user, '--key', 'other'], /readwrite permission on the key other/, {
+    await startUntil(cluster, [...user, '--key', 'other'], /readwrite permission on the key other/, {
       JWP_ETCD_PASSWORD: password,
     }),
   ]
@@ -153,7 +153,7 @@ test('missing credentials, a wrong password and a missing permission are explain
   }
   await etcdctl(etcd, '--user root:root role grant-permission jwp-clock readwrite other')
   await eventually('the clock recovers', () => clocks[2]!.printed().includes('became clock leader'))
-  t.notRegex(network.logs(), /hunter/)
+  t.notRegex(cluster.logs(), /hunter/)
 })
 
 test('a clock verifies etcd with a CA, and presents a client certificate', async (t) => {
@@ -167,24 +167,24 @@ test('a clock verifies etcd with a CA, and presents a client certificate', async
     ...['--listen-client-urls', url, '--advertise-client-urls', url, '--listen-metrics-urls', etcd.url],
     ...['--cert-file', cert, '--key-file', key, '--trusted-ca-file', ca, '--client-cert-auth'],
   ])
-  const network = new RealNetwork(t)
-  const login = ['--peers', url, ...loginFlags(network)]
+  const cluster = new RealCluster(t)
+  const login = ['--peers', url, ...loginFlags(cluster)]
   const presenting = (subject: string): string[] => {
     const client = authority.issue({ subject })
     return [...login, '--etcd-ca', ca, '--etcd-cert', client.cert, '--etcd-key', client.key]
   }
-  await startUntil(network, login, /check --etcd-ca/)
-  await startUntil(network, [...login, '--etcd-ca', ca], /refused the TLS handshake.*check --etcd-cert/)
-  await startUntil(network, presenting('jwp-clock'), /rejects a client certificate with a common name/)
-  const { port } = await startUntil(network, presenting('O=jwp'), /became clock leader/)
-  t.notRegex(network.logs() + (await (await get(port, '/status')).text()), /hunter|Buffer|PRIVATE/)
+  await startUntil(cluster, login, /check --etcd-ca/)
+  await startUntil(cluster, [...login, '--etcd-ca', ca], /refused the TLS handshake.*check --etcd-cert/)
+  await startUntil(cluster, presenting('jwp-clock'), /rejects a client certificate with a common name/)
+  const { port } = await startUntil(cluster, presenting('O=jwp'), /became clock leader/)
+  t.notRegex(cluster.logs() + (await (await get(port, '/status')).text()), /hunter|Buffer|PRIVATE/)
 })
 
 test('jwp config check hides the etcd password, and rejects unusable credentials', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const authority = newAuthority(t)
   const { cert, key, ca } = authority.issue()
-  const path = join(network.folder, 'clock.yaml')
+  const path = join(cluster.folder, 'clock.yaml')
   for (const [scheme, text, expected] of [
     ['http', 'etcd-user: u\netcd-password: hunter2', /^0 [^]*etcd-password .*\(hidden\)/],
     ['http', 'etcd-password: hunter2', /^2 .*requires --etcd-user/],
@@ -194,17 +194,17 @@ test('jwp config check hides the etcd password, and rejects unusable credentials
     ['https', `etcd-cert: ${cert}\netcd-key: ${authority.issue().key}`, /^2 .*--etcd-key/],
   ] as const) {
     writeFileSync(path, `peers: ${scheme}://127.0.0.1:1\n${text}`, { mode: 0o600 })
-    const check = network.start('check', 0, ['config', 'check', 'clock', path])
+    const check = cluster.start('check', 0, ['config', 'check', 'clock', path])
     t.regex(`${await check.ended} ${check.printed()}`, expected)
   }
-  t.notRegex(network.logs(), /hunter/)
+  t.notRegex(cluster.logs(), /hunter/)
 })
 
 test('SIGHUP reports that a changed etcd password needs a restart', async (t) => {
   const etcd = await startEtcd(t)
-  const network = new RealNetwork(t)
-  const login = loginFlags(network)
-  const clock = await startUntil(network, ['--peers', etcd.url, ...login], /became clock leader/)
+  const cluster = new RealCluster(t)
+  const login = loginFlags(cluster)
+  const clock = await startUntil(cluster, ['--peers', etcd.url, ...login], /became clock leader/)
   clock.child.kill('SIGHUP')
   await eventually('the first reload', () => clock.printed().includes('SIGHUP: nothing changed'))
   t.notRegex(clock.printed(), /etcd credentials/)

@@ -1,13 +1,13 @@
 /** F3: a second registration of the same name at another server fails. */
 import test from 'ava'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('F3: a name can be registered only once in the whole cluster', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
   t.is(
     (await new LineClient(t, a.port).ask({ command: 'REGISTER', username: 'aaron', secret: 'x' }))['command'],
     'REGISTER_SUCCESS',
@@ -24,10 +24,10 @@ test('F3: a name can be registered only once in the whole cluster', async (t) =>
 })
 
 test('F3: of two registrations at once, at two servers, exactly one succeeds', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
   for (let round = 0; round < 5; round++) {
     const clients = [a, b].map(({ port }) => new LineClient(t, port))
     const answers = await Promise.all(
@@ -40,15 +40,15 @@ test('F3: of two registrations at once, at two servers, exactly one succeeds', a
 })
 
 test('F3: of two registrations during a partition, exactly one succeeds and the other gets an error', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  const c = await network.startServer('c', 'a')
-  await network.startServer('b', 'a')
-  const d = await network.startServer('d', 'b')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  const c = await cluster.startServer('c', 'a')
+  await cluster.startServer('b', 'a')
+  const d = await cluster.startServer('d', 'b')
   const names = ['ann', 'ben', 'cid', 'dan', 'eva', 'fay']
   // d is briefly an orphan, and forwards its registrations once it has a parent again.
-  await network.kill('b')
+  await cluster.kill('b')
   const outcomes = await Promise.all(
     names.map((username) =>
       Promise.all(
@@ -60,7 +60,7 @@ test('F3: of two registrations during a partition, exactly one succeeds and the 
       ),
     ),
   )
-  await network.untilShape('a c<a d<a')
+  await cluster.untilShape('a c<a d<a')
   for (const [k, username] of names.entries()) {
     const [winner] = outcomes[k]!.filter(({ command }) => command === 'REGISTER_SUCCESS')
     const [loser] = outcomes[k]!.filter(({ command }) => command === 'REGISTER_FAILED')

@@ -3,7 +3,7 @@ import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { untilEven } from '../support/loads.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const login = { command: 'LOGIN', username: 'anonymous' }
 
@@ -12,16 +12,16 @@ const untilHealthy = (port: number) =>
   eventually('it is healthy', async () => (await fetch(`http://127.0.0.1:${port}/healthz`)).ok)
 
 test('F6: the second of two clients at one server is redirected to the other', async (t) => {
-  const network = new RealNetwork(t)
-  network.balance = true
-  await network.startClock()
-  const a = await network.startServer('a')
-  const b = await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  cluster.balance = true
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  const b = await cluster.startServer('b', 'a')
   await untilHealthy(b.port)
   const first = new LineClient(t, a.port)
   t.is((await first.ask(login))['command'], 'LOGIN_SUCCESS')
   const second = new LineClient(t, a.port)
-  second.say(login)
+  second.send(login)
   await second.take('LOGIN_SUCCESS')
   const { hostname, port } = await second.take('REDIRECT')
   t.deepEqual({ hostname, port }, { hostname: 'localhost', port: b.port })
@@ -29,24 +29,24 @@ test('F6: the second of two clients at one server is redirected to the other', a
 
   const again = new LineClient(t, b.port)
   t.is((await again.ask(login))['command'], 'LOGIN_SUCCESS')
-  await untilEven(network, ['a', 'b'], 2)
-  first.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
+  await untilEven(cluster, ['a', 'b'], 2)
+  first.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
   const heard = await Promise.all([first, again].map((client) => client.take('ACTIVITY_BROADCAST')))
   for (const { activity } of heard) t.is((activity as { text?: unknown }).text, 'hello')
-  t.is((await network.metrics('a'))['jwp_redirected_clients_total'], 1)
-  t.is((await network.metrics('b'))['jwp_redirected_clients_total'], 0)
+  t.is((await cluster.metrics('a'))['jwp_redirected_clients_total'], 1)
+  t.is((await cluster.metrics('b'))['jwp_redirected_clients_total'], 0)
 })
 
 test('F6: the second client is the one redirected, even if a busy server reads both logins at once', async (t) => {
-  const network = new RealNetwork(t)
-  network.balance = true
-  await network.startClock()
-  const a = await network.startServer('a')
-  await untilHealthy((await network.startServer('b', 'a')).port)
+  const cluster = new RealCluster(t)
+  cluster.balance = true
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  await untilHealthy((await cluster.startServer('b', 'a')).port)
   const [first, second] = [new LineClient(t, a.port), new LineClient(t, a.port)]
-  await network.status('a')
+  await cluster.status('a')
   a.child.kill('SIGSTOP')
-  for (const client of [first, second]) client.say(login)
+  for (const client of [first, second]) client.send(login)
   a.child.kill('SIGCONT')
   await eventually('one is redirected', () => first.closed || second.closed)
   t.deepEqual(
@@ -56,33 +56,33 @@ test('F6: the second client is the one redirected, even if a busy server reads b
 })
 
 test('F6: no client is redirected to a server that is dead', async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  network.balance = true
-  await network.startClock()
-  const a = await network.startServer('a')
-  await network.startServer('b', 'a')
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  cluster.balance = true
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  await cluster.startServer('b', 'a')
   // A paused server stops answering, but remains in the tree for a while.
-  network.server('b').child.kill('SIGSTOP')
+  cluster.server('b').child.kill('SIGSTOP')
   const clients = [new LineClient(t, a.port), new LineClient(t, a.port)]
   for (const client of clients) t.is((await client.ask(login))['command'], 'LOGIN_SUCCESS')
-  await network.untilShape('a')
-  clients[0]!.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
+  await cluster.untilShape('a')
+  clients[0]!.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
   for (const client of clients) {
     const { activity } = await client.take('ACTIVITY_BROADCAST')
     t.is((activity as { text?: unknown }).text, 'hello')
     t.false(client.closed)
   }
-  t.is((await network.metrics('a'))['jwp_redirected_clients_total'], 0)
+  t.is((await cluster.metrics('a'))['jwp_redirected_clients_total'], 0)
 })
 
 test('--no-balance: clients stay where they log in', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a')
-  await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
+  await cluster.startServer('b', 'a')
   const clients = Array.from({ length: 4 }, () => new LineClient(t, a.port))
   for (const client of clients) t.is((await client.ask(login))['command'], 'LOGIN_SUCCESS')
-  clients[0]!.say({ command: 'ACTIVITY_MESSAGE', activity: {} })
+  clients[0]!.send({ command: 'ACTIVITY_MESSAGE', activity: {} })
   await Promise.all(clients.map((client) => client.take('ACTIVITY_BROADCAST')))
-  t.is((await network.status('a'))?.clients, 4)
+  t.is((await cluster.status('a'))?.clients, 4)
 })

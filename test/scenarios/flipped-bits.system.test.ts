@@ -16,7 +16,7 @@ import type * as ContactsModule from '../../packages/server/src/shell/contacts-f
 import type * as StoreModule from '../../packages/server/src/shell/disk/disk-store.js'
 import type * as HistoryModule from '../../packages/server/src/shell/disk/history/open-history.js'
 import { ChatHistory, numbers, smallLog } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const shell = (name: string, path: string): Promise<unknown> =>
   import(new URL(`../../../packages/${name}/dist/shell/${path}.js`, import.meta.url).href)
@@ -74,26 +74,26 @@ async function historyIn(path: string): Promise<{ index: unknown; contents: unkn
 
 test.serial('a flipped bit in a data folder or a backup is detected, repaired or harmless', async (t) => {
   t.timeout(60_000 + 10_000 * flips)
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
-  const [original, path, backup] = ['a', 'copy', 'backup'].map((name) => join(network.folder, name)) as [
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
+  const [original, path, backup] = ['a', 'copy', 'backup'].map((name) => join(cluster.folder, name)) as [
     string,
     string,
     string,
   ]
-  const start = () => network.startServer('a', undefined, [...smallLog, '--data', original])
+  const start = () => cluster.startServer('a', undefined, [...smallLog, '--data', original])
   await start()
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
   await chat.operate('a', 'purge', 'chat/1', '--yes')
   await chat.publish('a', numbers(0, 300))
   await chat.untilArchived('a', 100)
   await chat.operate('a', 'backup', backup)
-  network.server('a').child.kill('SIGTERM')
-  await network.server('a').ended
+  cluster.server('a').child.kill('SIGTERM')
+  await cluster.server('a').ended
   // The following messages are only in the journal when the server is killed.
   await start()
   await chat.publish('a', numbers(300, 303))
-  await network.kill('a')
+  await cluster.kill('a')
 
   const reset = (): void => {
     rmSync(path, { recursive: true, force: true })
@@ -149,7 +149,7 @@ test.serial('a flipped bit in a data folder or a backup is detected, repaired or
 })
 
 test.serial("a flipped bit in the clock's file is detected or harmless", async (t) => {
-  const path = join(new RealNetwork(t).folder, 'clock.json')
+  const path = join(new RealCluster(t).folder, 'clock.json')
   const file = new CeilingFile(path)
   await file.write(1_234_567_890_123)
   for (const bytes of everyFlipOf(readFileSync(path))) {
@@ -163,7 +163,7 @@ test.serial("a flipped bit in the clock's file is detected or harmless", async (
 })
 
 test.serial('a flipped bit in a saved session is detected or harmless', async (t) => {
-  const { port } = await new RealNetwork(t).startServer('a')
+  const { port } = await new RealCluster(t).startServer('a')
   const connection = await connect({ servers: [`localhost:${port}`] })
   t.teardown(() => connection.close({ now: true }))
   await connection.send({ n: 1 })
@@ -175,7 +175,7 @@ test.serial('a flipped bit in a saved session is detected or harmless', async (t
 })
 
 test.serial('a flipped bit in the remembered contacts is detected or harmless', async (t) => {
-  const { folder } = new RealNetwork(t)
+  const { folder } = new RealCluster(t)
   process.env['JWP_RUNTIME_DIR'] = folder
   const contact = { name: asServerName('b'), host: '127.0.0.1', port: 3_781, secret: 'bbb' }
   const file = new ContactsFile('1', (error) => t.fail(String(error)))

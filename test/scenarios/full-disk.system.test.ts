@@ -10,7 +10,7 @@ import { fileURLToPath } from 'node:url'
 import { connect, register } from '@jwp/client'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const jwp = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
 
@@ -33,8 +33,8 @@ const withMount = mount.status === 0 ? test : test.skip
 withMount(
   'a full disk gives a readable error and exit code 1, and loses no acknowledged message',
   async (t) => {
-    const network = new RealNetwork(t)
-    const folder = join(network.folder, 'small')
+    const cluster = new RealCluster(t)
+    const folder = join(cluster.folder, 'small')
     mkdirSync(folder)
     const port = await freePort()
     const server = [
@@ -48,7 +48,7 @@ withMount(
       '--data',
       join(folder, 'data'),
     ]
-    const shell = network.startCommand('a', port, [
+    const shell = cluster.startCommand('a', port, [
       ...['unshare', '-rm', 'sh', '-c', script, 'sh', folder],
       ...[process.execPath, jwp, ...server],
     ])

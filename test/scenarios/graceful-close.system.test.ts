@@ -2,16 +2,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, register } from '@jwp/client'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a parent that stalls'])
   test(`a close waits for the commit if its server ${fault}`, async (t) => {
-    const network = new RealNetwork(t)
-    await network.startClock()
-    await network.startServer('a')
-    await network.startServer('b', 'a')
-    await network.startServer('c', 'b')
-    const at = (...letters: string[]) => letters.map((letter) => `localhost:${network.server(letter).port}`)
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    await cluster.startServer('a')
+    await cluster.startServer('b', 'a')
+    await cluster.startServer('c', 'b')
+    const at = (...letters: string[]) => letters.map((letter) => `localhost:${cluster.server(letter).port}`)
     const ann = { username: 'ann', secret: 'pw', device: 'phone' }
     await register({ servers: at('a'), username: 'ann', secret: 'pw' })
     const publisher = await connect({ servers: at('a') })
@@ -30,7 +30,7 @@ for (const fault of ['is healthy', 'stalls', 'is killed', 'never wakes', 'has a 
     t.like(await first.messages.next(), { value: { activity: { n: 1 } } })
     const warnings: unknown[] = []
     first.connection.on('warning', (warning) => warnings.push(warning))
-    const { child } = network.server(fault === 'has a parent that stalls' ? 'b' : 'c')
+    const { child } = cluster.server(fault === 'has a parent that stalls' ? 'b' : 'c')
     if (fault !== 'is healthy') child.kill('SIGSTOP')
     const ended = sleep(500).then(
       () => fault === 'never wakes' || child.kill(fault === 'is killed' ? 'SIGKILL' : 'SIGCONT'),

@@ -3,11 +3,11 @@ import type { GroupReport } from '@jwp/protocol'
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../support/chat-history.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 async function logIn(t: ExecutionContext, port: number): Promise<LineClient> {
   const client = new LineClient(t, port)
-  client.say({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
+  client.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
   await client.take('LOGIN_SUCCESS')
   return client
 }
@@ -18,20 +18,20 @@ async function metricLines(port: number, name: string): Promise<string[]> {
 }
 
 test('groups are listed, measured and deleted at a server that has none of their members', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   // The worker neither answers PING nor renews its lease while the commands run.
-  const a = await network.startServer('a', undefined, ['--no-balance', '--client-silence', '10min'])
-  const b = await network.startServer('b', 'a', ['--no-balance'])
-  await network.untilOneTree('a', 'b')
+  const a = await cluster.startServer('a', undefined, ['--no-balance', '--client-silence', '10min'])
+  const b = await cluster.startServer('b', 'a', ['--no-balance'])
+  await cluster.untilOneTree('a', 'b')
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start('groups', 0, ['groups', ...argv, '-rp', String(b.port)])
+    const command = cluster.start('groups', 0, ['groups', ...argv, '-rp', String(b.port)])
     return `${await command.ended} ${command.printed()}`
   }
   t.regex(await jwp(), /^0 no consumer groups/)
 
   const worker = await logIn(t, a.port)
-  worker.say({
+  worker.send({
     command: 'CONSUME',
     id: 1,
     group: 'mailer',
@@ -40,11 +40,12 @@ test('groups are listed, measured and deleted at a server that has none of their
     maxAttempts: 1,
     leaseMs: 600_000,
   })
-  worker.say({ command: 'CONSUME', id: 2, group: 'x"\u202ey', filter: 'other' })
+  worker.send({ command: 'CONSUME', id: 2, group: 'x"\u202ey', filter: 'other' })
   await worker.take('CONSUMING')
   await worker.take('CONSUMING')
-  for (let k = 0; k < 6; k++) worker.say({ command: 'ACTIVITY_MESSAGE', topic: 'jobs/mail', activity: { k } })
-  worker.say({ command: 'SETTLE', id: 1, failed: [(await worker.take('JOBS'))['first']] })
+  for (let k = 0; k < 6; k++)
+    worker.send({ command: 'ACTIVITY_MESSAGE', topic: 'jobs/mail', activity: { k } })
+  worker.send({ command: 'SETTLE', id: 1, failed: [(await worker.take('JOBS'))['first']] })
 
   const expected = Object.entries({ lag: 3, in_flight: 2, members: 1, dead_letters: 1, missed: 0 }).map(
     ([name, value]) => `jwp_group_${name}{group="mailer"} ${value}`,
@@ -73,12 +74,12 @@ test('groups are listed, measured and deleted at a server that has none of their
 })
 
 test('groups beyond the first hundred names share one label', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined)
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined)
   const worker = await logIn(t, port)
   for (let id = 1; id <= 103; id++)
-    worker.say({ command: 'CONSUME', id, group: `g${id}`, filter: 'jobs', transient: id !== 99 })
+    worker.send({ command: 'CONSUME', id, group: `g${id}`, filter: 'jobs', transient: id !== 99 })
   await until('three groups are summed', async () =>
     (await metricLines(port, 'jwp_group_members')).includes('jwp_group_members{group="+"} 3'),
   )

@@ -4,7 +4,7 @@ import { connect, type Job } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connect as connectMqtt, type IConnackPacket, type IPublishPacket } from 'mqtt'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 async function open(t: ExecutionContext, port: number) {
   const connection = await connect({ servers: [`localhost:${port}`] })
@@ -22,19 +22,19 @@ async function device(t: ExecutionContext, port: number) {
   return { mqtt, packets, sessionPresent }
 }
 
-async function jwp(network: RealNetwork, port: number, ...argv: string[]): Promise<string> {
-  const command = network.start('jwp', 0, [...argv, '-rp', `${port}`])
+async function jwp(cluster: RealCluster, port: number, ...argv: string[]): Promise<string> {
+  const command = cluster.start('jwp', 0, [...argv, '-rp', `${port}`])
   return `${await command.ended} ${command.printed()}`
 }
 
 test.serial('a job runs once while its worker is moved by a drain, SIGTERM and SIGKILL', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, ['--no-balance'])
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, ['--no-balance'])
   const letters = ['a', 'b', 'c', 'd']
-  await Promise.all(letters.slice(1).map((letter) => network.startServer(letter, 'a', ['--no-balance'])))
-  await network.untilOneTree(...letters)
-  const worker = await open(t, network.server('a').port)
+  await Promise.all(letters.slice(1).map((letter) => cluster.startServer(letter, 'a', ['--no-balance'])))
+  await cluster.untilOneTree(...letters)
+  const worker = await open(t, cluster.server('a').port)
   const runs: Job[] = []
   const finish = new AbortController()
   await worker.consume('jobs', { group: 'g', maxAttempts: 1, concurrency: 4 }, async (job) => {
@@ -45,8 +45,8 @@ test.serial('a job runs once while its worker is moved by a drain, SIGTERM and S
   await eventually('the job runs', () => runs.length === 1)
   for (const name of ['drain', 'SIGTERM', 'SIGKILL'] as const) {
     const { port } = worker.server!
-    const server = letters.map((letter) => network.server(letter)).find((each) => each.port === port)!
-    if (name === 'drain') t.regex(await jwp(network, port, 'drain'), /^0 /)
+    const server = letters.map((letter) => cluster.server(letter)).find((each) => each.port === port)!
+    if (name === 'drain') t.regex(await jwp(cluster, port, 'drain'), /^0 /)
     else server.child.kill(name)
     await eventually(`the worker has moved after ${name}`, () => (worker.server?.port ?? port) !== port)
     await worker.send({ name }, { topic: 'jobs' })
@@ -54,7 +54,7 @@ test.serial('a job runs once while its worker is moved by a drain, SIGTERM and S
   }
   finish.abort()
   await eventually('the group is idle, without dead letters', async () =>
-    /\ng +jobs +1 +0 +0 +0 +0/.test(await jwp(network, worker.server!.port, 'groups')),
+    /\ng +jobs +1 +0 +0 +0 +0/.test(await jwp(cluster, worker.server!.port, 'groups')),
   )
   t.deepEqual(
     runs.map(({ activity }) => activity['name']),
@@ -65,8 +65,8 @@ test.serial('a job runs once while its worker is moved by a drain, SIGTERM and S
 test.serial(
   "a dead letter's reason is visible over MQTT and on the command line, and it is retried once",
   async (t) => {
-    const network = new RealNetwork(t)
-    const { port } = await network.startServer('a')
+    const cluster = new RealCluster(t)
+    const { port } = await cluster.startServer('a')
     const [worker, { mqtt, packets }] = [await open(t, port), await device(t, port)]
     await mqtt.subscribeAsync('$dead/g/#', { qos: 1 })
     const runs: Job[] = []
@@ -80,10 +80,10 @@ test.serial(
       ...{ own: 'kept', 'dead-reason': 'failed', 'dead-error': 'no {luck}', 'dead-attempts': '1' },
       ...{ 'dead-topic': 'jobs', 'dead-publisher': runs[0]!.publisher, 'dead-user': 'anonymous' },
     })
-    t.regex(await jwp(network, port, 'history', '$dead/g/#', '--json'), /"deadLetter":\{"reason":"failed"/)
-    t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 1 dead letter /)
-    t.regex(await jwp(network, port, 'groups', 'retry', 'g'), /^0 done: 0 dead letters /)
-    t.regex(await jwp(network, port, 'groups', 'retry', 'h'), /^1 [^]*there is no group "h"/)
+    t.regex(await jwp(cluster, port, 'history', '$dead/g/#', '--json'), /"deadLetter":\{"reason":"failed"/)
+    t.regex(await jwp(cluster, port, 'groups', 'retry', 'g'), /^0 done: 1 dead letter /)
+    t.regex(await jwp(cluster, port, 'groups', 'retry', 'g'), /^0 done: 0 dead letters /)
+    t.regex(await jwp(cluster, port, 'groups', 'retry', 'h'), /^1 [^]*there is no group "h"/)
     t.like(runs, {
       length: 2,
       1: { topic: 'jobs', n: runs[0]!.n, attempt: 1, activity: { text: 'payload' } },
@@ -96,9 +96,9 @@ for (const [count, isPresent] of [
   [300, false],
 ] as const)
   test.serial(`Session Present is ${Number(isPresent)} after a $share backlog of ${count}`, async (t) => {
-    const network = new RealNetwork(t)
+    const cluster = new RealCluster(t)
     const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
-    const { port } = await network.startServer('a', undefined, limits)
+    const { port } = await cluster.startServer('a', undefined, limits)
     const { mqtt } = await device(t, port)
     await mqtt.subscribeAsync('$share/g/jobs', { qos: 1 })
     await mqtt.endAsync()
@@ -108,9 +108,9 @@ for (const [count, isPresent] of [
     for (let k = 0; k < 300; k++) await producer.send({ text }, { topic: 'other' })
     await eventually(
       'the jobs have left the log',
-      async () => (await network.status('a'))!.log.first > count + 20,
+      async () => (await cluster.status('a'))!.log.first > count + 20,
     )
-    if (!isPresent) await eventually('the loss is logged', () => network.logs().includes('as missed jobs'))
+    if (!isPresent) await eventually('the loss is logged', () => cluster.logs().includes('as missed jobs'))
     const { sessionPresent, packets } = await device(t, port)
     t.is(sessionPresent, isPresent)
     if (isPresent) await eventually('all jobs arrive', () => packets.length === count)
@@ -120,22 +120,22 @@ for (const joinsLate of [false, true])
   test.serial(
     `a cluster reports evicted jobs that follow a surviving job${joinsLate ? ', after a snapshot' : ''}`,
     async (t) => {
-      const network = new RealNetwork(t)
+      const cluster = new RealCluster(t)
       const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
       // The root keeps jobs that the child has evicted.
-      const { port } = await network.startServer('a', undefined, limits.with(1, '2MiB'))
-      let child = joinsLate ? undefined : await network.startServer('b', 'a', limits)
+      const { port } = await cluster.startServer('a', undefined, limits.with(1, '2MiB'))
+      let child = joinsLate ? undefined : await cluster.startServer('b', 'a', limits)
       const producer = await open(t, port)
       await (await producer.consume('jobs/#', { group: 'g' }, () => undefined)).stop()
       await producer.send({}, { topic: 'jobs/quiet' })
       const text = 'x'.repeat(10_000)
       await Promise.all(Array.from({ length: 400 }, () => producer.send({ text }, { topic: 'jobs/busy' })))
-      child ??= await network.startServer('b', 'a', limits)
+      child ??= await cluster.startServer('b', 'a', limits)
       if (joinsLate)
         await eventually('the child evicts jobs', () => child.printed().includes('dropped up to'))
       await eventually('every job waits or is missed', async () => {
         const [, lag, missed] =
-          /\ng +\S+ +0 +(\d+) +0 +0 +([1-9]\d*)/.exec(await jwp(network, child.port, 'groups')) ?? []
+          /\ng +\S+ +0 +(\d+) +0 +0 +([1-9]\d*)/.exec(await jwp(cluster, child.port, 'groups')) ?? []
         return Number(lag) + Number(missed) > 400
       })
       t.pass()
@@ -143,9 +143,9 @@ for (const joinsLate of [false, true])
   )
 
 test.serial('a connected $share member that falls too far behind loses its session', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const limits = ['--retention-bytes', '1MiB', '--backlog-bytes', '1MiB']
-  const { port } = await network.startServer('a', undefined, limits)
+  const { port } = await cluster.startServer('a', undefined, limits)
   const { mqtt } = await device(t, port)
   await mqtt.subscribeAsync('$share/g/jobs', { qos: 1 })
   // The member never acknowledges a message.
@@ -153,6 +153,6 @@ test.serial('a connected $share member that falls too far behind loses its sessi
   const producer = await open(t, port)
   const text = 'x'.repeat(10_000)
   await Promise.all(Array.from({ length: 400 }, () => producer.send({ text }, { topic: 'jobs' })))
-  await eventually('the session has ended', () => network.logs().includes('ended the MQTT session'))
+  await eventually('the session has ended', () => cluster.logs().includes('ended the MQTT session'))
   t.false((await device(t, port)).sessionPresent)
 })

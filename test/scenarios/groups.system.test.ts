@@ -3,7 +3,7 @@ import { fileURLToPath } from 'node:url'
 import { connect, register, type Job } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const program = fileURLToPath(new URL('../support/group-worker.js', import.meta.url))
 const login = { username: 'worker', secret: 'a long password' }
@@ -13,11 +13,11 @@ const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)
 
 /** Three servers under the root a, and a producer at c that collects the dead letters. */
 async function startCluster(t: ExecutionContext) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  await Promise.all(['b', 'c'].map((letter) => network.startServer(letter, 'a')))
-  const servers = [`localhost:${network.server('c').port}`]
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await Promise.all(['b', 'c'].map((letter) => cluster.startServer(letter, 'a')))
+  const servers = [`localhost:${cluster.server('c').port}`]
   await register({ servers, ...login })
   const producer = await connect({ servers, ...login })
   t.teardown(() => producer.close({ now: true }))
@@ -25,8 +25,8 @@ async function startCluster(t: ExecutionContext) {
   await producer.consume('$dead/workers/#', { group: 'undertaker' }, (job) => dead.push(job))
   const workers: JwpProcess[] = []
   const startWorker = (letter: string): JwpProcess => {
-    const command = [process.execPath, program, `${network.server(letter).port}`, login.secret]
-    workers.push(network.startCommand(`worker at ${letter}`, 0, command))
+    const command = [process.execPath, program, `${cluster.server(letter).port}`, login.secret]
+    workers.push(cluster.startCommand(`worker at ${letter}`, 0, command))
     return workers.at(-1)!
   }
   const untilJoined = () =>
@@ -38,17 +38,17 @@ async function startCluster(t: ExecutionContext) {
     )
   const publish = (count: number, does: (n: number) => string | undefined) =>
     Promise.all(numbers(count).map((n) => producer.send({ n, does: does(n) }, { topic: `jobs/${n % 3}` })))
-  return { network, dead, workers, startWorker, untilJoined, lines, publish }
+  return { cluster, dead, workers, startWorker, untilJoined, lines, publish }
 }
 
 test.serial('a killed root loses no job, and repeats only jobs in flight', async (t) => {
-  const { network, dead, workers, startWorker, untilJoined, lines, publish } = await startCluster(t)
+  const { cluster, dead, workers, startWorker, untilJoined, lines, publish } = await startCluster(t)
   for (const letter of ['a', 'b', 'c']) startWorker(letter)
   await untilJoined()
   const [count, hopeless] = [2_000, 7]
   await publish(count, (n) => (n === hopeless ? 'fail' : n % 50 === 0 ? 'fail-once' : undefined))
   await eventually('the work is under way', () => lines('done').length >= 200)
-  await network.kill('a')
+  await cluster.kill('a')
   const doneBefore = workers.map((worker) => lines('done', [worker]).length)
   t.true(lines('done').length < count - 1)
 
@@ -89,13 +89,13 @@ test.serial('a message that kills every worker becomes the only dead letter', as
 })
 
 test.serial('jwp sub --group prints each job once, and leaves the rest to the next member', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   const producer = await connect({ servers: [`localhost:${port}`] })
   t.teardown(() => producer.close({ now: true }))
   await (await producer.consume('jobs', { group: 'g' }, () => undefined)).stop()
   for (const n of numbers(6)) await producer.sendRaw('jobs', `${n}`)
-  const sub = (...argv: string[]) => network.start('sub', 0, ['sub', ...argv, '--raw', '-rp', `${port}`])
+  const sub = (...argv: string[]) => cluster.start('sub', 0, ['sub', ...argv, '--raw', '-rp', `${port}`])
   const run = async (...argv: string[]) => {
     const command = sub(...argv)
     return `${await command.ended}: ${command.printed()}`

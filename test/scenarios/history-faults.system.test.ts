@@ -4,17 +4,17 @@ import { join } from 'node:path'
 import { connect } from '@jwp/client'
 import test, { type ExecutionContext } from 'ava'
 import { ChatHistory, numbers, smallLog, until } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const all = numbers(0, 600)
 
 /** Servers on disk that keep the chat for a day, and have archived most of `all`. */
 async function startCluster(t: ExecutionContext, ...others: string[]) {
-  const network = new RealNetwork(t)
-  const chat = new ChatHistory(network)
+  const cluster = new RealCluster(t)
+  const chat = new ChatHistory(cluster)
   const start = (letter: string, parent?: string, ...flags: string[]) =>
-    network.startServer(letter, parent, [...smallLog, '--data', join(network.folder, letter), ...flags])
-  await network.startClock()
+    cluster.startServer(letter, parent, [...smallLog, '--data', join(cluster.folder, letter), ...flags])
+  await cluster.startClock()
   await start('a')
   for (const letter of others) await start(letter, 'a')
   await chat.operate('a', 'retention', 'set', 'chat/#', '--age', '1d')
@@ -25,40 +25,40 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
    * memory-mapped.
    */
   const corruptIndex = (letter: string): void => {
-    const path = join(network.folder, letter, 'history', 'data.mdb')
+    const path = join(cluster.folder, letter, 'history', 'data.mdb')
     const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
     for (let at = -1; (at = bytes.indexOf('chat/room-1', at + 1)) >= 0;) writeSync(file, '?', at + 10)
     closeSync(file)
   }
-  return { network, chat, start, corruptIndex }
+  return { cluster, chat, start, corruptIndex }
 }
 
 test.serial('a running server sets a corrupt index aside, and its readers wait for the copy', async (t) => {
-  const { network, chat, start, corruptIndex } = await startCluster(t, 'b')
+  const { cluster, chat, start, corruptIndex } = await startCluster(t, 'b')
   corruptIndex('b')
   t.deepEqual(await chat.read('b'), { numbers: all })
-  t.regex(network.server('b').printed(), /history index in .* is unusable \(.*checksum\): moved the history/)
+  t.regex(cluster.server('b').printed(), /history index in .* is unusable \(.*checksum\): moved the history/)
 
   corruptIndex('b')
-  const reader = await connect({ servers: [`localhost:${network.server('b').port}`] })
+  const reader = await connect({ servers: [`localhost:${cluster.server('b').port}`] })
   t.teardown(() => reader.close({ now: true }))
   const replayed: unknown[] = []
   for await (const { activity } of reader.subscribe('chat/#', { from: { last: all.length } }))
     if (replayed.push(activity['n']) && activity['n'] === all.at(-1)) break
   t.deepEqual(replayed, all)
-  t.is(readdirSync(join(network.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 2)
+  t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 2)
 
   await chat.publish('b', numbers(600, 900))
   await chat.untilArchived('b', 750)
-  await network.kill('a', 'b')
+  await cluster.kill('a', 'b')
   await start('b')
   t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
 })
 
 test.serial('without a peer, flipped bits cost only the messages of a damaged chunk', async (t) => {
-  const { network, chat } = await startCluster(t)
+  const { cluster, chat } = await startCluster(t)
   const flipEach = (name: string, text: string, limit: number): void => {
-    const path = join(network.folder, 'a', 'history', name)
+    const path = join(cluster.folder, 'a', 'history', name)
     const [bytes, file] = [readFileSync(path), openSync(path, 'r+')]
     for (let at = -1, k = 0; k < limit && (at = bytes.indexOf(text, at + 1, 'latin1')) >= 0; k++)
       writeSync(file, Buffer.of(bytes[at + text.length - 1]! ^ 4), 0, 1, at + text.length - 1)
@@ -67,21 +67,21 @@ test.serial('without a peer, flipped bits cost only the messages of a damaged ch
   // The keys of `by-topic`, which begin with the topic's length.
   flipEach('data.mdb', '\0\x0bchat/room-1', Infinity)
   t.deepEqual(await chat.read('a'), { numbers: all })
-  t.regex(network.server('a').printed(), /history index in .* was corrupt \(.*\) and has been repaired/)
+  t.regex(cluster.server('a').printed(), /history index in .* was corrupt \(.*\) and has been repaired/)
 
   flipEach('0000000001.segment', '"n":100,', 1)
   const { numbers: left, gap } = await chat.read('a')
   const lost = all.filter((n) => !left.includes(n))
   t.is(gap, 'removed')
   t.true(lost.includes(100) && lost.length <= 5 && lost.every((n) => n % 3 === 1), String(lost))
-  t.regex(network.server('a').printed(), /0000000001\.segment is corrupt/)
+  t.regex(cluster.server('a').printed(), /0000000001\.segment is corrupt/)
 })
 
 test.serial('a source with a corrupt index sends no incomplete copy, and the loss is a gap', async (t) => {
-  const { network, chat, start, corruptIndex } = await startCluster(t)
+  const { cluster, chat, start, corruptIndex } = await startCluster(t)
   corruptIndex('a')
   await start('b', 'a')
-  await until('a has noticed', () => network.server('a').printed().includes('is unusable'))
+  await until('a has noticed', () => cluster.server('a').printed().includes('is unusable'))
   for (const letter of ['a', 'b']) {
     const { numbers: left, gap } = await chat.read(letter)
     t.is(gap, 'removed')
@@ -92,19 +92,19 @@ test.serial('a source with a corrupt index sends no incomplete copy, and the los
 test.serial(
   'a purge survives an immediate kill -9, and also applies at a server that missed it',
   async (t) => {
-    const { network, chat, start } = await startCluster(t, 'b')
-    await network.kill('b')
+    const { cluster, chat, start } = await startCluster(t, 'b')
+    await cluster.kill('b')
     await chat.operate('a', 'purge', 'chat/room-1')
-    await network.kill('a')
+    await cluster.kill('a')
     await start('a')
     await start('b', 'a')
-    await network.untilOneTree('a', 'b')
+    await cluster.untilOneTree('a', 'b')
     await chat.publish('b', [601])
     for (const letter of ['a', 'b']) {
       t.deepEqual(await chat.read(letter), { numbers: [...all.filter((n) => n % 3 !== 1), 601] })
       await until(
         `${letter} has deleted the messages`,
-        async () => (await network.status(letter))!.history!.messages <= 400,
+        async () => (await cluster.status(letter))!.history!.messages <= 400,
       )
     }
   },
@@ -113,29 +113,29 @@ test.serial(
 test.serial(
   'below --history-min-free the history stops growing, readers see a gap, and the server keeps running',
   async (t) => {
-    const { network, chat, start } = await startCluster(t)
-    const archived = (await network.status('a'))!.history!.messages
-    await network.kill('a')
-    const { blocks, bsize } = statfsSync(network.folder)
+    const { cluster, chat, start } = await startCluster(t)
+    const archived = (await cluster.status('a'))!.history!.messages
+    await cluster.kill('a')
+    const { blocks, bsize } = statfsSync(cluster.folder)
     await start('a', undefined, '--history-min-free', String(blocks * bsize))
     await chat.publish('a', numbers(600, 900))
     await until('the oldest messages have made room', async () => (await chat.read('a')).gap === 'removed')
     const { numbers: left } = await chat.read('a')
     t.deepEqual(left.slice(-300), numbers(600, 900))
     t.true(left.length > 0.8 * archived && left.length < 900)
-    t.is((await network.status('a'))!.history!.disk!.floor, blocks * bsize)
+    t.is((await cluster.status('a'))!.history!.disk!.floor, blocks * bsize)
   },
 )
 
 test.serial('a backup from a server without a disk restores its history', async (t) => {
-  const { network, chat, start } = await startCluster(t)
-  await network.startServer('m', 'a', smallLog)
+  const { cluster, chat, start } = await startCluster(t)
+  await cluster.startServer('m', 'a', smallLog)
   await chat.publish('m', numbers(600, 900))
   await chat.untilArchived('m', 750)
-  const file = join(network.folder, 'backup')
+  const file = join(cluster.folder, 'backup')
   await chat.operate('m', 'backup', file)
-  await network.kill('a', 'm')
-  t.is(await network.start('restore', 0, ['restore', file, '--data', join(network.folder, 'r')]).ended, 0)
+  await cluster.kill('a', 'm')
+  t.is(await cluster.start('restore', 0, ['restore', file, '--data', join(cluster.folder, 'r')]).ended, 0)
   await start('r')
   t.deepEqual(await chat.read('r'), { numbers: numbers(0, 900) })
 })

@@ -4,7 +4,7 @@ import { BadOption, connect, inboxOf, NotAllowed, NotConnected, register } from 
 import type { ConnectOptions, Connection, HistoryOptions } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, k) => from + k)
 const numbersOf = ({ messages }: { messages: readonly { activity: Record<string, unknown> }[] }): unknown[] =>
@@ -12,27 +12,27 @@ const numbersOf = ({ messages }: { messages: readonly { activity: Record<string,
 
 /** Two servers whose log holds about 800 of the messages that `publish` sends. */
 async function startCluster(t: ExecutionContext) {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, [
+    cluster.startServer(letter, parent, [
       '--data',
-      join(network.folder, letter),
+      join(cluster.folder, letter),
       '--retention-bytes',
       '1MiB',
       '--history-min-free',
       '1MiB',
     ])
-  await network.startClock()
+  await cluster.startClock()
   const { port } = await start('a')
   await start('b', 'a')
   const open = async (letter: string, options: Partial<ConnectOptions> = {}): Promise<Connection> => {
-    const connection = await connect({ servers: [`localhost:${network.server(letter).port}`], ...options })
+    const connection = await connect({ servers: [`localhost:${cluster.server(letter).port}`], ...options })
     t.teardown(() => connection.close({ now: true }))
     return connection
   }
   const [a, b] = [await open('a'), await open('b')]
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start(argv[0]!, 0, [...argv, '-rp', String(port)])
+    const command = cluster.start(argv[0]!, 0, [...argv, '-rp', String(port)])
     const code = await command.ended
     await eventually('the output has ended', () => command.child.stdout?.readableEnded || undefined)
     return `${code} ${command.printed()}`
@@ -58,13 +58,13 @@ async function startCluster(t: ExecutionContext) {
       options = { ...first, [first.after === undefined ? 'before' : 'after']: page.cursor }
     }
   }
-  return { network, port, a, b, open, jwp, operate, publish, flood, readAll }
+  return { cluster, port, a, b, open, jwp, operate, publish, flood, readAll }
 }
 
 test.serial(
   'paging gives every message once: at any server, beyond the log, and after a failover',
   async (t) => {
-    const { network, a, operate, publish, flood, readAll } = await startCluster(t)
+    const { cluster, a, operate, publish, flood, readAll } = await startCluster(t)
     await operate('retention', 'set', 'chat/#', '--age', '1d')
     const topicOf = (n: number): string => (n % 2 === 0 ? 'chat/lobby' : `chat/room/${n % 600}`)
     await publish(range(0, 1_500), topicOf)
@@ -87,9 +87,9 @@ test.serial(
     await publish([1_700], topicOf)
     t.deepEqual(numbersOf(await a.history('chat/#', { after: newest.after })), [1_700])
 
-    network.server('a').child.kill('SIGSTOP')
+    cluster.server('a').child.kill('SIGSTOP')
     const pages = Promise.all(range(1, 41).map((limit) => a.history('chat/#', { limit })))
-    await network.kill('a')
+    await cluster.kill('a')
     t.deepEqual(
       (await pages).map(numbersOf),
       range(1, 41).map((limit) => range(1_701 - limit, 1_701)),

@@ -3,10 +3,10 @@
  * J3: the other way round: kill d (e, f go to b), then b (e, f go to a).
  */
 import test from 'ava'
-import { Audience } from '../support/audience.js'
-import { RealNetwork } from '../support/real-network.js'
+import { Workload } from '../support/workload.js'
+import { RealCluster } from '../support/real-cluster.js'
 
-const stories = {
+const cases = {
   'J2: an inner server and then its child die, and the grandchildren attach to the root': [
     ['b', 'a c<a d<a e<d f<d'],
     ['d', 'a c<a e<a f<a'],
@@ -17,19 +17,19 @@ const stories = {
   ],
 } as const
 
-for (const [title, deaths] of Object.entries(stories)) {
+for (const [title, deaths] of Object.entries(cases)) {
   test.serial(title, async (t) => {
-    const network = new RealNetwork(t)
-    await network.startSix()
-    const audience = new Audience(t, network)
-    await audience.join('a', 'c', 'e', 'f')
-    await audience.publishSteadily()
+    const cluster = new RealCluster(t)
+    await cluster.startSix()
+    const workload = new Workload(t, cluster)
+    await workload.join('a', 'c', 'e', 'f')
+    await workload.publishSteadily()
 
     for (const [name, shape] of deaths) {
-      await network.kill(name)
-      await network.untilShape(shape)
+      await cluster.kill(name)
+      await cluster.untilShape(shape)
     }
-    await audience.untilAcknowledged(20)
-    await audience.judge()
+    await workload.untilAcknowledged(20)
+    await workload.assertDelivery()
   })
 }

@@ -4,33 +4,33 @@
  */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { Audience } from '../support/audience.js'
-import { RealNetwork } from '../support/real-network.js'
+import { Workload } from '../support/workload.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('J4: under load the root is killed, an heir takes over, the others attach', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startSix()
-  const audience = new Audience(t, network)
-  await audience.join('a', 'b', 'c', 'd', 'e', 'f')
-  await audience.publishSteadily()
+  const cluster = new RealCluster(t)
+  await cluster.startSix()
+  const workload = new Workload(t, cluster)
+  await workload.join('a', 'b', 'c', 'd', 'e', 'f')
+  await workload.publishSteadily()
 
-  await network.kill('a')
-  const root = await network.untilOneTree('b', 'c', 'd', 'e', 'f')
+  await cluster.kill('a')
+  const root = await cluster.untilOneTree('b', 'c', 'd', 'e', 'f')
   t.true(['b', 'c'].includes(root), `one of the root's children took over, not ${root}`)
-  await audience.untilAcknowledged(20)
-  await audience.judge()
+  await workload.untilAcknowledged(20)
+  await workload.assertDelivery()
 })
 
 test('J4: on a tie the first of the heirs takes over', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startSix()
+  const cluster = new RealCluster(t)
+  await cluster.startSix()
   const heirs = await eventually('a has two heirs', async () => {
-    const { succession = [] } = (await network.status('a')) ?? {}
+    const { succession = [] } = (await cluster.status('a')) ?? {}
     return succession.length === 2 ? succession.map((heir) => heir.id) : undefined
   })
-  const ids = { b: (await network.status('b'))!.id, c: (await network.status('c'))!.id }
+  const ids = { b: (await cluster.status('b'))!.id, c: (await cluster.status('c'))!.id }
 
-  await network.kill('a')
-  const root = await network.untilOneTree('b', 'c', 'd', 'e', 'f')
+  await cluster.kill('a')
+  const root = await cluster.untilOneTree('b', 'c', 'd', 'e', 'f')
   t.is(ids[root as 'b' | 'c'], heirs[0]!)
 })

@@ -8,17 +8,17 @@ import { eventually } from '@jwp/transport'
 import { ChatHistory } from '../support/chat-history.js'
 import { flood } from '../support/flood.js'
 import { LineClient, type Line } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
-import { SlowLine } from '../support/slow-line.js'
+import { RealCluster } from '../support/real-cluster.js'
+import { ThrottledRelay } from '../support/throttled-relay.js'
 
 const letters = ['a', 'b', 'c', 'd', 'e', 'f']
 /** A long heartbeat timeout, so that a paused server is not declared dead. */
-const patient = ['--silence-limit', '60s']
+const longTimeout = ['--silence-limit', '60s']
 
 test('J7: a user who has just registered can log in at every server, and never with a wrong secret', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startSix()
-  const at = (letter: string): LineClient => new LineClient(t, network.server(letter).port)
+  const cluster = new RealCluster(t)
+  await cluster.startSix()
+  const at = (letter: string): LineClient => new LineClient(t, cluster.server(letter).port)
   for (const [k, letter] of letters.entries()) {
     const username = `user of ${letter}`
     t.like(await at(letter).ask({ command: 'REGISTER', username, secret: `sesame ${k}` }), {
@@ -40,19 +40,19 @@ test('J7: a user who has just registered can log in at every server, and never w
 })
 
 test('J7: a server whose log is far behind lets in users that its parent knows, and no others', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a', undefined, patient)
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a', undefined, longTimeout)
   await flood(a.port, { count: 10_000, textBytes: 10_000 })
   const register = { command: 'REGISTER', username: 'aaron', secret: 'sesame' }
   t.is((await new LineClient(t, a.port).ask(register))['command'], 'REGISTER_SUCCESS')
 
-  await new ChatHistory(network).operate('a', 'access', 'deny', 'publish', 'secret/#')
+  await new ChatHistory(cluster).operate('a', 'access', 'deny', 'publish', 'secret/#')
 
   // The log has 100 MB, and aaron's registration is at its end.
-  const line = await SlowLine.to(t, a.port, { bytesPerSecond: 5_000_000, mostBytes: 80_000_000 })
-  const b = await network.startServer('b', 'a', patient, { throughPort: line.port })
-  const hasHeard = async (): Promise<boolean> => (await network.status('b'))!.users > 0
+  const relay = await ThrottledRelay.to(t, a.port, { bytesPerSecond: 5_000_000, mostBytes: 80_000_000 })
+  const b = await cluster.startServer('b', 'a', longTimeout, { throughPort: relay.port })
+  const hasHeard = async (): Promise<boolean> => (await cluster.status('b'))!.users > 0
   t.false(await hasHeard(), 'b has not heard of any user yet')
   const session = '0123456789abcdef'.repeat(2)
   const publisher = createHash('sha256').update(`jwp session ${session} aaron`).digest('hex').slice(0, 32)
@@ -73,7 +73,7 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
 
   // The client's message must wait until the server has the ACLs at the end of the log.
   const early = new LineClient(t, b.port)
-  early.say({
+  early.send({
     command: 'LOGIN',
     username: 'aaron',
     secret: 'sesame',
@@ -82,9 +82,9 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
     resume: { session, publisher, lineage: [] },
   })
   await early.take('LOGIN_SUCCESS')
-  early.say({ command: 'ACTIVITY_MESSAGE', topic: 'secret/x', activity: {} })
+  early.send({ command: 'ACTIVITY_MESSAGE', topic: 'secret/x', activity: {} })
 
-  line.hurry()
+  relay.unthrottle()
   // On a slow machine the wait runs out first.
   await eventually('the message is refused', () =>
     early.lines.some(({ code }) => code === 'forbidden' || code === 'unavailable'),
@@ -95,22 +95,22 @@ test('J7: a server whose log is far behind lets in users that its parent knows, 
 })
 
 test('J7: an unknown name is denied only when every branch has denied it or died', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a', undefined, patient)
-  await network.startServer('b', 'a', patient)
-  const d = await network.startServer('d', 'b', patient)
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a', undefined, longTimeout)
+  await cluster.startServer('b', 'a', longTimeout)
+  const d = await cluster.startServer('d', 'b', longTimeout)
   const askAt = async (): Promise<LineClient> => {
-    const before = (await network.status('a'))!.log.applied
+    const before = (await cluster.status('a'))!.log.applied
     const client = new LineClient(t, a.port)
-    client.say({ command: 'LOGIN', username: 'stranger', secret: 'x' })
+    client.send({ command: 'LOGIN', username: 'stranger', secret: 'x' })
     await eventually('the log has told a all that it knows', async () =>
-      (await network.status('a'))!.log.applied > before ? true : undefined,
+      (await cluster.status('a'))!.log.applied > before ? true : undefined,
     )
     // The cluster still delivers messages, so the login is waiting only for d.
     const other = new LineClient(t, a.port)
     await other.ask({ command: 'LOGIN', username: 'anonymous' })
-    other.say({ command: 'ACTIVITY_MESSAGE', activity: {} })
+    other.send({ command: 'ACTIVITY_MESSAGE', activity: {} })
     await other.take('ACTIVITY_BROADCAST')
     t.deepEqual(client.lines, [], 'd has not answered')
     return client
@@ -124,6 +124,6 @@ test('J7: an unknown name is denied only when every branch has denied it or died
 
   d.child.kill('SIGSTOP')
   const second = await askAt()
-  await network.kill('d')
+  await cluster.kill('d')
   t.deepEqual(await second.take('LOGIN_FAILED'), denied)
 })

@@ -5,12 +5,12 @@ import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const anonymous = { command: 'LOGIN', username: 'anonymous' }
 
 /** A connection that has just closed, also one that asked for the status, may still be counted for a moment. */
-function enterOnceThereIsRoom(t: ExecutionContext, port: number): Promise<LineClient> {
+function logInWhenSlotFree(t: ExecutionContext, port: number): Promise<LineClient> {
   return eventually('there is room for a client', async () => {
     const client = new LineClient(t, port)
     return (await client.ask(anonymous))['command'] === 'LOGIN_SUCCESS' ? client : undefined
@@ -18,10 +18,10 @@ function enterOnceThereIsRoom(t: ExecutionContext, port: number): Promise<LineCl
 }
 
 test('a connection beyond the per-address limit is refused with the reason, and the others stay', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--max-connections-per-address', '5'])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--max-connections-per-address', '5'])
   const held: LineClient[] = []
-  while (held.length < 5) held.push(await enterOnceThereIsRoom(t, port))
+  while (held.length < 5) held.push(await logInWhenSlotFree(t, port))
   const sixth = new LineClient(t, port)
   t.deepEqual(await sixth.ask(anonymous), {
     command: 'LOGIN_FAILED',
@@ -29,24 +29,24 @@ test('a connection beyond the per-address limit is refused with the reason, and 
     code: 'unavailable',
   })
   await sixth.untilClosed()
-  held[0]!.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n: 1 } })
+  held[0]!.send({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n: 1 } })
   await Promise.all(held.map((client) => client.take('ACTIVITY_BROADCAST')))
-  held[0]!.say({ command: 'LOGOUT' })
+  held[0]!.send({ command: 'LOGOUT' })
   await held[0]!.untilClosed()
-  await enterOnceThereIsRoom(t, port)
+  await logInWhenSlotFree(t, port)
 })
 
 test('at the client limit, a server still accepts server links and HTTP requests', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--max-connections', '2'])
-  for (let clients = 0; clients < 2; clients++) await enterOnceThereIsRoom(t, port)
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--max-connections', '2'])
+  for (let clients = 0; clients < 2; clients++) await logInWhenSlotFree(t, port)
   t.deepEqual(await new LineClient(t, port).ask(anonymous), {
     command: 'LOGIN_FAILED',
     info: 'not decided: this server has reached its client limit (2): try another one',
     code: 'unavailable',
   })
-  const { port: other } = await network.startServer('b', 'a')
-  await network.untilShape('a b<a')
+  const { port: other } = await cluster.startServer('b', 'a')
+  await cluster.untilShape('a b<a')
   // The library tries the next server, which has capacity.
   const connection = await connect({ servers: [`localhost:${port}`, `localhost:${other}`] })
   t.is(connection.server?.port, other)
@@ -54,8 +54,8 @@ test('at the client limit, a server still accepts server links and HTTP requests
 })
 
 test('password guessing is throttled, while other users at the same address can log in', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--max-failed-logins', '3'])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--max-failed-logins', '3'])
   const ann = { username: 'ann', secret: 'right' }
   const bob = { username: 'bob', secret: 'right too' }
   for (const user of [ann, bob])
@@ -75,13 +75,13 @@ test('password guessing is throttled, while other users at the same address can 
 })
 
 test('a client that publishes faster than allowed is read more slowly, and loses nothing', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--max-rate', '50'])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--max-rate', '50'])
   const client = new LineClient(t, port)
   await client.ask(anonymous)
   const startedMs = performance.now()
   for (let n = 1; n <= 150; n++)
-    client.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n } })
+    client.send({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n } })
   await eventually('all came back', () => (client.lines.length >= 151 ? true : undefined))
   // A burst of 50, then 100 more at 50 per second. A busy machine can only make that slower.
   t.true(performance.now() - startedMs > 1_900)
@@ -92,8 +92,8 @@ test('a client that publishes faster than allowed is read more slowly, and loses
 })
 
 test('an MQTT client stays connected while the rate limit pauses it beyond its keep-alive', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--max-rate', '20'])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--max-rate', '20'])
   const client = await connectAsync({ port, keepalive: 4, reconnectPeriod: 0 })
   t.teardown(() => void client.end(true))
   const closed = new Promise((resolve) => client.once('close', () => resolve('closed')))
@@ -108,9 +108,9 @@ test('an MQTT client stays connected while the rate limit pauses it beyond its k
 })
 
 test('a client that reconnects in a tight loop costs the others nothing', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined, ['--max-connections-per-address', '500'])
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined, ['--max-connections-per-address', '500'])
   const reader = new LineClient(t, port)
   await reader.ask(anonymous)
   let loops = 0
@@ -133,7 +133,7 @@ test('a client that reconnects in a tight loop costs the others nothing', async 
   const waits: number[] = []
   for (let n = 1; n <= 100; n++) {
     const sentMs = performance.now()
-    reader.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n } })
+    reader.send({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { n } })
     await reader.take('ACTIVITY_BROADCAST')
     waits.push(performance.now() - sentMs)
   }

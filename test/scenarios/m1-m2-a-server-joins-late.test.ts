@@ -1,12 +1,12 @@
 /** M1: a server joins after clients have registered, and knows them. M2: and they cannot be registered again at it. */
 import test from 'ava'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('M1, M2: a server that joins late knows all registered users', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const a = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const a = await cluster.startServer('a')
   const names = ['ann', 'bob', 'cid']
   for (const username of names) {
     t.is(
@@ -17,8 +17,8 @@ test('M1, M2: a server that joins late knows all registered users', async (t) =>
     )
   }
 
-  const b = await network.startServer('b', 'a')
-  const c = await network.startServer('c', 'b')
+  const b = await cluster.startServer('b', 'a')
+  const c = await cluster.startServer('c', 'b')
   for (const { port } of [b, c]) {
     for (const username of names) {
       const login = await new LineClient(t, port).ask({

@@ -13,42 +13,42 @@ import {
   untilOnline,
   untilPrinted,
 } from '../support/named-clients.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
-interface Stage {
-  readonly network: RealNetwork
+interface Fixture {
+  readonly cluster: RealCluster
   readonly clients: NamedClients
   /** A client at the root that watches presence. */
   readonly observer: Connection
 }
 
 /** Root a with b and c below it, and ann registered. */
-async function setUp(t: ExecutionContext, flags: readonly string[] = []): Promise<Stage> {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  await network.startClock()
-  await network.startServer('a', undefined, flags)
-  await Promise.all([network.startServer('b', 'a', flags), network.startServer('c', 'a', flags)])
-  const clients = new NamedClients(t, network)
+async function setUp(t: ExecutionContext, flags: readonly string[] = []): Promise<Fixture> {
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, flags)
+  await Promise.all([cluster.startServer('b', 'a', flags), cluster.startServer('c', 'a', flags)])
+  const clients = new NamedClients(t, cluster)
   const observer = await clients.observeAt('a')
   await clients.register('ann', 'b')
-  return { network, clients, observer }
+  return { cluster, clients, observer }
 }
 
 /** Kills Ann's client after it has received 'before', but not 'meanwhile'. */
-async function dieWith(stage: Stage, alsoServer: boolean): Promise<void> {
-  const { network, clients, observer } = stage
+async function dieWith(fixture: Fixture, alsoServer: boolean): Promise<void> {
+  const { cluster, clients, observer } = fixture
   const first = await clients.start('ann', 'b', observer)
   await observer.send({ text: 'before' })
   await untilPrinted(first, 'before')
   first.child.kill('SIGSTOP')
   await observer.send({ text: 'meanwhile' })
-  if (alsoServer) network.server('b').child.kill('SIGKILL')
+  if (alsoServer) cluster.server('b').child.kill('SIGKILL')
   await kill(first)
-  if (alsoServer) await network.server('b').ended
+  if (alsoServer) await cluster.server('b').ended
 }
 
 /** Checks the messages at Ann's next login. Only the last one before the kill may be repeated. */
-function judge(t: ExecutionContext, next: JwpProcess, expected: readonly string[]): void {
+function assertBacklog(t: ExecutionContext, next: JwpProcess, expected: readonly string[]): void {
   const texts = printedTexts(next)
   t.deepEqual(
     texts.filter((text, k) => k > 0 || text !== 'before'),
@@ -60,15 +60,15 @@ for (const alsoServer of [false, true]) {
   test.serial(
     `M3: after ${alsoServer ? 'a client and its server die' : 'a client dies'}, the client gets its undelivered messages at its next login`,
     async (t) => {
-      const stage = await setUp(t)
-      const { clients, observer } = stage
-      await dieWith(stage, alsoServer)
+      const fixture = await setUp(t)
+      const { clients, observer } = fixture
+      await dieWith(fixture, alsoServer)
       await untilOnline(observer, 'ann', false)
       await observer.send({ text: 'after she had gone' })
       const next = await clients.start('ann', 'c', observer)
       await observer.send({ text: 'now' })
       await untilPrinted(next, 'now')
-      judge(t, next, ['meanwhile', 'now'])
+      assertBacklog(t, next, ['meanwhile', 'now'])
 
       // Messages that Ann has handled are not redelivered.
       next.child.kill('SIGTERM')
@@ -87,16 +87,16 @@ for (const [policy, expected] of [
   ['none', ['now']],
 ] as const) {
   test.serial(`M3: a killed client's backlog follows --offline ${policy}`, async (t) => {
-    const stage = await setUp(t, ['--offline', policy])
-    const { clients, observer } = stage
-    await dieWith(stage, false)
+    const fixture = await setUp(t, ['--offline', policy])
+    const { clients, observer } = fixture
+    await dieWith(fixture, false)
     await untilOnline(observer, 'ann', false)
     await observer.send({ text: 'after she had gone' })
     const next = await clients.start('ann', 'c', observer)
     await observer.send({ text: 'now' })
     await untilPrinted(next, 'now')
     if (policy === 'none') t.deepEqual(printedTexts(next), expected)
-    else judge(t, next, expected)
+    else assertBacklog(t, next, expected)
   })
 }
 
@@ -104,17 +104,17 @@ const textOf = (line: Line): string => (line['activity'] as { text: string }).te
 const login = { command: 'LOGIN', username: 'ann', secret: secretOf('ann') }
 
 test.serial('M3: a plain client whose server dies gets the rest at another one', async (t) => {
-  const { network, observer } = await setUp(t)
-  const first = new LineClient(t, network.server('b').port)
+  const { cluster, observer } = await setUp(t)
+  const first = new LineClient(t, cluster.server('b').port)
   await first.ask(login)
   await untilOnline(observer, 'ann', true)
   await observer.send({ text: 'before' })
   t.is(textOf(await first.take('ACTIVITY_BROADCAST')), 'before')
   // The paused server delivers nothing, while the log still shows Ann as connected.
-  network.server('b').child.kill('SIGSTOP')
+  cluster.server('b').child.kill('SIGSTOP')
   await observer.send({ text: 'meanwhile' })
-  await network.kill('b')
-  const next = new LineClient(t, network.server('c').port)
+  await cluster.kill('b')
+  const next = new LineClient(t, cluster.server('c').port)
   t.is((await next.ask(login))['command'], 'LOGIN_SUCCESS')
   await observer.send({ text: 'now' })
   const texts: string[] = []
@@ -128,27 +128,27 @@ test.serial('M3: a plain client whose server dies gets the rest at another one',
 test.serial(
   "a dead server's users appear offline to all clients, and online again if it was only partitioned",
   async (t) => {
-    const { network, clients, observer } = await setUp(t)
+    const { cluster, clients, observer } = await setUp(t)
     await clients.register('bob', 'c')
     const atC = await clients.observeAt('c')
     const told: string[] = []
     atC.on('presence', ({ username, online }) => told.push(`${username} ${online}`))
-    const ann = new LineClient(t, network.server('b').port)
+    const ann = new LineClient(t, cluster.server('b').port)
     await ann.ask(login)
-    const bob = new LineClient(t, network.server('c').port)
+    const bob = new LineClient(t, cluster.server('c').port)
     await bob.ask({ ...login, username: 'bob', secret: secretOf('bob') })
     for (const each of [observer, atC])
       await Promise.all([untilOnline(each, 'ann', true), untilOnline(each, 'bob', true)])
 
-    network.server('b').child.kill('SIGSTOP')
+    cluster.server('b').child.kill('SIGSTOP')
     await Promise.all([observer, atC].map((each) => untilOnline(each, 'ann', false)))
-    network.server('b').child.kill('SIGCONT')
+    cluster.server('b').child.kill('SIGCONT')
     await Promise.all([observer, atC].map((each) => untilOnline(each, 'ann', true)))
     t.false(ann.closed)
     await observer.send({ text: 'welcome back' })
     t.is(textOf(await ann.take('ACTIVITY_BROADCAST')), 'welcome back')
 
-    await network.kill('b')
+    await cluster.kill('b')
     await Promise.all([observer, atC].map((each) => untilOnline(each, 'ann', false)))
     t.deepEqual(
       told.filter((text) => text.startsWith('ann')),

@@ -8,7 +8,7 @@ import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
 import { NamedClients, secretOf, untilOnline } from '../support/named-clients.js'
 import { PlainProcess } from '../support/plain-process.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** A write this old certainly counts as delivered: one second, plus the servers' rounding. */
 const longAgoMs = 2_500
@@ -17,25 +17,29 @@ const recentMs = 1_000
 /** A busy machine may notice the kill too late for the writes to count as recent, so the test retries. */
 const attempts = 10
 
-interface Stage {
-  readonly network: RealNetwork
+interface Fixture {
+  readonly cluster: RealCluster
   readonly observer: Connection
 }
 
-async function setUp(t: ExecutionContext): Promise<Stage> {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
-  const clients = new NamedClients(t, network)
+async function setUp(t: ExecutionContext): Promise<Fixture> {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await Promise.all([cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
+  const clients = new NamedClients(t, cluster)
   const observer = await clients.observeAt('a')
   await clients.register('ann', 'b')
-  return { network, observer }
+  return { cluster, observer }
 }
 
 /** Logs Ann in at another server, and returns the texts that she receives up to `last`. */
-async function nextLogin(t: ExecutionContext, { network, observer }: Stage, last: string): Promise<string[]> {
-  const next = new LineClient(t, network.server('c').port)
+async function nextLogin(
+  t: ExecutionContext,
+  { cluster, observer }: Fixture,
+  last: string,
+): Promise<string[]> {
+  const next = new LineClient(t, cluster.server('c').port)
   const login = { command: 'LOGIN', username: 'ann', secret: secretOf('ann') }
   t.is((await next.ask(login))['command'], 'LOGIN_SUCCESS')
   await observer.send({ text: last })
@@ -44,14 +48,18 @@ async function nextLogin(t: ExecutionContext, { network, observer }: Stage, last
     const { activity } = await next.take('ACTIVITY_BROADCAST')
     texts.push((activity as { text: string }).text)
   }
-  next.say({ command: 'LOGOUT' })
+  next.send({ command: 'LOGOUT' })
   await untilOnline(observer, 'ann', false)
   return texts
 }
 
 /** Starts Ann's client, lets it read 'long ago', and waits until that counts as delivered. */
-async function readSome(t: ExecutionContext, { network, observer }: Stage, k: number): Promise<PlainProcess> {
-  const ann = await PlainProcess.start(t, network.server('b').port, 'ann')
+async function readSome(
+  t: ExecutionContext,
+  { cluster, observer }: Fixture,
+  k: number,
+): Promise<PlainProcess> {
+  const ann = await PlainProcess.start(t, cluster.server('b').port, 'ann')
   await untilOnline(observer, 'ann', true)
   await observer.send({ text: `long ago ${k}` })
   await ann.untilPrinted(`got long ago ${k}`)
@@ -63,10 +71,10 @@ async function readSome(t: ExecutionContext, { network, observer }: Stage, k: nu
 test.serial(
   "M3: a plain client killed with unread data gets the last second's messages again, once and in order",
   async (t) => {
-    const stage = await setUp(t)
+    const fixture = await setUp(t)
     for (let k = 1; k <= attempts; k++) {
-      const ann = await readSome(t, stage, k)
-      const { observer } = stage
+      const ann = await readSome(t, fixture, k)
+      const { observer } = fixture
       const sinceMs = performance.now()
       await observer.send({ text: `just now ${k}` })
       await ann.untilPrinted(`got just now ${k}`)
@@ -76,7 +84,7 @@ test.serial(
       await ann.kill()
       await untilOnline(observer, 'ann', false)
       const isQuick = performance.now() - sinceMs < recentMs
-      const texts = await nextLogin(t, stage, `now ${k}`)
+      const texts = await nextLogin(t, fixture, `now ${k}`)
       const recent = [`just now ${k}`, `unread ${k}`, `now ${k}`]
       if (isQuick) {
         t.deepEqual(texts, recent)
@@ -90,12 +98,12 @@ test.serial(
 )
 
 test.serial('M3: a plain client killed after reading everything gets nothing again', async (t) => {
-  const stage = await setUp(t)
-  const ann = await readSome(t, stage, 1)
-  await stage.observer.send({ text: 'just now' })
+  const fixture = await setUp(t)
+  const ann = await readSome(t, fixture, 1)
+  await fixture.observer.send({ text: 'just now' })
   await ann.untilPrinted('got just now')
   await ann.kill()
-  await untilOnline(stage.observer, 'ann', false)
-  await stage.observer.send({ text: 'while she was away' })
-  t.deepEqual(await nextLogin(t, stage, 'now'), ['now'])
+  await untilOnline(fixture.observer, 'ann', false)
+  await fixture.observer.send({ text: 'while she was away' })
+  t.deepEqual(await nextLogin(t, fixture, 'now'), ['now'])
 })

@@ -3,54 +3,54 @@
  */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { Audience } from '../support/audience.js'
+import { Workload } from '../support/workload.js'
 import { LineClient } from '../support/line-client.js'
 import { untilEven } from '../support/loads.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
-async function balanced(network: RealNetwork, ...letters: string[]): Promise<void> {
-  network.balance = true
-  await network.startClock()
-  await network.startServer('a')
-  for (const letter of letters) await network.startServer(letter, 'a')
+async function balanced(cluster: RealCluster, ...letters: string[]): Promise<void> {
+  cluster.balance = true
+  await cluster.startClock()
+  await cluster.startServer('a')
+  for (const letter of letters) await cluster.startServer(letter, 'a')
 }
 
 test('M4: a third server gets its share of ten clients, and no client misses anything', async (t) => {
-  const network = new RealNetwork(t)
-  await balanced(network, 'b')
-  const audience = new Audience(t, network)
-  await audience.join(...'ababababab')
-  await untilEven(network, ['a', 'b'], 10)
-  await audience.publishSteadily()
-  await network.startServer('c', 'a')
-  await untilEven(network, ['a', 'b', 'c'], 10)
-  t.true((await network.status('c'))!.clients >= 2)
-  await audience.untilAcknowledged(200)
-  await audience.judge()
+  const cluster = new RealCluster(t)
+  await balanced(cluster, 'b')
+  const workload = new Workload(t, cluster)
+  await workload.join(...'ababababab')
+  await untilEven(cluster, ['a', 'b'], 10)
+  await workload.publishSteadily()
+  await cluster.startServer('c', 'a')
+  await untilEven(cluster, ['a', 'b', 'c'], 10)
+  t.true((await cluster.status('c'))!.clients >= 2)
+  await workload.untilAcknowledged(200)
+  await workload.assertDelivery()
 })
 
 test('M4: the clients of a server that is killed are spread over the others', async (t) => {
-  const network = new RealNetwork(t)
-  await balanced(network, 'b', 'c', 'd')
-  const audience = new Audience(t, network)
-  await audience.join(...'abcdabcdabcd')
-  await untilEven(network, [...'abcd'], 12)
-  await audience.publishSteadily()
-  await network.kill('d')
-  await untilEven(network, [...'abc'], 12)
-  await audience.untilAcknowledged(200)
-  await audience.judge()
+  const cluster = new RealCluster(t)
+  await balanced(cluster, 'b', 'c', 'd')
+  const workload = new Workload(t, cluster)
+  await workload.join(...'abcdabcdabcd')
+  await untilEven(cluster, [...'abcd'], 12)
+  await workload.publishSteadily()
+  await cluster.kill('d')
+  await untilEven(cluster, [...'abc'], 12)
+  await workload.untilAcknowledged(200)
+  await workload.assertDelivery()
 })
 
 test('M4: plain clients are moved too, after receiving all that their server had for them', async (t) => {
-  const network = new RealNetwork(t)
-  await balanced(network)
-  const { port } = network.server('a')
+  const cluster = new RealCluster(t)
+  await balanced(cluster)
+  const { port } = cluster.server('a')
   const clients = Array.from({ length: 8 }, () => new LineClient(t, port))
   for (const client of clients) await client.ask({ command: 'LOGIN', username: 'anonymous' })
   const [speaker] = clients
-  speaker!.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'before' } })
-  await network.startServer('b', 'a')
+  speaker!.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'before' } })
+  await cluster.startServer('b', 'a')
   const moved = await eventually('some are moved', () => {
     const closed = clients.filter((client) => client.closed)
     return closed.length >= 3 ? closed : undefined
@@ -58,8 +58,8 @@ test('M4: plain clients are moved too, after receiving all that their server had
   const follow = async (client: LineClient): Promise<void> => {
     const { activity } = await client.take('ACTIVITY_BROADCAST')
     t.is((activity as { text?: unknown }).text, 'before')
-    t.is((await client.take('REDIRECT'))['port'], network.server('b').port)
-    const again = new LineClient(t, network.server('b').port)
+    t.is((await client.take('REDIRECT'))['port'], cluster.server('b').port)
+    const again = new LineClient(t, cluster.server('b').port)
     t.is((await again.ask({ command: 'LOGIN', username: 'anonymous' }))['command'], 'LOGIN_SUCCESS')
   }
   for (const client of moved) await follow(client)
@@ -69,8 +69,8 @@ test('M4: plain clients are moved too, after receiving all that their server had
       moved.push(client)
       await follow(client)
     }
-    const at = await network.status('a')
+    const at = await cluster.status('a')
     return at?.clients === clients.length - moved.length ? true : undefined
   })
-  await untilEven(network, ['a', 'b'], 8)
+  await untilEven(cluster, ['a', 'b'], 8)
 })

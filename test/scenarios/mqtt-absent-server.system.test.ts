@@ -3,17 +3,17 @@ import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('acknowledged messages that have expired behind an unacknowledged one do not stall a session', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   for (const letter of ['a', 'b']) {
-    const flags = ['--retention-age', '1s', '--history-wait', '1h', '--data', join(network.folder, letter)]
-    await network.startServer(letter, letter === 'a' ? undefined : 'a', flags)
+    const flags = ['--retention-age', '1s', '--history-wait', '1h', '--data', join(cluster.folder, letter)]
+    await cluster.startServer(letter, letter === 'a' ? undefined : 'a', flags)
   }
-  await network.untilOneTree('a', 'b')
-  const open = () => new RawMqtt(t, network.server('a').port, 5)
+  await cluster.untilOneTree('a', 'b')
+  const open = () => new RawMqtt(t, cluster.server('a').port, 5)
   const session = { clientId: 'device', clean: false, properties: { sessionExpiryInterval: 3_600 } }
   const [device, publisher] = [open(), open()]
   await Promise.all([device.connect(session), publisher.connect()])
@@ -24,10 +24,10 @@ test('acknowledged messages that have expired behind an unacknowledged one do no
     if (text !== 'held') device.send({ cmd: 'puback', messageId: messageId! })
   }
   await eventually('the history has only the held message', async () => {
-    const metrics = await network.metrics('a')
+    const metrics = await cluster.metrics('a')
     return metrics['jwp_history_messages'] === 1 || undefined
   })
-  await network.kill('b')
+  await cluster.kill('b')
   await publisher.publish('t', 'later')
 
   const resumed = open()

@@ -7,11 +7,11 @@ import test, { type ExecutionContext } from 'ava'
 import { generate, type Packet } from 'mqtt-packet'
 import { addUser } from '../support/mqtt-programs.js'
 import { RawMqtt, type ConnectFields, type Version } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
-async function scene(t: ExecutionContext) {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+async function setUp(t: ExecutionContext) {
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   const open = async (fields: ConnectFields = {}, version: Version = 5) => {
     const client = new RawMqtt(t, port, version)
     await client.connect(fields)
@@ -23,13 +23,13 @@ async function scene(t: ExecutionContext) {
     await bystander.publish('bystander', 'still here')
     t.is(await bystander.text(), 'still here')
   }
-  return { network, port, open, assertUnaffected }
+  return { cluster, port, open, assertUnaffected }
 }
 
 test.serial(
   'a violation closes its connection, with a reason in version 5, and publishes the will',
   async (t) => {
-    const { open, assertUnaffected } = await scene(t)
+    const { open, assertUnaffected } = await setUp(t)
     const watcher = await open()
     await watcher.subscribe('will')
     const cases = [
@@ -58,7 +58,7 @@ test.serial(
 )
 
 test.serial('a client that never acknowledges gets one window, and the rest once it does', async (t) => {
-  const { open, assertUnaffected } = await scene(t)
+  const { open, assertUnaffected } = await setUp(t)
   const [silent, publisher] = [await open({}, 4), await open()]
   await silent.subscribe('load', { qos: 1 })
   const count = 10_000
@@ -86,8 +86,8 @@ test.serial('a client that never acknowledges gets one window, and the rest once
 test.serial(
   'of clients that fight over one id at two servers, one remains and has the session',
   async (t) => {
-    const { network, port, open, assertUnaffected } = await scene(t)
-    const ports = [port, (await network.startServer('b', 'a')).port]
+    const { cluster, port, open, assertUnaffected } = await setUp(t)
+    const ports = [port, (await cluster.startServer('b', 'a')).port]
     const session = { clientId: 'twin', clean: false, properties: { sessionExpiryInterval: 600 } }
     const fighters = [await open(session)]
     await fighters[0]!.subscribe('prize', { qos: 1 })
@@ -112,8 +112,8 @@ test.serial(
 test.serial(
   '10,000 CONNECTs from one address queue up to its connection limit, and none is told "bad credentials"',
   async (t) => {
-    const { network, port, assertUnaffected } = await scene(t)
-    const account = await addUser(network, 'a')
+    const { cluster, port, assertUnaffected } = await setUp(t)
+    const account = await addUser(cluster, 'a')
     const sockets: Socket[] = []
     t.teardown(() => sockets.forEach((socket) => socket.destroy()))
     const answerTo = (n: number) =>
@@ -147,7 +147,7 @@ test.serial(
 )
 
 test.serial('seeded conversations, some of them damaged, leave the server working', async (t) => {
-  const { port, assertUnaffected } = await scene(t)
+  const { port, assertUnaffected } = await setUp(t)
   const random = new Random(28)
   const qos = () => random.pick([0, 1, 2] as const)
   const topic = () => random.pick(['f/a', 'f/b', 'f/', '$f', 'f/é'])

@@ -4,13 +4,13 @@ import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const state = '$SYS/broker/connection/site/state'
 
-async function startEdge(network: RealNetwork, bridge: readonly string[]) {
+async function startEdge(cluster: RealCluster, bridge: readonly string[]) {
   const port = await freePort()
-  const file = join(network.folder, `${port}.conf`)
+  const file = join(cluster.folder, `${port}.conf`)
   const lines = [
     `listener ${port} 127.0.0.1`,
     'allow_anonymous true',
@@ -18,7 +18,7 @@ async function startEdge(network: RealNetwork, bridge: readonly string[]) {
     'remote_clientid site',
   ]
   writeFileSync(file, `${[...lines, ...bridge].join('\n')}\n`)
-  const edge = network.startCommand('mosquitto', port, ['mosquitto', '-c', file], {
+  const edge = cluster.startCommand('mosquitto', port, ['mosquitto', '-c', file], {
     PATH: `${process.env['PATH']}:/usr/sbin`,
   })
   await eventually('Mosquitto listens', () => edge.printed().includes(' running'))
@@ -53,10 +53,10 @@ for (const [version, isClean, up, down, topic] of [
   test.serial(
     `a bridge in ${version} has no echo, retains both ways, and its state is readable`,
     async (t) => {
-      const network = new RealNetwork(t)
-      const a = await network.startServer('a')
+      const cluster = new RealCluster(t)
+      const a = await cluster.startServer('a')
       const centre = await subscriber(t, a.port, '#', state)
-      const edge = await startEdge(network, [
+      const edge = await startEdge(cluster, [
         ...[
           `address 127.0.0.1:${a.port}`,
           `bridge_protocol_version ${version}`,
@@ -88,11 +88,11 @@ for (const [version, isClean, up, down, topic] of [
   )
 
 test.serial('a bridge loses nothing at QoS 1 and has no echo while its server is killed', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
-  const [b, c] = await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
+  const [b, c] = await Promise.all([cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
   const centre = await subscriber(t, c.port, '#', state)
-  const edge = await startEdge(network, [
+  const edge = await startEdge(cluster, [
     `addresses 127.0.0.1:${a.port} 127.0.0.1:${b.port}`,
     ...[
       'round_robin true',
@@ -114,7 +114,7 @@ test.serial('a bridge loses nothing at QoS 1 and has no echo while its server is
       centre.publish('both/down', n),
       centre.publish('set', n, true),
     ]
-    if (n === '20') await network.kill('a')
+    if (n === '20') await cluster.kill('a')
     await Promise.all(sent)
   }
   await Promise.all([centre.until('both/up 40'), site.until('both/down 40'), site.until('set 40')])

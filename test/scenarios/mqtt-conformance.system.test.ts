@@ -8,7 +8,7 @@ import { eventually, freePort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import type { IPublishPacket } from 'mqtt-packet'
 import { RawMqtt, type ConnectFields, type Version } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const ports = { jwp: 0, mosquitto: 0 }
 const teardowns: (() => unknown)[] = []
@@ -19,17 +19,17 @@ test.before(async (t) => {
     passed: true,
     teardown: (end: () => unknown) => teardowns.push(end),
   } as unknown as ExecutionContext
-  const network = new RealNetwork(whole)
-  await network.startClock()
-  await network.startServer('a')
-  ports.jwp = (await network.startServer('b', 'a', ['--mqtt-max-keep-alive', '60s'])).port
+  const cluster = new RealCluster(whole)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  ports.jwp = (await cluster.startServer('b', 'a', ['--mqtt-max-keep-alive', '60s'])).port
   ports.mosquitto = await freePort()
-  const file = join(network.folder, 'mosquitto.conf')
+  const file = join(cluster.folder, 'mosquitto.conf')
   writeFileSync(
     file,
     `listener ${ports.mosquitto} 127.0.0.1\nallow_anonymous true\nmax_keepalive 60\nset_tcp_nodelay true\n`,
   )
-  const broker = network.startCommand('mosquitto', ports.mosquitto, ['mosquitto', '-c', file], {
+  const broker = cluster.startCommand('mosquitto', ports.mosquitto, ['mosquitto', '-c', file], {
     PATH: `${process.env['PATH']}:/usr/sbin`,
   })
   await eventually('Mosquitto listens', () => broker.printed().includes(' running'))
@@ -37,7 +37,7 @@ test.before(async (t) => {
 })
 test.after.always(() => Promise.all(teardowns.map((end) => end())))
 
-interface Scene {
+interface Fixture {
   /** A topic, topic prefix and client id that no other case uses. */
   readonly own: string
   readonly raw: () => RawMqtt
@@ -52,7 +52,7 @@ const both = [4, 5] as const
 function check(
   title: string,
   versions: readonly Version[],
-  observe: (scene: Scene) => Promise<unknown>,
+  observe: (scene: Fixture) => Promise<unknown>,
   jwp: unknown,
   mosquitto = jwp,
 ) {

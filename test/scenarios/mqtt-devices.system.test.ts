@@ -5,7 +5,7 @@ import { connectAsync } from 'mqtt'
 import { ask } from '../support/ask-http.js'
 import { addUser } from '../support/mqtt-programs.js'
 import { RawMqtt, type ConnectFields, type Version } from '../support/raw-mqtt.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 async function open(
   t: ExecutionContext,
@@ -19,8 +19,8 @@ async function open(
   return client
 }
 
-async function operate(network: RealNetwork, letter: string, ...argv: string[]): Promise<string> {
-  const command = network.start('operator', 0, [...argv, '-rp', String(network.server(letter).port)])
+async function operate(cluster: RealCluster, letter: string, ...argv: string[]): Promise<string> {
+  const command = cluster.start('operator', 0, [...argv, '-rp', String(cluster.server(letter).port)])
   if ((await command.ended) !== 0) throw new Error(command.printed())
   return command.printed()
 }
@@ -43,8 +43,8 @@ const persistent = { clientId: 'lamp', clean: false, properties: { sessionExpiry
 test.serial(
   'a full retained store admits devices, delivers their messages, and keeps no outdated value',
   async (t) => {
-    const network = new RealNetwork(t)
-    const a = await network.startServer('a', undefined, ['--retained-bytes', '8KiB'])
+    const cluster = new RealCluster(t)
+    const a = await cluster.startServer('a', undefined, ['--retained-bytes', '8KiB'])
     const [filler, live] = [await open(t, a, persistent), await open(t, a)]
     for (const topic of ['s/lamp', 's/old']) t.is(await filler.publish(topic, 'on', { retain: true }), 0)
     let filled = 0
@@ -78,20 +78,20 @@ test.serial(
       'the value in flight is cleared',
       async () => (await retainedAt(t, a, 's/#')).length === 0,
     )
-    t.like(await network.metrics('a'), { jwp_mqtt_unretained_total: 6, jwp_mqtt_dropped_total: 0 })
+    t.like(await cluster.metrics('a'), { jwp_mqtt_unretained_total: 6, jwp_mqtt_dropped_total: 0 })
     await logs(a, /delivered but did not retain a message of the MQTT client.*--retained-bytes/)
   },
 )
 
 test.serial('expired retained messages free their space and leave the history', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a', undefined, ['--retained-bytes', '8KiB'])
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a', undefined, ['--retained-bytes', '8KiB'])
   const client = await open(t, a)
   const big = 'x'.repeat(5_000)
   const properties = { messageExpiryInterval: 2 }
   t.is(await client.publish('e/brief', big, { retain: true, properties }), 0)
   t.is(await client.publish('e/next', big, { retain: true }), 0x97)
-  await eventually('it is cleared', async () => (await network.metrics('a'))['jwp_retained_topics'] === 0)
+  await eventually('it is cleared', async () => (await cluster.metrics('a'))['jwp_retained_topics'] === 0)
   t.is(await client.publish('e/next', big, { retain: true }), 0)
   const history = (await ask({ port: a.port, path: '/history?topic=e/%23', tls: false }))!.text
   t.deepEqual([history.includes('e/brief'), history.includes('e/next')], [false, true])
@@ -100,8 +100,8 @@ test.serial('expired retained messages free their space and leave the history', 
 test.serial(
   '$SYS statistics are sent on subscribe and on change, also to a resumed session, and cannot be forged',
   async (t) => {
-    const network = new RealNetwork(t)
-    const a = await network.startServer('a', undefined, ['--mqtt-sys-interval', '300ms'])
+    const cluster = new RealCluster(t)
+    const a = await cluster.startServer('a', undefined, ['--mqtt-sys-interval', '300ms'])
     const [everything, dashboard] = [await open(t, a), await open(t, a, persistent)]
     await everything.subscribe('#')
     await everything.publish('kept', 'abc', { retain: true })
@@ -117,12 +117,12 @@ test.serial(
     t.regex(first.get('uptime')!, /^\d+ seconds$/)
     t.regex(first.get('load/bytes/received/1min')!, /^[1-9]\d*\.\d\d$/)
     t.is(next.properties?.subscriptionIdentifier, 9)
-    const last = (await network.status('a'))!.log.last
+    const last = (await cluster.status('a'))!.log.last
     const changed: string[] = []
     while (changed.filter((topic) => topic === '$SYS/broker/bytes/sent').length < 2)
       changed.push((await dashboard.take('publish')).topic)
     t.false(changed.includes('$SYS/broker/version'))
-    t.true((await network.status('a'))!.log.last - last < 5)
+    t.true((await cluster.status('a'))!.log.last - last < 5)
 
     await dashboard.disconnect()
     t.like(await (await open(t, a, persistent)).take('publish'), {
@@ -142,9 +142,9 @@ test.serial(
 test.serial(
   '$SYS needs rules of its own in a closed cluster, and a denied state locks no bridge out',
   async (t) => {
-    const network = new RealNetwork(t)
-    const a = await network.startServer('a', undefined, ['--access', 'closed'])
-    const rule = (...words: string[]) => operate(network, 'a', 'access', ...words, '--who', 'everyone')
+    const cluster = new RealCluster(t)
+    const a = await cluster.startServer('a', undefined, ['--access', 'closed'])
+    const rule = (...words: string[]) => operate(cluster, 'a', 'access', ...words, '--who', 'everyone')
     await Promise.all(['#', '$session/#'].map((filter) => rule('allow', 'subscribe', filter)))
     const state = (id: string) => `$SYS/broker/connection/${id}/state`
     for (const topic of [state('site'), state('site'), '$other', 'x'.repeat(600)]) {
@@ -154,7 +154,7 @@ test.serial(
     }
     await logs(a, /dropped the will of the MQTT client.*512 bytes/)
     t.is(a.printed().split(state('site')).length, 2)
-    t.is((await network.metrics('a'))['jwp_mqtt_dropped_total'], 4)
+    t.is((await cluster.metrics('a'))['jwp_mqtt_dropped_total'], 4)
 
     const site = await open(t, a, { clientId: 'site' })
     t.is(await site.subscribe('$SYS/#'), 0x87)
@@ -163,7 +163,7 @@ test.serial(
       rule('deny', 'subscribe', '$SYS/broker/load/#'),
       rule('allow', 'publish', state('{client}')),
     ])
-    t.regex(await operate(network, 'a', 'access', 'list'), /\s'?"?\$SYS\/#/)
+    t.regex(await operate(cluster, 'a', 'access', 'list'), /\s'?"?\$SYS\/#/)
     t.is(await site.subscribe('$SYS/#'), 0)
     await eventually('statistics', () => site.packets.length > 0)
     t.is(await site.publish(state('other'), '1'), 0x87)
@@ -179,9 +179,9 @@ test.serial(
 test.serial(
   "Zigbee2MQTT's 1.3 MB are retained by default, and a larger packet names its limit",
   async (t) => {
-    const network = new RealNetwork(t)
-    const a = await network.startServer('a')
-    const b = await network.startServer('b', 'a')
+    const cluster = new RealCluster(t)
+    const a = await cluster.startServer('a')
+    const b = await cluster.startServer('b', 'a')
     const device = (k: number) => ({
       id: `0x${k}`,
       name: 'Küche',
@@ -213,13 +213,13 @@ test.serial(
 test.serial(
   'an unregistered name is anonymous on request, and a registered one needs its password',
   async (t) => {
-    const network = new RealNetwork(t)
+    const cluster = new RealCluster(t)
     const flags = ['--mqtt-unknown-as-anonymous', '--max-failed-logins', '3']
-    const a = await network.startServer('a', undefined, flags)
+    const a = await cluster.startServer('a', undefined, flags)
     const [b, denying, usual] = await Promise.all([
-      network.startServer('b', 'a', flags),
-      network.startServer('c', 'a', [...flags, '--anonymous', 'deny']),
-      network.startServer('d', 'a'),
+      cluster.startServer('b', 'a', flags),
+      cluster.startServer('c', 'a', [...flags, '--anonymous', 'deny']),
+      cluster.startServer('d', 'a'),
     ])
     const logIn = async ({ port }: JwpProcess, username: string, password?: string) => {
       const fields = { username, ...(password !== undefined && { password: Buffer.from(password) }) }
@@ -238,12 +238,12 @@ test.serial(
       /"authenticated_user":"anonymous"/,
     )
 
-    const { username, password } = await addUser(network, 'a')
+    const { username, password } = await addUser(cluster, 'a')
     t.deepEqual([await logIn(b, username), await logIn(b, username, password)], [4, 0])
     const guesses = []
     for (let k = 0; k < 5; k++) guesses.push(await logIn(b, username, `guess ${k}`))
     t.deepEqual([guesses[0], guesses.at(-1), guesses.includes(0)], [4, 3, false])
-    await operate(network, 'a', 'users', 'ban', username)
+    await operate(cluster, 'a', 'users', 'ban', username)
     t.is(await logIn(a, username, password), 5)
   },
 )

@@ -8,18 +8,18 @@ import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
 import { connect } from 'mqtt'
 import { addUser, startPaho } from '../support/mqtt-programs.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const run = promisify(execFile)
 const until = (what: string, holds: () => boolean) => eventually(what, () => holds() || undefined)
 
 test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  for (const letter of ['b', 'c']) await network.startServer(letter, 'a')
-  await network.untilOneTree('a', 'b', 'c')
-  const account = await addUser(network, 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  for (const letter of ['b', 'c']) await cluster.startServer(letter, 'a')
+  await cluster.untilOneTree('a', 'b', 'c')
+  const account = await addUser(cluster, 'a')
 
   const port = await freePort()
   const lines = [
@@ -32,10 +32,10 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
     `bind 127.0.0.1:${port}`,
   ]
   for (const letter of 'abcdef')
-    lines.push(`server ${letter} 127.0.0.1:${await network.portFor(letter)} check inter 200 fall 1 rise 1`)
-  writeFileSync(join(network.folder, 'haproxy.cfg'), `${lines.join('\n')}\n`)
+    lines.push(`server ${letter} 127.0.0.1:${await cluster.portFor(letter)} check inter 200 fall 1 rise 1`)
+  writeFileSync(join(cluster.folder, 'haproxy.cfg'), `${lines.join('\n')}\n`)
   const env = { PATH: `${process.env['PATH']}:/usr/sbin` }
-  const proxy = spawn('haproxy', ['-db', '-f', join(network.folder, 'haproxy.cfg')], { stdio: 'ignore', env })
+  const proxy = spawn('haproxy', ['-db', '-f', join(cluster.folder, 'haproxy.cfg')], { stdio: 'ignore', env })
   t.teardown(() => void proxy.kill('SIGKILL'))
 
   const open = async (clientId: string, protocolVersion: 4 | 5) => {
@@ -62,7 +62,7 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
     await client.subscribeAsync('load/#', { qos: 2 })
   }
   const pahos = await Promise.all(
-    ([4, 5] as const).map((version) => startPaho(network, port, account, version)),
+    ([4, 5] as const).map((version) => startPaho(cluster, port, account, version)),
   )
   const state = { isOver: false, acknowledged: 0 }
   const sent = new Map<string, number>()
@@ -99,11 +99,11 @@ test('nothing is lost at QoS 1 or repeated at QoS 2, and sender order holds', as
     ['c', 'f'],
   ] as const) {
     await underLoad()
-    await network.kill(victim)
+    await cluster.kill(victim)
     alive.delete(victim)
-    await network.untilOneTree(...alive)
-    await network.startServer(newcomer, [...alive][0])
-    await network.untilOneTree(...alive.add(newcomer))
+    await cluster.untilOneTree(...alive)
+    await cluster.startServer(newcomer, [...alive][0])
+    await cluster.untilOneTree(...alive.add(newcomer))
   }
   await underLoad()
   state.isOver = true

@@ -3,24 +3,24 @@ import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const pahoBurst = fileURLToPath(new URL('../../support/paho-burst.py', import.meta.url))
 
 async function start(t: ExecutionContext, rate: number) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined, ['--max-rate', String(rate)])
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined, ['--max-rate', String(rate)])
   const watcher = new RawMqtt(t, port, 5)
   await watcher.connect()
   await watcher.subscribe('burst')
-  return { network, port, watcher }
+  return { cluster, port, watcher }
 }
 
 test('Paho stays connected with minutes of its messages queued, and each PINGRESP answers a PINGREQ', async (t) => {
-  const { network, port, watcher } = await start(t, 10)
+  const { cluster, port, watcher } = await start(t, 10)
   const clients = ['0', '1'].map((qos) =>
-    network.startCommand(`paho-${qos}`, 0, ['/usr/bin/python3', '-u', pahoBurst, String(port), qos]),
+    cluster.startCommand(`paho-${qos}`, 0, ['/usr/bin/python3', '-u', pahoBurst, String(port), qos]),
   )
   for (const paho of clients) {
     const lines = (): string[] => paho.printed().split('\n')
@@ -96,14 +96,14 @@ for (const end of ['closed', 'reset'])
   })
 
 test('messages that a takeover at another server drops are counted and logged', async (t) => {
-  const { network, port, watcher } = await start(t, 20)
-  const other = await network.startServer('b', 'a')
+  const { cluster, port, watcher } = await start(t, 20)
+  const other = await cluster.startServer('b', 'a')
   await burstAndLeave(t, port, watcher)
   await new RawMqtt(t, other.port, 4).connect({ clientId: 'cron' })
   const report = /dropped (\d+) waiting messages of the MQTT client "cron"/
-  await eventually('the drop is logged', () => report.test(network.server('a').printed()))
-  const dropped = Number(report.exec(network.server('a').printed())![1])
-  t.is((await network.metrics('a'))['jwp_mqtt_dropped_total'], dropped)
+  await eventually('the drop is logged', () => report.test(cluster.server('a').printed()))
+  const dropped = Number(report.exec(cluster.server('a').printed())![1])
+  t.is((await cluster.metrics('a'))['jwp_mqtt_dropped_total'], dropped)
   await watcher.publish('burst', 'end')
   const arrived = (await watcher.messagesUntil('end')).filter(({ payload }) => payload.length === 1_000)
   t.is(arrived.length + dropped, 500)

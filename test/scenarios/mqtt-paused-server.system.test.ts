@@ -3,19 +3,19 @@ import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt, type ConnectFields } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const retained = { qos: 1, retain: true } as const
 
 /** The root a, its child b, and a subscriber to all topics at a. */
-async function cluster(t: ExecutionContext) {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  await network.startClock()
+async function startCluster(t: ExecutionContext) {
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  await cluster.startClock()
   const ports = {
-    a: (await network.startServer('a')).port,
-    b: (await network.startServer('b', 'a')).port,
+    a: (await cluster.startServer('a')).port,
+    b: (await cluster.startServer('b', 'a')).port,
   }
-  await network.startServer('c', 'a')
+  await cluster.startServer('c', 'a')
   const open = (at: 'a' | 'b'): RawMqtt => new RawMqtt(t, ports[at], 5)
   const connect = async (at: 'a' | 'b', fields: ConnectFields = {}): Promise<RawMqtt> => {
     const client = open(at)
@@ -25,14 +25,14 @@ async function cluster(t: ExecutionContext) {
   const witness = await connect('a')
   await witness.subscribe('#')
   const pause = async (): Promise<void> => {
-    network.server('b').child.kill('SIGSTOP')
+    cluster.server('b').child.kill('SIGSTOP')
     // This sleep is the duration of the fault under test.
     await sleep(2_000)
   }
   /** Wakes b, and returns all that was published until it has served a new client. */
   const wake = async (): Promise<string[]> => {
-    network.server('b').child.kill('SIGCONT')
-    await network.untilOneTree('a', 'b', 'c')
+    cluster.server('b').child.kill('SIGCONT')
+    await cluster.untilOneTree('a', 'b', 'c')
     await (await connect('b')).publish('end', 'end')
     return (await witness.messagesUntil('end')).map(({ payload }) => payload.toString())
   }
@@ -42,7 +42,7 @@ async function cluster(t: ExecutionContext) {
 const giveUp = ({ socket }: RawMqtt): Promise<unknown> => once(socket.end(), 'finish')
 
 test('an abandoned CONNECT neither takes over the live connection nor publishes a will', async (t) => {
-  const { open, connect, pause, wake } = await cluster(t)
+  const { open, connect, pause, wake } = await startCluster(t)
   const will = { topic: 'state', payload: Buffer.from('offline'), ...retained }
   const fields = { clientId: 'lamp', clean: true, will }
   await pause()
@@ -59,7 +59,7 @@ test('an abandoned CONNECT neither takes over the live connection nor publishes 
 })
 
 test('messages that were resent elsewhere do not come again, and all others arrive', async (t) => {
-  const { connect, pause, wake } = await cluster(t)
+  const { connect, pause, wake } = await startCluster(t)
   const clients = new Map<string, RawMqtt>()
   for (const clientId of ['closed', 'silent', 'staying', 'disconnecting'])
     clients.set(clientId, await connect('b', { clientId }))

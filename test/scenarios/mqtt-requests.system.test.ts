@@ -7,26 +7,26 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { ChatHistory } from '../support/chat-history.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
 
 const binary = Buffer.of(0, 255, 128, 0x7d)
 const properties = { contentType: 'text/x-é', userProperties: { unit: '\ufeff}"😀', via: ['b', 'a', 'b'] } }
 
 async function setUp(t: ExecutionContext, flags: string[] = []) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined, ['--data', join(network.folder, 'a'), ...flags])
-  const operate = (words: string): Promise<void> => new ChatHistory(network).operate('a', ...words.split(' '))
-  return { network, port, operate, library: await libraryAt(t, port) }
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined, ['--data', join(cluster.folder, 'a'), ...flags])
+  const operate = (words: string): Promise<void> => new ChatHistory(cluster).operate('a', ...words.split(' '))
+  return { cluster, port, operate, library: await libraryAt(t, port) }
 }
 
 test.serial(
   'a group of responders answers mosquitto_rr and Paho, and Paho answers the library',
   async (t) => {
-    const { network, port, library } = await setUp(t)
+    const { cluster, port, library } = await setUp(t)
     await library.respond('library', { group: 'g' }, ({ activity }) => `${String(activity['text'])}-pong`)
-    const rr = network.startCommand(
+    const rr = cluster.startCommand(
       'rr',
       0,
       `mosquitto_rr -h 127.0.0.1 -p ${port} -t library -e replies/rr -m ping -W 60`.split(' '),
@@ -34,7 +34,7 @@ test.serial(
     t.is(await rr.ended, 0)
     await eventually('mosquitto_rr prints the reply', () => rr.printed() === 'ping-pong\n')
     const script = fileURLToPath(new URL('../../support/paho-requests.py', import.meta.url))
-    const paho = network.startCommand('paho', 0, ['/usr/bin/python3', '-u', script, String(port)])
+    const paho = cluster.startCommand('paho', 0, ['/usr/bin/python3', '-u', script, String(port)])
     await eventually(
       () => `Paho has its reply: ${paho.printed()}`,
       () => paho.printed().includes('reply ping-pong 00ff'),
@@ -140,7 +140,7 @@ test.serial(
     t.like(await next(), largest)
 
     const plain = new LineClient(t, port)
-    plain.say({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'refusals', 'properties'] })
+    plain.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'refusals', 'properties'] })
     const message = { command: 'ACTIVITY_MESSAGE', topic: 'a', activity: {} }
     for (const properties of [
       7,
@@ -148,10 +148,10 @@ test.serial(
       { userProperties: [['a']] },
       { correlationData: '?' },
     ]) {
-      plain.say({ ...message, properties })
+      plain.send({ ...message, properties })
       t.like(await plain.take('NOT_PUBLISHED'), { reason: 'malformed' })
     }
-    plain.say({ ...message, properties: { contentType: 'x', responseTopic: 'news' } })
+    plain.send({ ...message, properties: { contentType: 'x', responseTopic: 'news' } })
     t.like(await next(), { contentType: 'x', replyTo: undefined })
   },
 )
@@ -218,8 +218,8 @@ test.serial('in a closed cluster, a reply goes only where the requester may dire
 })
 
 test.serial('open requests in both directions are answered after the root has died', async (t) => {
-  const { network, port } = await setUp(t)
-  const b = await network.startServer('b', 'a')
+  const { cluster, port } = await setUp(t)
+  const b = await cluster.startServer('b', 'a')
   const library = await libraryAt(t, port, { servers: [`localhost:${port}`, `localhost:${b.port}`] })
   const [device, requester] = [await mqttAt(t, b.port, 'device'), await mqttAt(t, b.port, 'replies')]
   const next = await readerOf(library, 'service')
@@ -228,9 +228,9 @@ test.serial('open requests in both directions are answered after the root has di
   const before = library.request('device', 'before', { withinMs: Infinity })
   await eventually('the request is logged', async () => (await library.history('device')).messages.length > 0)
   t.is(library.server?.port, port)
-  network.server('a').child.kill('SIGSTOP')
+  cluster.server('a').child.kill('SIGSTOP')
   const during = library.request('device', 'during', { withinMs: Infinity, ...properties })
-  await Promise.all([library.respond(request, 'late'), network.kill('a')])
+  await Promise.all([library.respond(request, 'late'), cluster.kill('a')])
   await device.echo()
   t.like((await device.echo()).properties, properties)
   t.deepEqual([(await before).activity['text'], (await during).activity['text']], ['before', 'during'])

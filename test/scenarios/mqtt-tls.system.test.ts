@@ -9,18 +9,18 @@ import { TestAuthority } from '#certificates'
 import test from 'ava'
 import { connectAsync } from 'mqtt'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const run = promisify(execFile)
 
 test('the Mosquitto clients and MQTT.js exchange messages over TLS and WSS, and plain MQTT is refused', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
-  const network = new RealNetwork(t)
-  network.authority = authority
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
   const secondPort = await freePort()
-  const a = await network.startServer('a', undefined, ['--mqtt-port', String(secondPort)])
-  const b = await network.startServer('b', 'a')
+  const a = await cluster.startServer('a', undefined, ['--mqtt-port', String(secondPort)])
+  const b = await cluster.startServer('b', 'a')
   const at = (port: number) => ['-h', 'localhost', '-p', String(port), '--cafile', authority.ca, '-q', '2']
 
   for (const [protocolVersion, flag] of [
@@ -65,10 +65,10 @@ test('the Mosquitto clients and MQTT.js exchange messages over TLS and WSS, and 
 test('--mqtt-plain admits MQTT in the clear on --mqtt-port, and nothing else', async (t) => {
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
-  const network = new RealNetwork(t)
-  network.authority = authority
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
   const port = await freePort()
-  const a = await network.startServer('a', undefined, ['--mqtt-port', String(port), '--mqtt-plain'])
+  const a = await cluster.startServer('a', undefined, ['--mqtt-port', String(port), '--mqtt-plain'])
   await run('mosquitto_pub', [
     '-h',
     'localhost',

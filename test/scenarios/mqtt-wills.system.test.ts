@@ -3,15 +3,15 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** Each server has one client, whose will is the server's letter. */
-async function cluster(t: ExecutionContext, grace: string, graceAtC = grace) {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  await network.startClock()
+async function startCluster(t: ExecutionContext, grace: string, graceAtC = grace) {
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  await cluster.startClock()
   const clients = new Map<string, RawMqtt>()
   for (const letter of 'abc') {
-    const { port } = await network.startServer(letter, letter === 'a' ? undefined : 'a', [
+    const { port } = await cluster.startServer(letter, letter === 'a' ? undefined : 'a', [
       '--mqtt-will-grace',
       letter === 'c' ? graceAtC : grace,
     ])
@@ -21,22 +21,22 @@ async function cluster(t: ExecutionContext, grace: string, graceAtC = grace) {
     clients.set(letter, client)
   }
   const signal = (letters: string, name: NodeJS.Signals) => {
-    for (const letter of letters) network.server(letter).child.kill(name)
+    for (const letter of letters) cluster.server(letter).child.kill(name)
   }
   const willsAt = async (letter: string) => {
     await clients.get(letter)!.publish('wills', `end ${letter}`)
     const messages = await clients.get(letter)!.messagesUntil(`end ${letter}`)
     return messages.map(({ payload }) => payload.toString()).filter((text) => !text.startsWith('end'))
   }
-  return { network, clients, signal, willsAt }
+  return { cluster, clients, signal, willsAt }
 }
 
 test.serial('freezing the root for less than the grace period publishes no will', async (t) => {
-  const { network, signal, willsAt } = await cluster(t, '60s')
+  const { cluster, signal, willsAt } = await startCluster(t, '60s')
   signal('a', 'SIGSTOP')
-  await network.untilOneTree('b', 'c')
+  await cluster.untilOneTree('b', 'c')
   signal('a', 'SIGCONT')
-  await network.untilOneTree('a', 'b', 'c')
+  await cluster.untilOneTree('a', 'b', 'c')
   for (const letter of 'abc') t.deepEqual(await willsAt(letter), [], letter)
 })
 
@@ -47,13 +47,13 @@ for (const [frozen, others] of [
   test.serial(
     `freezing server ${frozen} for between one and three grace periods publishes no will`,
     async (t) => {
-      const { network, signal, willsAt } = await cluster(t, '5s')
+      const { cluster, signal, willsAt } = await startCluster(t, '5s')
       signal(frozen, 'SIGSTOP')
-      await network.untilOneTree(...others)
+      await cluster.untilOneTree(...others)
       // This sleep is the duration of the fault under test.
       await sleep(7_000)
       signal(frozen, 'SIGCONT')
-      await network.untilOneTree('a', 'b', 'c')
+      await cluster.untilOneTree('a', 'b', 'c')
       for (const letter of 'abc') t.deepEqual(await willsAt(letter), [], letter)
     },
   )
@@ -61,11 +61,11 @@ for (const [frozen, others] of [
 test.serial(
   "freezing a server beyond its grace periods publishes only its own clients' wills, and disconnects them",
   async (t) => {
-    const { network, clients, signal, willsAt } = await cluster(t, '2s')
+    const { cluster, clients, signal, willsAt } = await startCluster(t, '2s')
     signal('c', 'SIGSTOP')
     for (const letter of 'ab') t.is(await clients.get(letter)!.text(), 'c')
     signal('c', 'SIGCONT')
-    await network.untilOneTree('a', 'b', 'c')
+    await cluster.untilOneTree('a', 'b', 'c')
     t.is(await clients.get('c')!.closed(), 0x80)
     for (const letter of 'ab') t.deepEqual(await willsAt(letter), [], letter)
   },
@@ -74,18 +74,18 @@ test.serial(
 test.serial(
   'wills that a partitioned server has published are discarded when it loses the merge',
   async (t) => {
-    const { network, clients, signal, willsAt } = await cluster(t, '60s', '100ms')
+    const { cluster, clients, signal, willsAt } = await startCluster(t, '60s', '100ms')
     // To c, this is a partition.
     signal('ab', 'SIGSTOP')
     t.deepEqual([await clients.get('c')!.text(), await clients.get('c')!.text()].sort(), ['a', 'b'])
     signal('c', 'SIGSTOP')
     signal('ab', 'SIGCONT')
-    await network.untilOneTree('a', 'b')
+    await cluster.untilOneTree('a', 'b')
     // The longer log wins the merge.
     for (let n = 0; n < 50; n++) await clients.get('a')!.publish('traffic', 'x')
     signal('c', 'SIGCONT')
-    await network.untilOneTree('a', 'b', 'c')
-    await eventually('c has a parent', async () => (await network.status('c'))?.role === 'child')
+    await cluster.untilOneTree('a', 'b', 'c')
+    await eventually('c has a parent', async () => (await cluster.status('c'))?.role === 'child')
     for (const letter of 'ab') t.deepEqual(await willsAt(letter), [], letter)
   },
 )

@@ -3,11 +3,11 @@ import { connect } from 'node:net'
 import test from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('a 10 MB username is refused before it has fully arrived, without affecting other clients', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
   const witness = new LineClient(t, a.port)
   await witness.ask({ command: 'LOGIN', username: 'anonymous' })
   const huge = `{"command":"REGISTER","secret":"x","username":"${'x'.repeat(10_000_000)}"}\n`
@@ -29,13 +29,13 @@ test('a 10 MB username is refused before it has fully arrived, without affecting
     await eventually('it is hung up on', () => (socket.closed ? true : undefined))
   }
 
-  witness.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'still here' } })
+  witness.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'still here' } })
   t.like(await witness.take('ACTIVITY_BROADCAST'), { activity: { text: 'still here' } })
 })
 
 test('invalid usernames and secrets are refused with an explanation', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const a = await cluster.startServer('a')
   const ask = async (command: object): Promise<string> => {
     const client = new LineClient(t, a.port)
     const answer = await client.ask({ secret: 'x', ...command })

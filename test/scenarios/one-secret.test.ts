@@ -2,26 +2,26 @@
 import test from 'ava'
 import { eventually, freePort } from '@jwp/transport'
 import { join } from 'node:path'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('servers with the same -s and no -ms become one tree, without a keyring in common', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const [first, second] = [await freePort(), await freePort()]
   const start = (letter: string, port: number, argv: string[]) => {
-    const folder = { JWP_RUNTIME_DIR: join(network.folder, letter) }
-    const server = network.start(letter, port, ['server', '-lp', String(port), ...argv], folder)
-    network.servers.set(letter, server)
+    const folder = { JWP_RUNTIME_DIR: join(cluster.folder, letter) }
+    const server = cluster.start(letter, port, ['server', '-lp', String(port), ...argv], folder)
+    cluster.servers.set(letter, server)
     return server
   }
   start('a', first, ['-s', 'abc', '--clock', 'localhost:1'])
-  await network.untilShape('a')
+  await cluster.untilShape('a')
   start('b', second, ['-s', 'abc', '-rh', 'localhost', '-rp', String(first)])
-  await network.untilShape('a b<a')
+  await cluster.untilShape('a b<a')
   await eventually('a says which clock it uses', () =>
-    network.server('a').printed().includes('clock: localhost:1') ? true : undefined,
+    cluster.server('a').printed().includes('clock: localhost:1') ? true : undefined,
   )
 
-  const tree = network.start('tree', first, ['tree', '-rp', String(first), '-s', 'abc', '--json'])
+  const tree = cluster.start('tree', first, ['tree', '-rp', String(first), '-s', 'abc', '--json'])
   t.is(await tree.ended, 0, tree.printed())
   const { servers } = JSON.parse(tree.printed()) as { servers: { port: number }[] }
   t.deepEqual(servers.map(({ port }) => port).sort(), [first, second].sort())

@@ -7,7 +7,7 @@ import { answerFaults, api, requestFaults } from '../support/api-schemas.js'
 import { LineClient } from '../support/line-client.js'
 import { callApi, operatorFlags, operatorToken } from '../support/operator-api.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { libraryAt, readerOf } from '../support/request-clients.js'
 
 /** Clients and messages that fill the optional fields of the answers. */
@@ -27,22 +27,22 @@ async function populate(t: ExecutionContext, port: number): Promise<void> {
       await device.publish('dev/1', payload, { retain: true })
   }
   const worker = new LineClient(t, port)
-  worker.say({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
+  worker.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'groups'], broadcasts: false })
   await worker.take('LOGIN_SUCCESS')
-  worker.say({ command: 'CONSUME', id: 1, group: 'mailer', filter: 'jobs', maxAttempts: 1 })
+  worker.send({ command: 'CONSUME', id: 1, group: 'mailer', filter: 'jobs', maxAttempts: 1 })
   await worker.take('CONSUMING')
-  worker.say({ command: 'ACTIVITY_MESSAGE', topic: 'jobs', activity: {} })
-  worker.say({ command: 'SETTLE', id: 1, failed: [(await worker.take('JOBS'))['first']] })
+  worker.send({ command: 'ACTIVITY_MESSAGE', topic: 'jobs', activity: {} })
+  worker.send({ command: 'SETTLE', id: 1, failed: [(await worker.take('JOBS'))['first']] })
   await eventually('the job is a dead letter', async () =>
     (await callApi<MessagePage>(port, '/messages?filter=$dead/%23')).messages.some(({ dead }) => dead),
   )
 }
 
 test('every JSON route answers as the OpenAPI file describes', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port } = await network.startServer('a', undefined, operatorFlags)
-  await network.startServer('b', 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port } = await cluster.startServer('a', undefined, operatorFlags)
+  await cluster.startServer('b', 'a')
   const called = new Set<string>()
   async function check<Answer>(
     target: string,

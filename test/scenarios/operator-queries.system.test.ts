@@ -5,21 +5,21 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { callApi, operatorFlags } from '../support/operator-api.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { libraryAt, mqttAt, readerOf } from '../support/request-clients.js'
 
 /** Starts three servers. The test knows only the operator token of server a. */
 async function setUp(t: ExecutionContext, flags: string[] = []) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const { port: a } = await network.startServer('a', undefined, ['--name', 'a', ...operatorFlags, ...flags])
-  const { port: b } = await network.startServer('b', 'a', ['--name', 'b', ...flags])
-  const { port: c } = await network.startServer('c', 'b', ['--name', 'c', ...flags])
-  return { network, a, b, c }
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const { port: a } = await cluster.startServer('a', undefined, ['--name', 'a', ...operatorFlags, ...flags])
+  const { port: b } = await cluster.startServer('b', 'a', ['--name', 'b', ...flags])
+  const { port: c } = await cluster.startServer('c', 'b', ['--name', 'c', ...flags])
+  return { cluster, a, b, c }
 }
 
 test.serial('one server lists, pages and kicks the clients of every protocol in the cluster', async (t) => {
-  const { network, a, b, c } = await setUp(t)
+  const { cluster, a, b, c } = await setUp(t)
   const account = { username: 'ann', secret: 'a long password' }
   await register({ servers: [`localhost:${b}`], ...account })
   await readerOf(await libraryAt(t, b, { ...account, device: 'phone', broadcasts: false }), 'dev/#')
@@ -83,14 +83,14 @@ test.serial('one server lists, pages and kicks the clients of every protocol in 
     ['publish dev/3 --retain: 2 bytes', 'clients kick lamp-3: a test'],
   )
   await eventually('the log shows the kick', () =>
-    /client id "lamp-3" \(mqtt from 127.0.0.1\): kicked/.test(network.server('c').printed()),
+    /client id "lamp-3" \(mqtt from 127.0.0.1\): kicked/.test(cluster.server('c').printed()),
   )
 })
 
 test.serial(
   'a stopped server is named, and the clients of a killed one are reported as disconnected',
   async (t) => {
-    const { network, a, b, c } = await setUp(t, ['--mqtt-will-grace', '500ms'])
+    const { cluster, a, b, c } = await setUp(t, ['--mqtt-will-grace', '500ms'])
     await callApi(a, '/access', {
       who: 'everyone',
       may: 'subscribe',
@@ -101,7 +101,7 @@ test.serial(
     const nextEvent = await readerOf(await libraryAt(t, a), '$sys/clients')
     await new RawMqtt(t, c, 4).connect({ clientId: 'lamp', clean: false })
 
-    network.server('c').child.kill('SIGSTOP')
+    cluster.server('c').child.kill('SIGSTOP')
     const page = await callApi<ClientPage>(a, '/clients?protocol=mqtt')
     t.like(page, { total: 1, unanswered: [{ server: 'c' }] })
     t.like(await callApi(a, '/clients/why?id=lamp&topic=t'), {
@@ -110,7 +110,7 @@ test.serial(
     })
     t.is((await callApi(a, '/clients/kick', { id: 'lamp' })).status, 503)
 
-    await network.kill('c')
+    await cluster.kill('c')
     const readers = [
       async () => JSON.parse((await backEnd.next()).payload.toString()) as Record<string, unknown>,
       async () => (await nextEvent()).activity,
@@ -133,7 +133,7 @@ test.serial(
 test.serial(
   'a shutdown and a crash have their own reasons, also for a client that returns at once',
   async (t) => {
-    const { network, a, b, c } = await setUp(t)
+    const { cluster, a, b, c } = await setUp(t)
     await new RawMqtt(t, c, 5).connect({ clientId: 'stopped' })
     await new RawMqtt(t, b, 4).connect({ clientId: 'crashed', clean: false })
     await callApi(a, '/access', {
@@ -143,10 +143,10 @@ test.serial(
       verdict: 'allow',
     })
     const next = await readerOf(await libraryAt(t, a), '$sys/clients')
-    network.server('c').child.kill('SIGTERM')
+    cluster.server('c').child.kill('SIGTERM')
     t.like((await next()).activity, { clientId: 'stopped', reason: 'server-shutdown' })
-    await network.kill('b')
-    await network.untilShape('a')
+    await cluster.kill('b')
+    await cluster.untilShape('a')
     await new RawMqtt(t, a, 4).connect({ clientId: 'crashed', clean: false })
     t.like((await next()).activity, { clientId: 'crashed', reason: 'server-lost', online: true })
   },
@@ -155,11 +155,11 @@ test.serial(
 test.serial(
   'only the operator token or an operator pass opens the routes, and bad input gets a clear error',
   async (t) => {
-    const network = new RealNetwork(t)
-    await network.startClock()
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
     const statusToken = 'a-token-that-shows-only-status'
-    const { port } = await network.startServer('a', undefined, operatorFlags)
-    await network.startServer('b', 'a', [...operatorFlags, '--http-token', statusToken])
+    const { port } = await cluster.startServer('a', undefined, operatorFlags)
+    await cluster.startServer('b', 'a', [...operatorFlags, '--http-token', statusToken])
     const passFor = async (body: object): Promise<string> => {
       const { code } = await callApi<{ code: string }>(port, '/tree/code', body)
       return (await callApi<{ pass: string }>(port, '/tree/pass', { code })).pass
@@ -175,7 +175,7 @@ test.serial(
       '/groups',
     ]) {
       t.is((await callApi(port, path, undefined, statusPass)).status, 403, path)
-      t.is((await callApi(network.server('b').port, path, undefined, statusToken)).status, 403, path)
+      t.is((await callApi(cluster.server('b').port, path, undefined, statusToken)).status, 403, path)
       t.not((await callApi(port, path, undefined, operatorPass)).status, 403, path)
     }
     for (const path of ['/clients/kick', '/messages'])

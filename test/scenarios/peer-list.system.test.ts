@@ -2,21 +2,21 @@
 import test, { type ExecutionContext } from 'ava'
 import { until } from '../support/chat-history.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
-async function startPeer(network: RealNetwork, letter: string, peers: string): Promise<JwpProcess> {
-  const port = await network.portFor(letter)
+async function startPeer(cluster: RealCluster, letter: string, peers: string): Promise<JwpProcess> {
+  const port = await cluster.portFor(letter)
   // The servers advertise localhost.
-  const list = await Promise.all([...peers].map(async (each) => `127.0.0.1:${await network.portFor(each)}`))
+  const list = await Promise.all([...peers].map(async (each) => `127.0.0.1:${await cluster.portFor(each)}`))
   const argv = ['server', '-lp', String(port), '--name', letter]
-  const server = network.start(letter, port, argv, { JWP_SECRET: 'shared', JWP_PEERS: `${list.join(', ')},` })
-  network.servers.set(letter, server)
+  const server = cluster.start(letter, port, argv, { JWP_SECRET: 'shared', JWP_PEERS: `${list.join(', ')},` })
+  cluster.servers.set(letter, server)
   return server
 }
 
 /** The findings of kind `wrong`, except for the clock, which these tests do without. */
-async function doctor(t: ExecutionContext, network: RealNetwork, letter: string): Promise<string> {
-  const command = network.start('doctor', 0, ['doctor', String(network.server(letter).port), '--json'])
+async function doctor(t: ExecutionContext, cluster: RealCluster, letter: string): Promise<string> {
+  const command = cluster.start('doctor', 0, ['doctor', String(cluster.server(letter).port), '--json'])
   await command.ended
   t.notRegex(command.printed(), /hunter/)
   const { findings } = JSON.parse(command.printed()) as { findings: { kind: string; what: string }[] }
@@ -27,10 +27,10 @@ async function doctor(t: ExecutionContext, network: RealNetwork, letter: string)
 }
 
 test.serial('no peer founds a cluster while another may have one', async (t) => {
-  const network = new RealNetwork(t)
-  const a = await startPeer(network, 'a', 'abc')
-  await startPeer(network, 'b', 'abc')
-  const waitsForC = `waiting for the cluster: 127.0.0.1:${await network.portFor('c')} (connection refused)`
+  const cluster = new RealCluster(t)
+  const a = await startPeer(cluster, 'a', 'abc')
+  await startPeer(cluster, 'b', 'abc')
+  const waitsForC = `waiting for the cluster: 127.0.0.1:${await cluster.portFor('c')} (connection refused)`
   await until('a says what it waits for', () => a.printed().includes(waitsForC))
   t.is((await fetch(`http://localhost:${a.port}/healthz`)).status, 503)
   t.is((await fetch(`http://localhost:${a.port}/livez`)).status, 200)
@@ -39,34 +39,34 @@ test.serial('no peer founds a cluster while another may have one', async (t) => 
       command: `${command}_FAILED`,
       code: 'unavailable',
     })
-  await startPeer(network, 'c', 'abc')
-  t.is(await network.untilOneTree('a', 'b', 'c'), 'a')
-  t.is(network.logs().match(/became root/g)?.length, 1)
-  t.is(await doctor(t, network, 'b'), '')
+  await startPeer(cluster, 'c', 'abc')
+  t.is(await cluster.untilOneTree('a', 'b', 'c'), 'a')
+  t.is(cluster.logs().match(/became root/g)?.length, 1)
+  t.is(await doctor(t, cluster, 'b'), '')
 
   // An empty server needs only one peer that has the cluster.
-  await network.kill('a', 'c')
-  const emptied = await startPeer(network, 'a', 'abc')
-  t.is(await network.untilOneTree('a', 'b'), 'b')
+  await cluster.kill('a', 'c')
+  const emptied = await startPeer(cluster, 'a', 'abc')
+  t.is(await cluster.untilOneTree('a', 'b'), 'b')
   t.notRegex(emptied.printed(), /became root/)
-  t.regex(await doctor(t, network, 'a'), new RegExp(`127.0.0.1:${network.server('c').port} is unreachable`))
+  t.regex(await doctor(t, cluster, 'a'), new RegExp(`127.0.0.1:${cluster.server('c').port} is unreachable`))
 
   // If all data and one peer are gone, recovery needs a shorter peer list.
-  await network.kill('a', 'b')
-  for (const letter of ['a', 'b']) await startPeer(network, letter, 'ab')
-  t.is(await network.untilOneTree('a', 'b'), 'a')
+  await cluster.kill('a', 'b')
+  for (const letter of ['a', 'b']) await startPeer(cluster, letter, 'ab')
+  t.is(await cluster.untilOneTree('a', 'b'), 'a')
 })
 
 test.serial('a peer list without a secret, or with a bad address, is a usage error', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   for (const [peers, error] of [
     ['a:1,b:1', /--peers requires one secret/],
     ['a:1,b', /expected host:port.* not "b"/],
   ] as const) {
-    const server = network.start('a', 0, [
+    const server = cluster.start('a', 0, [
       'server',
       '-lp',
-      String(await network.portFor('a')),
+      String(await cluster.portFor('a')),
       '--peers',
       peers,
     ])
@@ -76,40 +76,40 @@ test.serial('a peer list without a secret, or with a bad address, is a usage err
 })
 
 test.serial('doctor reports a crashed root until it returns, and no server that has shut down', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   for (const [letter, parent] of ['a', 'ba', 'ca', 'db'])
-    await network.startServer(letter!, parent, ['--name', letter!])
-  await network.kill('a')
-  await network.untilOneTree('b', 'c', 'd')
-  for (const letter of ['c', 'd']) t.regex(await doctor(t, network, letter), /^a was lost \d+ s ago[^\n]*$/)
-  network.server('d').child.kill('SIGTERM')
-  await network.server('d').ended
-  await network.startServer('a', 'c', ['--name', 'a'])
-  t.is(await doctor(t, network, 'a'), '')
+    await cluster.startServer(letter!, parent, ['--name', letter!])
+  await cluster.kill('a')
+  await cluster.untilOneTree('b', 'c', 'd')
+  for (const letter of ['c', 'd']) t.regex(await doctor(t, cluster, letter), /^a was lost \d+ s ago[^\n]*$/)
+  cluster.server('d').child.kill('SIGTERM')
+  await cluster.server('d').ended
+  await cluster.startServer('a', 'c', ['--name', 'a'])
+  t.is(await doctor(t, cluster, 'a'), '')
 })
 
 test.serial('options that differ are logged on both sides and reported, without their secrets', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const auth = (password: string): string[] => ['--auth-url', `http://localhost:${port}/?key=${password}`]
-  const port = await network.portFor('nothing')
-  const a = await network.startServer('a', undefined, [
+  const port = await cluster.portFor('nothing')
+  const a = await cluster.startServer('a', undefined, [
     '--name',
     'a',
     '--access',
     'closed',
     ...auth('hunter2'),
   ])
-  const b = await network.startServer('b', 'a', ['--name', 'b', '--heartbeat', '0.25s', ...auth('hunter3')])
+  const b = await cluster.startServer('b', 'a', ['--name', 'b', '--heartbeat', '0.25s', ...auth('hunter3')])
   await until('both warn', () => [a, b].every((server) => server.printed().includes('--auth-url differs')))
   t.regex(a.printed(), /--access is closed here, but open at b: it must match on all servers/)
   t.regex(b.printed(), /--access is open here, but closed at a/)
-  t.deepEqual((await doctor(t, network, 'a')).split('\n').sort(), [
+  t.deepEqual((await doctor(t, cluster, 'a')).split('\n').sort(), [
     '--access differs: closed at a; open at b',
     '--auth-url differs: hidden value 1 at a; hidden value 2 at b',
   ])
   t.deepEqual(
-    (await network.status('a'))?.settings?.find(({ flag }) => flag === '--auth-url'),
+    (await cluster.status('a'))?.settings?.find(({ flag }) => flag === '--auth-url'),
     { flag: '--auth-url', value: 'set' },
   )
-  t.notRegex(network.logs(), /hunter/)
+  t.notRegex(cluster.logs(), /hunter/)
 })

@@ -2,18 +2,18 @@
 import { join } from 'node:path'
 import { connect, MessageRefused, register, type Connection } from '@jwp/client'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test("restarts do not reset a user's publisher quota, and refusals are definite", async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, [
-      ...['--quota-memory', '1MiB', '--data', join(network.folder, letter), '--trusted-address', '127.0.0.1'],
+    cluster.startServer(letter, parent, [
+      ...['--quota-memory', '1MiB', '--data', join(cluster.folder, letter), '--trusted-address', '127.0.0.1'],
     ])
-  await network.startClock()
+  await cluster.startClock()
   const { port } = await start('a')
   await start('b', 'a')
-  const at = (letter: string) => `127.0.0.1:${network.server(letter).port}`
+  const at = (letter: string) => `127.0.0.1:${cluster.server(letter).port}`
   const open = async (username: string, letter = 'b'): Promise<Connection> => {
     const connection = await connect({ servers: at(letter), username, secret: 'pw', broadcasts: false })
     t.teardown(() => connection.close({ now: true }))
@@ -47,7 +47,7 @@ test("restarts do not reset a user's publisher quota, and refusals are definite"
   await refused.close()
 
   const usage = async (): Promise<string> => {
-    const command = network.start('usage', 0, ['usage', '-rp', String(port)])
+    const command = cluster.start('usage', 0, ['usage', '-rp', String(port)])
     await command.ended
     return /^publishers .*/m.exec(command.printed())![0]
   }
@@ -58,9 +58,9 @@ test("restarts do not reset a user's publisher quota, and refusals are definite"
     await Promise.all(
       Array.from({ length: 3_000 }, (_, k) => modest.send({}, { topic: `t/${k % 2}`, retain: true })),
     )
-    await network.kill('a', 'b')
+    await cluster.kill('a', 'b')
     await Promise.all([start('a'), start('b', 'a')])
-    await network.untilOneTree('a', 'b')
+    await cluster.untilOneTree('a', 'b')
     t.is(await fill(), 0)
     t.regex(await usage(), /greedy 1\d\d/)
   }
@@ -68,10 +68,10 @@ test("restarts do not reset a user's publisher quota, and refusals are definite"
 })
 
 test("both entries of an Idempotency-Key count towards its user's quota, also at other servers", async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const flags = ['--quota-memory', '1MiB', '--level', 'keep', '--trusted-address', '127.0.0.1']
-  const a = await network.startServer('a', undefined, flags)
-  const { port } = await network.startServer('b', 'a', flags)
+  const a = await cluster.startServer('a', undefined, flags)
+  const { port } = await cluster.startServer('b', 'a', flags)
   await register({ servers: `127.0.0.1:${port}`, username: 'greedy', secret: 'pw' })
   const headers = { authorization: `Basic ${btoa('greedy:pw')}`, 'content-type': 'application/json' }
   let keys = 0
@@ -82,7 +82,7 @@ test("both entries of an Idempotency-Key count towards its user's quota, also at
     if (!answer.ok) break
   }
   t.is(keys, 54, '15/16 of 116, two each')
-  const usage = network.start('usage', 0, ['usage', '-rp', String(a.port)])
+  const usage = cluster.start('usage', 0, ['usage', '-rp', String(a.port)])
   await usage.ended
   t.regex(usage.printed(), /^publishers +108 +116 .* greedy 108$/m)
 })

@@ -3,25 +3,25 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { GreedyUser } from '../support/greedy-user.js'
 import { RawMqtt } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const smallHeap = { environment: { NODE_OPTIONS: '--max-old-space-size=96' } }
 /** The floods keep two cores busy, which must not split the cluster. */
 const flags = ['--trusted-address', '127.0.0.1', '--silence-limit', '30s', '--retained-bytes', '8MiB']
 
-async function cluster(t: ExecutionContext, more: readonly string[] = []) {
-  const network = new RealNetwork(t)
-  await network.startClock()
+async function startCluster(t: ExecutionContext, more: readonly string[] = []) {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   const start = (letter: string, parent?: string) =>
-    network.startServer(
+    cluster.startServer(
       letter,
       parent,
-      [...flags, '--data', `${network.folder}/${letter}`, ...more],
+      [...flags, '--data', `${cluster.folder}/${letter}`, ...more],
       smallHeap,
     )
   const { port } = await start('a')
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start(
+    const command = cluster.start(
       'command',
       0,
       argv[0] === 'doctor' ? [...argv, `localhost:${port}`] : [...argv, '-rp', String(port)],
@@ -32,13 +32,13 @@ async function cluster(t: ExecutionContext, more: readonly string[] = []) {
     t.regex(await jwp('users', 'add', name, '--new-secret', `secret of ${name}`), /^0 /)
   const [greedy, modest] = ['greedy', 'modest'].map((name) => new GreedyUser(port, name, `secret of ${name}`))
   t.teardown(() => [greedy!, modest!].forEach((user) => user.leave()))
-  return { network, start, port, jwp, greedy: greedy!, modest: modest! }
+  return { cluster, start, port, jwp, greedy: greedy!, modest: modest! }
 }
 
 test.serial(
   'every stored table is filled; others go on, a new server joins, and an operator frees it all',
   async (t) => {
-    const { network, start, port, jwp, greedy, modest } = await cluster(t)
+    const { cluster, start, port, jwp, greedy, modest } = await startCluster(t)
     t.is(await greedy.sessions(100, 20_000), '0x97')
     t.is(await greedy.sessions(10_000), '0x97')
     t.is(await greedy.messages(1_000, { retain: true, bytes: 40_000 }), '0x97')
@@ -66,16 +66,16 @@ test.serial(
     const metrics = await (await fetch(`http://localhost:${port}/metrics`)).text()
     t.regex(metrics, /\njwp_quota_limit\{quota="groups"\} 1024\n/)
     t.regex(metrics, /\njwp_quota_refusals_total\{quota="groups"\} 1\n/)
-    t.regex(network.server('a').printed(), /the quota groups refuses requests of "greedy"/)
+    t.regex(cluster.server('a').printed(), /the quota groups refuses requests of "greedy"/)
 
     const stored = async (letter: string) =>
-      (await network.status(letter))?.quotas!.flatMap(({ name, used }) =>
+      (await cluster.status(letter))?.quotas!.flatMap(({ name, used }) =>
         /^(mqtt-sess|retained|devices|groups)/.test(name) ? [used] : [],
       )
     await start('b', 'a')
     const before = await stored('a')
     await eventually('b has it all', async () => String(await stored('b')) === String(before))
-    await network.kill('a')
+    await cluster.kill('a')
     await start('a', 'b')
     await eventually('a has it all again', async () => String(await stored('a')) === String(before))
 
@@ -95,7 +95,7 @@ test.serial(
 )
 
 test.serial('connections, queues and churn stay within the heap, and leave room for others', async (t) => {
-  const { network, greedy, modest } = await cluster(t)
+  const { cluster, greedy, modest } = await startCluster(t)
   const floods: Record<string, () => Promise<unknown>> = {
     connections: async () => t.is(await greedy.connections(5_000), '0x88'),
     filters: async () => t.regex((await greedy.filters(100))!, /memory for connections/),
@@ -126,21 +126,21 @@ test.serial('connections, queues and churn stay within the heap, and leave room 
     modest.leave()
     await eventually(
       `the clients of ${name} are gone`,
-      async () => (await network.status('a'))?.clients === 0,
+      async () => (await cluster.status('a'))?.clients === 0,
     )
   }
-  t.regex(network.server('a').printed(), /the socket buffers are full/)
+  t.regex(cluster.server('a').printed(), /the socket buffers are full/)
 })
 
 test.serial('sessions are listed, shown and deleted at another server', async (t) => {
-  const { network, start, jwp } = await cluster(t)
+  const { cluster, start, jwp } = await startCluster(t)
   const b = await start('b', 'a')
   const session = { clientId: 'lamp\u202e', clean: false }
   const [mine, theirs] = [new RawMqtt(t, b.port, 4), new RawMqtt(t, b.port, 4)]
   await mine.connect({ ...session, username: 'modest', password: Buffer.from('secret of modest') })
   await theirs.connect(session)
   await mine.subscribe('lamp/#', { qos: 1 })
-  await network.untilOneTree('a', 'b')
+  await cluster.untilOneTree('a', 'b')
   const shown = await jwp('sessions', 'show', session.clientId, '--user', 'modest')
   t.regex(shown, /modest +1 +[\d.]+ KiB +at localhost:\d+[^]*modest +1 +lamp\/#/)
   t.false(shown.includes('\u202e'))

@@ -3,15 +3,15 @@ import { connect, register } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { RawMqtt, type ConnectFields } from '../support/raw-mqtt.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** Users and operators are at b, and the root is a. */
 async function start(t: ExecutionContext, ...flags: string[]) {
-  const network = new RealNetwork(t)
-  await network.startServer('a', undefined, flags)
-  const { port } = await network.startServer('b', 'a', flags)
+  const cluster = new RealCluster(t)
+  await cluster.startServer('a', undefined, flags)
+  const { port } = await cluster.startServer('b', 'a', flags)
   const jwp = async (line: string): Promise<string> => {
-    const command = network.start('tool', 0, [...line.split(' '), '-rp', String(port)])
+    const command = cluster.start('tool', 0, [...line.split(' '), '-rp', String(port)])
     t.is(await command.ended, 0, `${line}: ${command.printed()}`)
     return command.printed()
   }
@@ -28,7 +28,7 @@ async function start(t: ExecutionContext, ...flags: string[]) {
     return Object.assign(client, { connack })
   }
   const add = (username: string) => jwp(`users add ${username} --new-secret pw`)
-  return { network, port, jwp, device, add, login: { servers: `localhost:${port}`, secret: 'pw' } }
+  return { cluster, port, jwp, device, add, login: { servers: `localhost:${port}`, secret: 'pw' } }
 }
 
 for (const flags of [[], ['--level', 'keep']])
@@ -58,8 +58,8 @@ for (const flags of [[], ['--level', 'keep']])
   })
 
 test('a banned or deleted user publishes no will, and a kicked one does', async (t) => {
-  const { network, jwp, device, add } = await start(t)
-  const watcher = new RawMqtt(t, network.server('a').port, 5)
+  const { cluster, jwp, device, add } = await start(t)
+  const watcher = new RawMqtt(t, cluster.server('a').port, 5)
   await watcher.connect()
   await watcher.subscribe('wills')
   const will = (payload: string, willDelayInterval: number) => ({
@@ -91,12 +91,12 @@ test('a banned or deleted user publishes no will, and a kicked one does', async 
 })
 
 test('a ban drops the wills at a lost server, also if it is lifted before they are due', async (t) => {
-  const { network, jwp, device, add } = await start(t, '--mqtt-will-grace', '1h')
-  const { port } = await network.startServer('c', 'a', ['--mqtt-will-grace', '1h'])
+  const { cluster, jwp, device, add } = await start(t, '--mqtt-will-grace', '1h')
+  const { port } = await cluster.startServer('c', 'a', ['--mqtt-will-grace', '1h'])
   await add('ann')
   const login = { username: 'ann', password: Buffer.from('pw'), clientId: 'lamp' }
   await new RawMqtt(t, port, 5).connect({ ...login, will: { topic: 'wills', payload: Buffer.from('gone') } })
-  await network.kill('c')
+  await cluster.kill('c')
   await jwp('users ban ann')
   await eventually('its connection has ended', async () => !(await jwp('sessions')).includes('lamp'))
   await jwp('users unban ann')
@@ -107,7 +107,7 @@ test('a ban drops the wills at a lost server, also if it is lifted before they a
 })
 
 test('a deletion frees the sessions of the account, and names what stays', async (t) => {
-  const { network, jwp, device, add } = await start(t, '--mqtt-max-sessions', '32')
+  const { cluster, jwp, device, add } = await start(t, '--mqtt-max-sessions', '32')
   const ids = Array.from({ length: 20 }, (_, k) => `${k}`.padEnd(k === 0 ? 300 : 5, 'x'))
   await Promise.all([add('fleet'), add('other')])
   await (await device('other', 'kept')).disconnect()
@@ -127,8 +127,8 @@ test('a deletion frees the sessions of the account, and names what stays', async
   for (const id of ids) t.like((await device('fleet', id)).connack, { reasonCode: 0, sessionPresent: false })
 
   // A new root must not delete the sessions of the new account with the same name.
-  await network.kill('a')
-  await network.untilOneTree('b')
+  await cluster.kill('a')
+  await cluster.untilOneTree('b')
   t.true((await device('fleet', ids[0]!)).connack.sessionPresent)
   t.true((await device('fleet', ids[5]!)).connack.sessionPresent)
   t.true((await device('other', 'kept')).connack.sessionPresent)

@@ -7,7 +7,7 @@ import type { Connection, ConnectOptions, SubscribeOptions } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { blocksOf, readPage } from '../support/walkthrough.js'
 
 const program = fileURLToPath(new URL('../../../packages/cli/bin/jwp.js', import.meta.url))
@@ -25,16 +25,16 @@ const { increment, tryLock } = (await import(
   ) => Promise<{ token: number; renew(): Promise<boolean>; release(): Promise<boolean> } | undefined>
 }
 
-async function cluster(t: ExecutionContext, isStrict: boolean, flags: string[] = []) {
-  const network = new RealNetwork(t)
-  await network.startClock()
+async function startCluster(t: ExecutionContext, isStrict: boolean, flags: string[] = []) {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   for (const letter of 'abc') {
-    const strict = isStrict ? ['--strict', '--data', join(network.folder, letter)] : []
-    await network.startServer(letter, letter === 'a' ? undefined : 'a', [...strict, ...flags])
+    const strict = isStrict ? ['--strict', '--data', join(cluster.folder, letter)] : []
+    await cluster.startServer(letter, letter === 'a' ? undefined : 'a', [...strict, ...flags])
   }
-  const address = (letter: string) => `localhost:${network.server(letter).port}`
+  const address = (letter: string) => `localhost:${cluster.server(letter).port}`
   return {
-    network,
+    cluster,
     address,
     client: async (letter: string, options: Partial<ConnectOptions> = {}) => {
       const connection = await connect({ servers: [address(letter)], ...options })
@@ -42,10 +42,10 @@ async function cluster(t: ExecutionContext, isStrict: boolean, flags: string[] =
       return connection
     },
     jwp: (command: string, input = '') =>
-      spawnSync(process.execPath, [program, ...command.split(' '), '-rp', String(network.server('c').port)], {
+      spawnSync(process.execPath, [program, ...command.split(' '), '-rp', String(cluster.server('c').port)], {
         input,
         encoding: 'utf8',
-        env: { ...process.env, JWP_RUNTIME_DIR: network.folder },
+        env: { ...process.env, JWP_RUNTIME_DIR: cluster.folder },
       }),
     post: (query: string, body: string, headers: Record<string, string> = {}) =>
       fetch(`http://${address('b')}/publish?${query}`, {
@@ -75,12 +75,12 @@ const untilSeen = (seen: string[], event: string) =>
   )
 
 test.serial('a read sees acknowledged writes at every server, and across a failover', async (t) => {
-  const { client, network, post, get, jwp } = await cluster(t, false)
+  const { client, cluster, post, get, jwp } = await startCluster(t, false)
   const [held, logged] = [await client('b', { ackLevel: 'held' }), await client('a')]
   t.is(await held.retained('own'), undefined)
   for (let k = 0; k < 80; k++) {
     await held.send({ k }, { topic: 'own', retain: true })
-    if (k === 40) await network.kill('a')
+    if (k === 40) await cluster.kill('a')
     t.is((await held.retained('own'))?.activity.k, k)
     const { cursor } = await logged.send({ k }, { topic: 'other', retain: true })
     t.like(await held.retained('other'), { cursor, retain: true, past: 'retained' })
@@ -102,7 +102,7 @@ test.serial('a read sees acknowledged writes at every server, and across a failo
 test.serial(
   'a watcher is notified of clears, expiries and purges only if it requests removals',
   async (t) => {
-    const { client, network, jwp, address } = await cluster(t, false)
+    const { client, cluster, jwp, address } = await startCluster(t, false)
     const [writer, reader] = [await client('a'), await client('b')]
     await writer.send({ a: 1 }, { topic: 'v/old', retain: true })
     await reader.retained('v/old')
@@ -120,7 +120,7 @@ test.serial(
 
     await writer.send({ a: 1 }, { topic: 'v/c', retain: true, expirySeconds: 2 })
     await untilSeen(all, 'v/c set')
-    await network.kill('b')
+    await cluster.kill('b')
     await eventually('the removal is reported after the failover', () => all.length === 9)
     t.regex(all[8]!, /^v\/c (expired|unknown)$/)
 
@@ -137,7 +137,7 @@ test.serial(
 )
 
 test.serial('a watcher catches up with the changes that an ACL has hidden from it', async (t) => {
-  const { client, jwp } = await cluster(t, false)
+  const { client, jwp } = await startCluster(t, false)
   const connection = await client('b')
   const seen = await watch(connection, { removals: true })
   for (const topic of ['v/same', 'v/changed', 'v/gone'])
@@ -157,7 +157,7 @@ for (const isArchived of [false, true])
   test.serial(
     `a watcher learns of a removal that its backlog in the ${isArchived ? 'history' : 'log'} lacks`,
     async (t) => {
-      const { client, address, network } = await cluster(t, false, ['--retention-bytes', '1MiB'])
+      const { client, address, cluster } = await startCluster(t, false, ['--retention-bytes', '1MiB'])
       const account = { username: 'ann', secret: 'horse' }
       await register({ servers: [address('a')], ...account })
       const [writer, reader] = [
@@ -174,7 +174,7 @@ for (const isArchived of [false, true])
         for (let k = 0; k < 40; k++) await writer.send({ text: 'x'.repeat(100_000) }, { topic: 'v/noise' })
         await eventually(
           'the clear has left the log',
-          async () => (await network.status('a'))!.log.first > index!,
+          async () => (await cluster.status('a'))!.log.first > index!,
         )
       }
       const seen: string[] = []
@@ -188,13 +188,13 @@ for (const isArchived of [false, true])
   )
 
 test.serial('the counter and the lock of the guide survive the loss of the root', async (t) => {
-  const { client, network } = await cluster(t, true)
+  const { client, cluster } = await startCluster(t, true)
   const [a, b, c] = [await client('a'), await client('b'), await client('c')]
   const counts: number[] = []
   await Promise.all(
     [a, b, c].map(async (each) => {
       for (let k = 0; k < 20; k++)
-        if (counts.push(await increment(each, 'count')) === 30) await network.kill('a')
+        if (counts.push(await increment(each, 'count')) === 30) await cluster.kill('a')
     }),
   )
   t.deepEqual(
@@ -214,7 +214,7 @@ test.serial('the counter and the lock of the guide survive the loss of the root'
 })
 
 test.serial('sendRaw, HTTP and the command line share one compare-and-set', async (t) => {
-  const { client, post, get, jwp } = await cluster(t, true)
+  const { client, post, get, jwp } = await startCluster(t, true)
   const connection = await client('b')
   t.deepEqual([(await get('x')).status, jwp('get x').status], [404, 8])
   t.is((await post('topic=x&retain', '{"a":1}', { 'if-match': '*' })).status, 412)

@@ -1,15 +1,15 @@
 /** `jwp retention` and `jwp purge` against a real server. */
 import { connect } from '@jwp/client'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('policies are set, listed and removed, purges are audited, and nonsense is rejected', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startOnDisk('a')
-  const port = await network.portFor('a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startOnDisk('a')
+  const port = await cluster.portFor('a')
   const jwp = async (...argv: string[]): Promise<string> => {
-    const command = network.start(argv[0]!, 0, [...argv, '-rp', String(port)])
+    const command = cluster.start(argv[0]!, 0, [...argv, '-rp', String(port)])
     return `${await command.ended} ${command.printed()}`
   }
   const writer = await connect({ servers: [`localhost:${port}`] })

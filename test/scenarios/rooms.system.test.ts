@@ -5,7 +5,7 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 async function open(t: ExecutionContext, port: number): Promise<Connection> {
   const connection = await connect({ servers: [`localhost:${port}`] })
@@ -17,13 +17,13 @@ async function startTree(
   t: ExecutionContext,
   letters: string,
   productTimeouts = false,
-): Promise<RealNetwork> {
-  const network = new RealNetwork(t, { productTimeouts })
-  await network.startClock()
-  await network.startOnDisk('a')
-  await Promise.all([...letters.slice(1)].map((letter) => network.startOnDisk(letter, 'a')))
-  await network.untilOneTree(...letters)
-  return network
+): Promise<RealCluster> {
+  const cluster = new RealCluster(t, { productTimeouts })
+  await cluster.startClock()
+  await cluster.startOnDisk('a')
+  await Promise.all([...letters.slice(1)].map((letter) => cluster.startOnDisk(letter, 'a')))
+  await cluster.untilOneTree(...letters)
+  return cluster
 }
 
 function record(room: Room<string>): string[] {
@@ -36,9 +36,9 @@ function record(room: Room<string>): string[] {
 /** A member that never fails over, so that it dies with its server. */
 async function rawMember(t: ExecutionContext, port: number, state: string): Promise<LineClient> {
   const client = new LineClient(t, port)
-  client.say({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'rooms'] })
+  client.send({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'rooms'] })
   await client.take('LOGIN_SUCCESS')
-  client.say({ command: 'JOIN_ROOM', id: 1, topic: 'room', state })
+  client.send({ command: 'JOIN_ROOM', id: 1, topic: 'room', state })
   await client.take('ROOM_UPDATED')
   return client
 }
@@ -51,9 +51,9 @@ const statesOf = ({ members }: Room<string>): string =>
 test.serial(
   'a drain, SIGTERM and SIGKILL cause a leave event only for the member that dies with its server',
   async (t) => {
-    const network = await startTree(t, 'abcde')
-    const mover = await open(t, network.server('a').port)
-    const watcher = await open(t, network.server('e').port)
+    const cluster = await startTree(t, 'abcde')
+    const mover = await open(t, cluster.server('a').port)
+    const watcher = await open(t, cluster.server('e').port)
     const [own, seen] = [mover, watcher].map((each) => each.presence<string>('room')) as [
       Room<string>,
       Room<string>,
@@ -66,8 +66,8 @@ test.serial(
       if (how === 'SIGKILL') await rawMember(t, port, 'doomed')
       if (how === 'SIGKILL')
         await eventually('both see both', () => events.every(({ length }) => length === 1))
-      if (how === 'drain') t.is(await network.start('jwp', 0, ['drain', '-rp', `${port}`]).ended, 0)
-      else [...network.servers.values()].find((each) => each.port === port)!.child.kill(how)
+      if (how === 'drain') t.is(await cluster.start('jwp', 0, ['drain', '-rp', `${port}`]).ended, 0)
+      else [...cluster.servers.values()].find((each) => each.port === port)!.child.kill(how)
       await eventually(`the member has moved after ${how}`, () => (mover.server?.port ?? port) !== port)
     }
     // Once the dead member has left, the grace periods of all earlier moves are over too.
@@ -79,13 +79,13 @@ test.serial(
 )
 
 test.serial('a member whose process is killed leaves, and one that was only paused comes back', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a', undefined, ['--client-silence', '2s'])
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a', undefined, ['--client-silence', '2s'])
   const room = (await open(t, port)).presence<string>('room')
   const events = record(room)
   const program = `import { connect } from '${import.meta.resolve('@jwp/client')}'
     await (await connect({ servers: 'localhost:${port}' })).presence('room', { graceMs: 200 }).set('member')`
-  const { child } = network.startCommand('member', 0, [
+  const { child } = cluster.startCommand('member', 0, [
     process.execPath,
     '--input-type=module',
     '-e',
@@ -102,15 +102,15 @@ test.serial('a member whose process is killed leaves, and one that was only paus
 test.serial(
   'after a restart of all servers, dead room members are removed and live ones remain',
   async (t) => {
-    const network = await startTree(t, 'ab')
-    const room = (await open(t, network.server('b').port)).presence<string>('room')
+    const cluster = await startTree(t, 'ab')
+    const room = (await open(t, cluster.server('b').port)).presence<string>('room')
     await room.set('living')
-    await rawMember(t, network.server('a').port, 'doomed')
+    await rawMember(t, cluster.server('a').port, 'doomed')
     await eventually('both are seen', () => room.members.size === 2)
     const events = record(room)
-    await network.killEverything()
-    await network.startClock()
-    await Promise.all([network.startOnDisk('a'), network.startOnDisk('b', 'a')])
+    await cluster.killEverything()
+    await cluster.startClock()
+    await Promise.all([cluster.startOnDisk('a'), cluster.startOnDisk('b', 'a')])
     await eventually('the ghost has left', () => events.length > 0)
     await room.set('still living')
     t.deepEqual(events, ['leave doomed', 'update still living'])
@@ -118,8 +118,8 @@ test.serial(
 )
 
 test.serial('MQTT and SSE clients read the members, and cannot forge one', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   const room = (await open(t, port)).presence<string>('chat/1')
   await room.set('here')
   const topic = `$members/chat/1/${room.id}`
@@ -153,8 +153,8 @@ test.serial('MQTT and SSE clients read the members, and cannot forge one', async
 })
 
 test.serial('a malformed JOIN_ROOM is refused, and the connection and its membership go on', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   const room = (await open(t, port)).presence<string>('room')
   const client = await rawMember(t, port, 'member')
   const malformed = [

@@ -5,10 +5,10 @@ import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { ChatHistory, numbers } from '../support/chat-history.js'
 import { callApi, operatorFlags } from '../support/operator-api.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
-interface Cluster {
-  readonly network: RealNetwork
+interface Fixture {
+  readonly cluster: RealCluster
   readonly port: number
   /** Runs at the child server. `content` is passed as a file. */
   readonly start: (line: string, content?: string | Buffer) => JwpProcess
@@ -16,22 +16,22 @@ interface Cluster {
   readonly jwp: (line: string, content?: string | Buffer) => Promise<string>
 }
 
-async function startCluster(t: ExecutionContext): Promise<Cluster> {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, operatorFlags)
-  const { port } = await network.startServer('b', 'a', operatorFlags)
-  const path = join(network.folder, 'rules.yaml')
-  const start: Cluster['start'] = (line, content) => {
+async function startCluster(t: ExecutionContext): Promise<Fixture> {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, operatorFlags)
+  const { port } = await cluster.startServer('b', 'a', operatorFlags)
+  const path = join(cluster.folder, 'rules.yaml')
+  const start: Fixture['start'] = (line, content) => {
     if (content !== undefined) writeFileSync(path, content)
     const file = content === undefined ? [] : [path]
-    return network.start('jwp', 0, [...line.split(' '), ...file, '-rp', String(port), ...operatorFlags])
+    return cluster.start('jwp', 0, [...line.split(' '), ...file, '-rp', String(port), ...operatorFlags])
   }
-  const jwp: Cluster['jwp'] = async (line, content) => {
+  const jwp: Fixture['jwp'] = async (line, content) => {
     const command = start(line, content)
     return `${await command.ended} ${command.printed()}`
   }
-  return { network, port, start, jwp }
+  return { cluster, port, start, jwp }
 }
 
 test('ACL rules are exported, edited, previewed and applied once', async (t) => {
@@ -68,7 +68,7 @@ test('ACL rules are exported, edited, previewed and applied once', async (t) => 
 })
 
 test('an apply stops at a concurrent change, and a killed one is finished by the next', async (t) => {
-  const { network, port, start, jwp } = await startCluster(t)
+  const { cluster, port, start, jwp } = await startCluster(t)
   const deny = (filter: string): object => ({ verdict: 'deny', may: 'publish', filter, who: 'everyone' })
   const file = JSON.stringify({ rules: numbers(0, 800).map((k) => deny(`t/${k}`)) })
   const count = async (): Promise<number> =>
@@ -80,7 +80,7 @@ test('an apply stops at a concurrent change, and a killed one is finished by the
     return apply
   }
   const first = await untilUnderWay()
-  await callApi(network.server('a').port, '/access', deny('foreign'))
+  await callApi(cluster.server('a').port, '/access', deny('foreign'))
   t.is(await first.ended, 1)
   t.regex(first.printed(), /stopped after \d+ of 800 steps: .*concurrently \(deny publish foreign/)
 
@@ -93,8 +93,8 @@ test('an apply stops at a concurrent change, and a killed one is finished by the
 })
 
 test('applying retention policies deletes no message that the old and the new ones keep', async (t) => {
-  const { network, jwp } = await startCluster(t)
-  const chat = new ChatHistory(network)
+  const { cluster, jwp } = await startCluster(t)
+  const chat = new ChatHistory(cluster)
   const files = [
     'policies: [{ filter: "#", age: 1d }]',
     'policies: [{ filter: "#", messages: 1 }, { filter: chat/#, age: 1d }]',

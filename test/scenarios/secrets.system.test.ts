@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import test from 'ava'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 /** Given to processes by environment, never as flags. Long enough that none turns up by chance. */
 const secrets = {
@@ -17,23 +17,23 @@ const secrets = {
 }
 
 test('no secret is in logs, status, metrics, trees or lists of processes', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   const start = async (
     letter: string,
     parent: JwpProcess | undefined,
     environment: Record<string, string>,
     isAdmitted = true,
   ): Promise<JwpProcess> => {
-    const port = network.servers.get(letter)?.port ?? (await freePort())
+    const port = cluster.servers.get(letter)?.port ?? (await freePort())
     const argv = ['server', '-lp', String(port), '--json', '--no-balance']
-    argv.push('--clock', `localhost:${network.clock!.port}`, '--data', join(network.folder, letter))
+    argv.push('--clock', `localhost:${cluster.clock!.port}`, '--data', join(cluster.folder, letter))
     if (parent !== undefined) argv.push('-rp', String(parent.port))
-    const started = network.start(letter, port, argv, { JWP_HTTP_TOKEN: secrets.token, ...environment })
+    const started = cluster.start(letter, port, argv, { JWP_HTTP_TOKEN: secrets.token, ...environment })
     if (isAdmitted) {
-      network.servers.set(letter, started)
+      cluster.servers.set(letter, started)
       await eventually(`${letter} is in the tree`, async () => {
-        const role = (await network.status(letter))?.role
+        const role = (await cluster.status(letter))?.role
         return role === 'root' || role === 'child' ? true : undefined
       })
     }
@@ -54,7 +54,7 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
   const admitted = await client.ask({ command: 'LOGIN', username: 'aaron', secret: secrets.user })
   t.is(admitted['command'], 'LOGIN_SUCCESS')
 
-  const tree = network.start('tree', 0, ['tree', `localhost:${b.port}`, '--json'], {
+  const tree = cluster.start('tree', 0, ['tree', `localhost:${b.port}`, '--json'], {
     JWP_PARENT_SECRET: secrets.b,
   })
   t.is(await tree.ended, 0)
@@ -66,12 +66,12 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
     seen.set(`the list of processes, ${letter}`, commandLineOf(child.pid!))
   }
   // Losing a parent and rejoining are logged in detail, so exercise both.
-  await network.kill('a')
-  await network.untilShape('b')
+  await cluster.kill('a')
+  await cluster.untilShape('b')
   const again = await start('a', b, { JWP_SECRET: secrets.a, JWP_PARENT_SECRET: secrets.b })
   b.child.kill('SIGTERM')
   t.is(await b.ended, 0)
-  await network.untilShape('a')
+  await cluster.untilShape('a')
   for (const each of [a, b, again, impostor, tree]) seen.set(`what ${each.letter} printed`, each.printed())
   seen.set('what a client was told', JSON.stringify([registered, denied, admitted]))
 
@@ -82,10 +82,10 @@ test('no secret is in logs, status, metrics, trees or lists of processes', async
 })
 
 test('`jwp up` hands secrets to its servers in no command line', async (t) => {
-  const network = new RealNetwork(t)
-  const data = join(network.folder, 'data')
+  const cluster = new RealCluster(t)
+  const data = join(cluster.folder, 'data')
   const first = await freePort()
-  const up = network.start('up', first, [
+  const up = cluster.start('up', first, [
     ...['up', '--servers', '2', '--json', '--data', data],
     ...['--clock-port', String(await freePort()), '--port-base', String(first)],
   ])

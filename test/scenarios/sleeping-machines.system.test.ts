@@ -6,7 +6,7 @@ import { unixMsOfTimestamp } from '@jwp/protocol'
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 import { SleepingMachine } from '../support/sleeping-machine.js'
 
 const hourMs = 3_600_000
@@ -34,7 +34,7 @@ class Stamps {
   }
 
   async next(): Promise<number> {
-    this.#client.say({ command: 'ACTIVITY_MESSAGE', id: ++this.#n, activity: { n: this.#n } })
+    this.#client.send({ command: 'ACTIVITY_MESSAGE', id: ++this.#n, activity: { n: this.#n } })
     const { timestamp } = await this.#client.take('ACTIVITY_BROADCAST')
     this.t.true(Number(timestamp) > this.#lastStamp, 'stamps rise')
     this.#lastStamp = Number(timestamp)
@@ -42,7 +42,7 @@ class Stamps {
   }
 }
 
-const untilSaid = (process: JwpProcess, words: RegExp): Promise<true> =>
+const untilLogged = (process: JwpProcess, words: RegExp): Promise<true> =>
   eventually(`${process.letter} says ${words}`, () => words.test(process.printed()) || undefined)
 
 /** Compares with the test process's wall clock, which has not jumped. */
@@ -50,22 +50,22 @@ const aheadOfUs = (unixMs: number): number => unixMs - Date.now()
 const isAbout = (ms: number, wantedMs: number): boolean => Math.abs(ms - wantedMs) < slackMs
 
 test('hybrid time jumps forward after a suspend, and does not follow the wall clock back', async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  const machine = new SleepingMachine(network.folder, 'a')
-  const a = await network.startServer('a', undefined, [], { environment: machine.environment })
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  const machine = new SleepingMachine(cluster.folder, 'a')
+  const a = await cluster.startServer('a', undefined, [], { environment: machine.environment })
   const stamps = await Stamps.at(t, a)
   t.true(isAbout(aheadOfUs(await stamps.next()), 0))
   await eventually('its status says so, a tenth of a second later at most', async () =>
-    (await network.status('a'))?.clock.mode === 'hybrid' ? true : undefined,
+    (await cluster.status('a'))?.clock.mode === 'hybrid' ? true : undefined,
   )
 
   machine.sleep(a, hourMs)
-  await untilSaid(a, /wall clock jumped forward by .*hybrid time follows it/)
+  await untilLogged(a, /wall clock jumped forward by .*hybrid time follows it/)
   const after = aheadOfUs(await stamps.next())
   t.true(isAbout(after, hourMs), String(after))
 
   machine.sleep(a, -hourMs)
-  await untilSaid(a, /wall clock jumped back by .*hybrid time is unaffected/)
+  await untilLogged(a, /wall clock jumped back by .*hybrid time is unaffected/)
   const back = aheadOfUs(await stamps.next())
   t.true(isAbout(back, hourMs), String(back))
 
@@ -79,8 +79,8 @@ test('hybrid time jumps forward after a suspend, and does not follow the wall cl
 })
 
 test('a paused process reports no wall clock jump', async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  const a = await network.startServer('a')
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  const a = await cluster.startServer('a')
   const stamps = await Stamps.at(t, a)
   await stamps.next()
   a.child.kill('SIGSTOP')
@@ -92,24 +92,24 @@ test('a paused process reports no wall clock jump', async (t) => {
 })
 
 test("a child whose machine was suspended keeps its parent and the cluster's time", async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  await network.startClock()
-  await network.startServer('a')
-  const machine = new SleepingMachine(network.folder, 'b')
-  const b = await network.startServer('b', 'a', [], { environment: machine.environment })
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  await cluster.startClock()
+  await cluster.startServer('a')
+  const machine = new SleepingMachine(cluster.folder, 'b')
+  const b = await cluster.startServer('b', 'a', [], { environment: machine.environment })
   const stamps = await Stamps.at(t, b)
   await stamps.next()
   machine.sleep(b, hourMs)
-  await untilSaid(b, /wall clock jumped forward by /)
+  await untilLogged(b, /wall clock jumped forward by /)
   t.true(isAbout(aheadOfUs(await stamps.next()), 0))
-  await network.untilShape('a b<a')
+  await cluster.untilShape('a b<a')
 })
 
 test("a clock's timestamps follow its wall clock forward, and never go back", async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  const machine = new SleepingMachine(network.folder, 'clock')
-  const clock = await network.startClock(machine.environment)
-  const a = await network.startServer('a')
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  const machine = new SleepingMachine(cluster.folder, 'clock')
+  const clock = await cluster.startClock(machine.environment)
+  const a = await cluster.startServer('a')
   const stamps = await Stamps.at(t, a)
   t.true(isAbout(aheadOfUs(await stamps.next()), 0))
   machine.sleep(clock, hourMs)
@@ -118,5 +118,5 @@ test("a clock's timestamps follow its wall clock forward, and never go back", as
   )
   machine.sleep(clock, -hourMs)
   t.true(isAbout(aheadOfUs(await stamps.next()), hourMs))
-  t.is((await network.status('a'))!.clock.mode, 'clock')
+  t.is((await cluster.status('a'))!.clock.mode, 'clock')
 })

@@ -10,7 +10,7 @@ import { eventually } from '@jwp/transport'
 import { flood } from '../support/flood.js'
 import { LineClient } from '../support/line-client.js'
 import { inRuns, PausableReader, run } from '../support/pausable-reader.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const mebibyte = 1_048_576
 /** Per client: its socket's high-water mark, plus the batch that exceeded the mark. */
@@ -18,21 +18,21 @@ const perClientBytes = 2 * mebibyte + 65_536
 /** Allowed memory growth beyond the log and sockets: compiled code and uncollected garbage. */
 const slackBytes = 150 * mebibyte
 
-async function twoServers(t: ExecutionContext, ...more: string[]): Promise<RealNetwork> {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, more)
-  await network.startServer('b', 'a', more)
-  return network
+async function twoServers(t: ExecutionContext, ...more: string[]): Promise<RealCluster> {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, more)
+  await cluster.startServer('b', 'a', more)
+  return cluster
 }
 
 /** Waits until b has applied everything published so far. */
-async function untilApplied(network: RealNetwork, activities: number): Promise<void> {
+async function untilApplied(cluster: RealCluster, activities: number): Promise<void> {
   let seen: unknown
   await eventually(
     () => `b has applied ${activities} activities, not ${JSON.stringify(seen)}`,
     async () => {
-      const { log } = (await network.status('b'))!
+      const { log } = (await cluster.status('b'))!
       seen = log
       return log.applied > activities && log.applied === log.last ? true : undefined
     },
@@ -40,25 +40,25 @@ async function untilApplied(network: RealNetwork, activities: number): Promise<v
 }
 
 test('clients that stop reading under load cost a bounded memory and get everything in order', async (t) => {
-  const network = await twoServers(t)
-  const { port } = network.server('b')
+  const cluster = await twoServers(t)
+  const { port } = cluster.server('b')
   const readers = await Promise.all([
     ...run(1, 6).map(() => PausableReader.login(t, port)),
     ...run(1, 6).map(() => PausableReader.login(t, port, { features: ['resume'] })),
   ])
-  const process = startClientProcess(network, port)
+  const process = startClientProcess(cluster, port)
   const before = await eventually('all clients are logged in', async () => {
-    const now = await network.metrics('b')
+    const now = await cluster.metrics('b')
     return now['jwp_clients'] === readers.length + 1 ? now : undefined
   })
 
   for (const reader of readers) reader.stopReading()
   process.child.kill('SIGSTOP')
   const count = 40_000
-  await flood(network.server('a').port, { count, textBytes: 1_000 })
-  await untilApplied(network, count)
+  await flood(cluster.server('a').port, { count, textBytes: 1_000 })
+  await untilApplied(cluster, count)
   const blocked = await eventually('all of them are blocked', async () => {
-    const now = await network.metrics('b')
+    const now = await cluster.metrics('b')
     return now['jwp_blocked_clients']! === readers.length + 1 ? now : undefined
   })
   const stopped = readers.length + 1
@@ -85,13 +85,13 @@ test('clients that stop reading under load cost a bounded memory and get everyth
     process.got.length >= count ? true : undefined,
   )
   t.is(inRuns(process.got), everything)
-  const { jwp_blocked_clients: stillBlocked, jwp_gaps_told_total: gaps } = await network.metrics('b')
+  const { jwp_blocked_clients: stillBlocked, jwp_gaps_told_total: gaps } = await cluster.metrics('b')
   t.deepEqual([stillBlocked, gaps], [0, 0])
 })
 
 test('a reader that falls behind the retention learns the exact number of messages that it missed', async (t) => {
-  const network = await twoServers(t, '--retention-bytes', '1MiB')
-  const { port } = network.server('b')
+  const cluster = await twoServers(t, '--retention-bytes', '1MiB')
+  const { port } = cluster.server('b')
   const plain = await PausableReader.login(t, port)
   const placed = await PausableReader.login(t, port, { features: ['resume'] })
   const away = await PausableReader.login(t, port, { features: ['resume'] })
@@ -108,14 +108,14 @@ test('a reader that falls behind the retention learns the exact number of messag
   const people = [0, 1, 2].map(() => new LineClient(t, port))
   let published = 0
   for (const [i, person] of people.entries()) {
-    await flood(network.server('a').port, { first: published + 1, count: 10_000, textBytes: 1_000 })
+    await flood(cluster.server('a').port, { first: published + 1, count: 10_000, textBytes: 1_000 })
     published += 10_000
     const registered = await person.ask({ command: 'REGISTER', username: `user ${i}`, secret: 'sss' })
     t.is(registered['command'], 'REGISTER_SUCCESS')
   }
-  await untilApplied(network, published + people.length)
+  await untilApplied(cluster, published + people.length)
   await eventually('the retention has dropped what it may', async () => {
-    const { log } = (await network.status('b'))!
+    const { log } = (await cluster.status('b'))!
     return log.bytes <= mebibyte && log.everywhere === log.last ? true : undefined
   })
 
@@ -124,7 +124,7 @@ test('a reader that falls behind the retention learns the exact number of messag
     placed.got.at(-1) === published ? true : undefined,
   )
   // The kernel's socket buffers may accept more data meanwhile, which causes a second gap.
-  const told = placed.said.filter((line) => line['command'] === 'GAP')
+  const told = placed.otherLines.filter((line) => line['command'] === 'GAP')
   const kept: number[] = []
   let missedInAll = 0
   for (const [i, gap] of told.entries()) {
@@ -139,14 +139,14 @@ test('a reader that falls behind the retention learns the exact number of messag
   plain.readAgain()
   await eventually('a plain client is let go', () => (plain.closed ? true : undefined))
   t.is(inRuns(plain.got), `1-${plain.got.length}`, 'what was in its socket comes first, in order')
-  const { command, info } = plain.said.at(-1)!
+  const { command, info } = plain.otherLines.at(-1)!
   const [, missedByPlain] = /^missed (\d+) activities$/.exec(String(info)) ?? []
   t.is(command, 'INVALID_MESSAGE')
   // The gap's position depends on the kernel's buffers, but it must end before the messages that are still retained.
   t.true(Number(missedByPlain) > 0 && plain.got.length + Number(missedByPlain) < published, String(info))
 
   const { session, publisher, lineage } = away.welcome
-  const back = await PausableReader.login(t, network.server('a').port, {
+  const back = await PausableReader.login(t, cluster.server('a').port, {
     features: ['resume'],
     resume: { session, publisher, lineage },
   })
@@ -154,7 +154,7 @@ test('a reader that falls behind the retention learns the exact number of messag
     back.got.at(-1) === published ? true : undefined,
   )
   // That server may still be dropping old entries, which causes a second gap.
-  const missedByBack = back.said
+  const missedByBack = back.otherLines
     .filter((line) => line['command'] === 'GAP')
     .reduce((sum, line) => sum + Number(line['missed']), 0)
   t.is(missedByBack, published - back.got.length)
@@ -173,8 +173,8 @@ test('a reader that falls behind the retention learns the exact number of messag
 })
 
 /** Starts `jwp client`, and collects the numbers of the messages that it prints. */
-function startClientProcess(network: RealNetwork, port: number): { child: ChildProcess; got: number[] } {
-  const { child } = network.start('client', port, ['client', '-rp', String(port), '--listen'])
+function startClientProcess(cluster: RealCluster, port: number): { child: ChildProcess; got: number[] } {
+  const { child } = cluster.start('client', port, ['client', '-rp', String(port), '--listen'])
   const got: number[] = []
   createInterface({ input: child.stdout! }).on('line', (line) =>
     got.push((JSON.parse(line) as { activity: { k: number } }).activity.k),

@@ -8,7 +8,7 @@ import { checkBackup } from '@jwp/server'
 import test, { type ExecutionContext } from 'ava'
 import { connectAsync } from 'mqtt'
 import { ChatHistory, numbers, smallLog, until } from '../support/chat-history.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 import { buildOf } from '../support/releases.js'
 
 const mebibyte = 1_048_576
@@ -19,21 +19,21 @@ const mount = spawnSync('unshare', ['-rm', 'mount', '-t', 'tmpfs', '-o', 'size=1
 const withMount = mount.status === 0 ? test : test.skip
 
 async function onDiskOf(t: ExecutionContext, size: string) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  const folder = join(network.folder, 'small')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  const folder = join(cluster.folder, 'small')
   mkdirSync(folder)
   const script = 'mount -t tmpfs -o "size=$1" none "$2" && echo mounted && exec cat'
-  const holder = network.startCommand('disk', 0, ['unshare', '-rm', 'sh', '-c', script, 'sh', size, folder])
+  const holder = cluster.startCommand('disk', 0, ['unshare', '-rm', 'sh', '-c', script, 'sh', size, folder])
   await until('the disk is mounted', () => holder.printed().includes('mounted'))
   const disk = `/proc/${holder.child.pid}/root${folder}`
-  const chat = new ChatHistory(network)
+  const chat = new ChatHistory(cluster)
   const flags = [...smallLog, '--data', join(disk, 'data'), '--operator-token', operatorToken]
   return {
-    network,
+    cluster,
     chat,
     start: (program?: string) =>
-      network.startServer('a', undefined, flags, program === undefined ? {} : { program }),
+      cluster.startServer('a', undefined, flags, program === undefined ? {} : { program }),
     keepForAMonth: () =>
       chat.operate('a', 'retention', 'set', 'chat/#', '--age', '30d', '--operator-token', operatorToken),
     leaveFree: (bytes: number): void => {
@@ -44,7 +44,7 @@ async function onDiskOf(t: ExecutionContext, size: string) {
     publish: (from: number, to: number): Promise<boolean> =>
       Promise.race([
         chat.publish('a', numbers(from, to)).then(() => true),
-        network.server('a').ended.then(() => false),
+        cluster.server('a').ended.then(() => false),
       ]),
   }
 }
@@ -52,7 +52,7 @@ async function onDiskOf(t: ExecutionContext, size: string) {
 withMount(
   'a policy that outgrows the disk keeps the newest messages, and aborts a stalled backup',
   async (t) => {
-    const { network, chat, start, keepForAMonth, publish } = await onDiskOf(t, '128m')
+    const { cluster, chat, start, keepForAMonth, publish } = await onDiskOf(t, '128m')
     const server = await start()
     await keepForAMonth()
     t.true(await publish(0, 18_000), server.printed())
@@ -60,7 +60,7 @@ withMount(
     const backup = await fetch(`http://localhost:${server.port}/backup`, { headers })
     t.true(await publish(18_000, 24_000), server.printed())
     t.regex(server.printed(), /aborted a backup/)
-    const file = join(network.folder, 'backup')
+    const file = join(cluster.folder, 'backup')
     await writeFile(file, backup.body!).catch(() => undefined)
     await t.throwsAsync(checkBackup(file), { message: /truncated/ })
     const { numbers: kept, gap } = await chat.read('a')
@@ -82,14 +82,14 @@ withMount('an offline MQTT session cannot fill a mostly full disk', async (t) =>
 withMount(
   'a server that restarts with 3 MiB free evicts history before its log fills the disk',
   async (t) => {
-    const { network, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
+    const { cluster, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
     const first = await start()
     await keepForAMonth()
     t.true(await publish(0, 2_000), first.printed())
-    await network.kill('a')
+    await cluster.kill('a')
     // This start replays the journal, which needs free space before anything can be evicted.
     await start()
-    await network.kill('a')
+    await cluster.kill('a')
     leaveFree(3 * mebibyte)
     const server = await start()
     t.true(await publish(2_000, 6_000), server.printed())

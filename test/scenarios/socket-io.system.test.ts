@@ -10,8 +10,8 @@ import test, { type ExecutionContext } from 'ava'
 import { Server } from 'socket.io'
 import { io as dial, type Socket } from 'socket.io-client'
 import { flood } from '../support/flood.js'
-import { LongLine } from '../support/long-line.js'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { DelayRelay } from '../support/delay-relay.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const program = fileURLToPath(new URL('../support/socket-io-process.js', import.meta.url))
 
@@ -44,15 +44,15 @@ async function reconnect({ socket }: Client, port: number): Promise<void> {
 /** Three brokers, a Socket.IO process at each, and at each of those a client in the room `red`. */
 async function threeOfEach(
   t: ExecutionContext,
-): Promise<{ network: RealNetwork; nodes: JwpProcess[]; clients: Client[] }> {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a')
-  await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
+): Promise<{ cluster: RealCluster; nodes: JwpProcess[]; clients: Client[] }> {
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await Promise.all([cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
   const nodes = await Promise.all(
-    [...network.servers.values()].map(async (broker) => {
+    [...cluster.servers.values()].map(async (broker) => {
       const port = await freePort()
-      const node = network.startCommand('io', port, [
+      const node = cluster.startCommand('io', port, [
         process.execPath,
         program,
         String(port),
@@ -66,7 +66,7 @@ async function threeOfEach(
   await Promise.all(
     clients.map(({ socket }) => new Promise((resolve) => socket.emit('join', 'red').once('joined', resolve))),
   )
-  return { network, nodes, clients }
+  return { cluster, nodes, clients }
 }
 
 /** Makes each speaker send numbered messages. The returned function stops them, and returns what each has sent. */
@@ -91,7 +91,11 @@ async function untilMore({ heard }: Client): Promise<void> {
   await until(() => heard.length >= goal)
 }
 
-async function judge(t: ExecutionContext, clients: readonly Client[], said: string[][]): Promise<void> {
+async function assertDelivery(
+  t: ExecutionContext,
+  clients: readonly Client[],
+  said: string[][],
+): Promise<void> {
   await until(() => clients.every(({ heard }) => said.every((texts) => heard.includes(texts.at(-1)!))))
   const { heard: order } = clients[0]!
   t.deepEqual(
@@ -103,13 +107,13 @@ async function judge(t: ExecutionContext, clients: readonly Client[], said: stri
 
 for (const [role, letter] of Object.entries({ root: 'a', child: 'b' }))
   test(`kill -9 of a JWP ${role} costs Socket.IO's clients no message and keeps one order`, async (t) => {
-    const { network, nodes, clients } = await threeOfEach(t)
+    const { cluster, nodes, clients } = await threeOfEach(t)
     const stop = chatter(t, clients)
     await untilMore(clients[0]!)
-    await network.kill(letter)
-    await network.untilOneTree(...['a', 'b', 'c'].filter((each) => each !== letter))
+    await cluster.kill(letter)
+    await cluster.untilOneTree(...['a', 'b', 'c'].filter((each) => each !== letter))
     for (const client of clients) await untilMore(client)
-    await judge(t, clients, stop())
+    await assertDelivery(t, clients, stop())
     for (const { socket } of clients) t.is(await socket.emitWithAck('count'), 3)
     for (const node of nodes) t.is(node.printed(), 'listening\n')
   })
@@ -117,14 +121,14 @@ for (const [role, letter] of Object.entries({ root: 'a', child: 'b' }))
 test('after kill -9 of a Socket.IO process, requests end and its clients recover elsewhere', async (t) => {
   const { nodes, clients } = await threeOfEach(t)
   const [victim, survivor] = nodes as [JwpProcess, JwpProcess]
-  const [orphan, asker] = clients as [Client, Client]
+  const [orphan, requester] = clients as [Client, Client]
   const { id } = orphan.socket
   const stop = chatter(t, clients.slice(1))
   await untilMore(orphan)
 
   victim.child.kill('SIGSTOP')
-  const count = asker.socket.emitWithAck('count')
-  await untilMore(asker)
+  const count = requester.socket.emitWithAck('count')
+  await untilMore(requester)
   const killedAtMs = performance.now()
   victim.child.kill('SIGKILL')
   t.is(await count, 2)
@@ -134,7 +138,7 @@ test('after kill -9 of a Socket.IO process, requests end and its clients recover
   t.true(orphan.socket.recovered)
   t.is(orphan.socket.id, id)
   await untilMore(orphan)
-  await judge(t, clients, stop())
+  await assertDelivery(t, clients, stop())
 })
 
 interface Node {
@@ -174,16 +178,16 @@ async function greeted(t: ExecutionContext, { io, port }: Node): Promise<Client>
   return client
 }
 
-async function operate(t: ExecutionContext, network: RealNetwork, ...argv: string[]): Promise<void> {
-  const command = network.start('operator', 0, [...argv, '-rp', String(network.server('a').port)])
+async function operate(t: ExecutionContext, cluster: RealCluster, ...argv: string[]): Promise<void> {
+  const command = cluster.start('operator', 0, [...argv, '-rp', String(cluster.server('a').port)])
   t.is(await command.ended, 0, command.printed())
 }
 
 test('denied topics are reported, and other prefixes on the connection keep working', async (t) => {
-  const network = new RealNetwork(t)
-  const connection = await connectionTo(t, await network.startServer('a'))
+  const cluster = new RealCluster(t)
+  const connection = await connectionTo(t, await cluster.startServer('a'))
   for (const action of ['publish', 'subscribe']) {
-    await operate(t, network, 'access', 'deny', action, `no-${action}/#`)
+    await operate(t, cluster, 'access', 'deny', action, `no-${action}/#`)
     const { io, errors } = await nodeOn(t, connection, { prefix: `no-${action}` })
     await until(() => errors.some((message) => message.includes(`cannot join no-${action}/#`)))
     await t.throwsAsync(io.fetchSockets(), { message: /may not|permission/ })
@@ -196,15 +200,15 @@ test('denied topics are reported, and other prefixes on the connection keep work
 })
 
 test('a client that has missed a denied broadcast does not recover', async (t) => {
-  const network = new RealNetwork(t)
-  const broker = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const broker = await cluster.startServer('a')
   const sender = await nodeOn(t, await connectionTo(t, broker))
   const other = await nodeOn(t, await connectionTo(t, broker))
   const client = await greeted(t, other)
-  await operate(t, network, 'access', 'deny', 'publish', 'socket.io/events')
+  await operate(t, cluster, 'access', 'deny', 'publish', 'socket.io/events')
   sender.io.emit('say', 'denied')
   await until(() => sender.errors.length > 0)
-  await operate(t, network, 'access', 'reset', 'publish', 'socket.io/events')
+  await operate(t, cluster, 'access', 'reset', 'publish', 'socket.io/events')
   const watcher = await connectionTo(t, broker)
   await eventually('the loss is in the log', async () =>
     (await watcher.history('socket.io/events')).messages.some(({ activity }) =>
@@ -217,9 +221,9 @@ test('a client that has missed a denied broadcast does not recover', async (t) =
 })
 
 test('a client whose missed events have left the history does not recover', async (t) => {
-  const network = new RealNetwork(t)
-  const node = await nodeOn(t, await connectionTo(t, await network.startServer('a')))
-  await operate(t, network, 'retention', 'set', 'socket.io/events/#', '--messages', '10')
+  const cluster = new RealCluster(t)
+  const node = await nodeOn(t, await connectionTo(t, await cluster.startServer('a')))
+  await operate(t, cluster, 'retention', 'set', 'socket.io/events/#', '--messages', '10')
   const client = await greeted(t, node)
   for (const [missed, recovered] of [
     [2, true],
@@ -235,34 +239,34 @@ test('a client whose missed events have left the history does not recover', asyn
 })
 
 test('an adapter that starts while JWP is down delivers once it is back', async (t) => {
-  const network = new RealNetwork(t)
-  const connection = await connectionTo(t, await network.startOnDisk('a'))
-  await network.kill('a')
+  const cluster = new RealCluster(t)
+  const connection = await connectionTo(t, await cluster.startOnDisk('a'))
+  await cluster.kill('a')
   await until(() => connection.server === undefined)
   const { io, port, errors } = await nodeOn(t, connection)
   const { socket, heard } = clientAt(t, port)
   await until(() => socket.connected)
   io.emit('say', 'early')
   await t.throwsAsync(io.timeout(50).fetchSockets(), { message: /timeout reached/ })
-  await network.startOnDisk('a')
+  await cluster.startOnDisk('a')
   t.is((await io.fetchSockets()).length, 1)
   await until(() => heard.length > 0)
   t.deepEqual([heard, errors], [['early'], []])
 })
 
-for (const fate of ['SIGCONT', 'SIGKILL'] as const)
-  test(`a new login does not get the session that a stalled server holds (${fate})`, async (t) => {
-    const { network, nodes, clients } = await threeOfEach(t)
+for (const signal of ['SIGCONT', 'SIGKILL'] as const)
+  test(`a new login does not get the session that a stalled server holds (${signal})`, async (t) => {
+    const { cluster, nodes, clients } = await threeOfEach(t)
     const { socket } = clients[0]!
     await socket.emitWithAck('count')
-    const events = (await connectionTo(t, network.server('a'))).subscribe('socket.io/events')
+    const events = (await connectionTo(t, cluster.server('a'))).subscribe('socket.io/events')
     await events.ready
     nodes[0]!.child.kill('SIGSTOP')
     socket.auth = { user: 'bob' }
     socket.disconnect()
     const reconnected = reconnect(clients[0]!, nodes[1]!.port)
     for await (const { activity } of events) if (String(activity['text']).includes('handover')) break
-    nodes[0]!.child.kill(fate)
+    nodes[0]!.child.kill(signal)
     await reconnected
     t.false(socket.recovered)
   })
@@ -281,15 +285,15 @@ test('a new login does not get a session whose logout was lost in a crash', asyn
 })
 
 test('a client recovers after its server has crashed together with its JWP server', async (t) => {
-  const { network, nodes, clients } = await threeOfEach(t)
+  const { cluster, nodes, clients } = await threeOfEach(t)
   const stop = chatter(t, clients.slice(0, 1))
   await untilMore(clients[2]!)
   nodes[2]!.child.kill('SIGSTOP')
-  await network.kill('c')
+  await cluster.kill('c')
   nodes[2]!.child.kill('SIGKILL')
   await reconnect(clients[2]!, nodes[1]!.port)
   t.true(clients[2]!.socket.recovered)
-  await judge(t, clients, stop())
+  await assertDelivery(t, clients, stop())
 })
 
 test('after a crash, a session has all of its many rooms', async (t) => {
@@ -308,14 +312,14 @@ test('after a crash, a session has all of its many rooms', async (t) => {
 })
 
 test('requests fail during a partition, and a recovery after the merge repeats nothing', async (t) => {
-  const network = new RealNetwork(t, { productTimeouts: true })
-  await network.startClock()
+  const cluster = new RealCluster(t, { productTimeouts: true })
+  await cluster.startClock()
   const lines = [
-    await LongLine.to(t, await network.portFor('a'), 0),
-    await LongLine.to(t, await network.portFor('b'), 0),
+    await DelayRelay.to(t, await cluster.portFor('a'), 0),
+    await DelayRelay.to(t, await cluster.portFor('b'), 0),
   ] as const
-  const a = await network.startServer('a', undefined, ['--advertise', `localhost:${lines[0].port}`])
-  const b = await network.startServer('b', 'a', ['--advertise', `localhost:${lines[1].port}`], {
+  const a = await cluster.startServer('a', undefined, ['--advertise', `localhost:${lines[0].port}`])
+  const b = await cluster.startServer('b', 'a', ['--advertise', `localhost:${lines[1].port}`], {
     throughPort: lines[0].port,
   })
   const winner = await nodeOn(t, await connectionTo(t, a), { partitionTimeoutMs: 600_000 })
@@ -325,7 +329,7 @@ test('requests fail during a partition, and a recovery after the merge repeats n
   const client = await greeted(t, loser)
   t.is((await winner.io.fetchSockets()).length, 2)
 
-  for (const line of lines) line.part()
+  for (const line of lines) line.partition()
   await until(() => impatient.errors.some((message) => message.includes('requests leave it out')))
   t.deepEqual(await impatient.io.fetchSockets(), [])
   await t.throwsAsync(winner.io.timeout(500).fetchSockets(), { message: /timeout reached/ })
@@ -354,8 +358,8 @@ test('requests fail during a partition, and a recovery after the merge repeats n
 })
 
 test('a burst of sixty 1 MB events arrives, and beyond the limit its client must reconnect', async (t) => {
-  const network = new RealNetwork(t)
-  const node = await nodeOn(t, await connectionTo(t, await network.startServer('a')))
+  const cluster = new RealCluster(t)
+  const node = await nodeOn(t, await connectionTo(t, await cluster.startServer('a')))
   const bystander = await greeted(t, node)
   const client = await greeted(t, node)
   const remote = node.io.sockets.sockets.get(client.socket.id!)!

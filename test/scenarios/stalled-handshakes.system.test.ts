@@ -7,7 +7,7 @@ import { TestAuthority } from '#certificates'
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const authority = new TestAuthority('the CA of the network')
 test.after.always(() => {
@@ -91,19 +91,19 @@ for (const [what, first, comingBack] of [
   test.serial(
     `with 2,000 stalled handshakes (${what}), a root failover ends with one root and logins work`,
     async (t) => {
-      const network = new RealNetwork(t)
-      network.authority = authority
-      await network.startClock()
-      await network.startServer('a')
-      const { port } = await network.startServer('b', 'a')
-      await network.startServer('c', 'a')
-      await network.startServer('d', 'b')
-      await network.untilShape('a b<a c<a d<b')
+      const cluster = new RealCluster(t)
+      cluster.authority = authority
+      await cluster.startClock()
+      await cluster.startServer('a')
+      const { port } = await cluster.startServer('b', 'a')
+      await cluster.startServer('c', 'a')
+      await cluster.startServer('d', 'b')
+      await cluster.untilShape('a b<a c<a d<b')
       const atOnce = Math.min(2_000, mostSockets())
       const stalled = keepStalling(t, port, { atOnce, inAll: (1 + comingBack) * atOnce }, await first())
       await eventually('all of them are there', () => stalled.open >= atOnce || undefined)
       const killedMs = performance.now()
-      const dies = network.kill('a')
+      const dies = cluster.kill('a')
       const logIn = async (): Promise<void> => {
         const startedMs = performance.now()
         const client = new LineClient(t, port, ca)
@@ -112,13 +112,13 @@ for (const [what, first, comingBack] of [
       }
       const logins = Promise.all([logIn(), dies.then(logIn), dies.then(logIn)])
       await dies
-      const root = await network.untilOneTree('b', 'c', 'd')
+      const root = await cluster.untilOneTree('b', 'c', 'd')
       t.log(`one tree after ${Math.round(performance.now() - killedMs)} ms`)
       await logins
       const others = ['b', 'c', 'd'].filter((letter) => letter !== root)
       t.true(['b', 'c'].includes(root), `an heir took over, not ${root}`)
       for (const letter of others)
-        t.notRegex(network.server(letter).printed(), /became root|took over/, `${letter} founded nothing`)
+        t.notRegex(cluster.server(letter).printed(), /became root|took over/, `${letter} founded nothing`)
       t.log(`${stalled.come} have come`)
     },
   )
@@ -132,20 +132,20 @@ for (const [what, first, words] of [
   ],
 ] as const)
   test.serial(what, async (t) => {
-    const network = new RealNetwork(t)
-    network.authority = authority
-    await network.startClock()
-    const { port } = await network.startServer('a')
-    await network.startServer('b', 'a')
-    await network.untilShape('a b<a')
+    const cluster = new RealCluster(t)
+    cluster.authority = authority
+    await cluster.startClock()
+    const { port } = await cluster.startServer('a')
+    await cluster.startServer('b', 'a')
+    await cluster.untilShape('a b<a')
     const closed = await stall(t, port, 600, await first())
     const startedMs = performance.now()
     const client = new LineClient(t, port, ca)
     t.is((await client.ask({ command: 'LOGIN', username: 'anonymous' }))['command'], 'LOGIN_SUCCESS')
     t.log(`a login took ${Math.round(performance.now() - startedMs)} ms`)
     if (words === undefined) t.is(closed(), 0, 'no handshake slot had to be freed')
-    await network.startServer('c', 'a')
-    await network.untilShape('a b<a c<a')
-    t.notRegex(network.server('b').printed(), /silent|lost its parent|became root/)
-    if (words !== undefined) t.regex(network.server('a').printed(), words)
+    await cluster.startServer('c', 'a')
+    await cluster.untilShape('a b<a c<a')
+    t.notRegex(cluster.server('b').printed(), /silent|lost its parent|became root/)
+    if (words !== undefined) t.regex(cluster.server('a').printed(), words)
   })

@@ -2,25 +2,25 @@
 import { join } from 'node:path'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 test('a drained server is not stopped while another is paused, nor after its drain is cancelled', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   const token = 'the-token-of-the-operator'
   const flags = (letter: string): string[] => [
     '--strict',
     '--data',
-    join(network.folder, letter),
+    join(cluster.folder, letter),
     '--operator-token',
     token,
   ]
-  await network.startServer('a', undefined, flags('a'))
-  const b = await network.startServer('b', 'a', flags('b'))
-  const c = await network.startServer('c', 'a', flags('c'))
-  await eventually('all are members', async () => (await network.status('a'))?.strict?.members.length === 3)
+  await cluster.startServer('a', undefined, flags('a'))
+  const b = await cluster.startServer('b', 'a', flags('b'))
+  const c = await cluster.startServer('c', 'a', flags('c'))
+  await eventually('all are members', async () => (await cluster.status('a'))?.strict?.members.length === 3)
   const drain = (port: number, ...words: string[]) =>
-    network.start('drain', 0, ['drain', String(port), '--operator-token', token, ...words])
+    cluster.start('drain', 0, ['drain', String(port), '--operator-token', token, ...words])
   const assertStopRefused = async (reason: RegExp): Promise<void> => {
     const response = await fetch(`http://127.0.0.1:${c.port}/drain`, {
       method: 'POST',

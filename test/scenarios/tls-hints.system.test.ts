@@ -4,7 +4,7 @@
  */
 import test, { type ExecutionContext } from 'ava'
 import { TestAuthority, type CertificateFiles } from '#certificates'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const ours = new TestAuthority('ours')
 const others = new TestAuthority('others')
@@ -24,32 +24,32 @@ interface Ended {
 }
 
 /** Runs a `jwp` command until it exits. */
-async function run(network: RealNetwork, line: string, input = ''): Promise<Ended> {
-  const command = network.start('', 0, line.split(' '), { NO_COLOR: '1' })
+async function run(cluster: RealCluster, line: string, input = ''): Promise<Ended> {
+  const command = cluster.start('', 0, line.split(' '), { NO_COLOR: '1' })
   command.child.stdin!.end(input)
   const exitCode = await command.ended
   return { exitCode, printed: command.printed() }
 }
 
-type Place = 'plain' | 'tls' | 'named' | 'clock'
+type Target = 'plain' | 'tls' | 'named' | 'clock'
 
 /** A plain server and its clock, one with TLS, and one whose certificate names another host. */
-async function start(t: ExecutionContext): Promise<{ network: RealNetwork; ports: Record<Place, number> }> {
-  const network = new RealNetwork(t)
-  const clock = await network.startClock()
-  const plain = await network.startServer('a')
-  network.authority = { issue: () => good }
-  const tls = await network.startServer('b')
-  network.authority = { issue: () => elsewhere }
-  const named = await network.startServer('c')
-  return { network, ports: { clock: clock.port, plain: plain.port, tls: tls.port, named: named.port } }
+async function start(t: ExecutionContext): Promise<{ cluster: RealCluster; ports: Record<Target, number> }> {
+  const cluster = new RealCluster(t)
+  const clock = await cluster.startClock()
+  const plain = await cluster.startServer('a')
+  cluster.authority = { issue: () => good }
+  const tls = await cluster.startServer('b')
+  cluster.authority = { issue: () => elsewhere }
+  const named = await cluster.startServer('c')
+  return { cluster, ports: { clock: clock.port, plain: plain.port, tls: tls.port, named: named.port } }
 }
 
 interface Case {
   readonly name: string
   /** `PORT` stands for the port of `at`. */
   readonly line: string
-  readonly at: Place
+  readonly at: Target
   readonly exitCode: number
   readonly says: RegExp
   readonly advises: RegExp
@@ -156,30 +156,30 @@ const cases: readonly Case[] = [
 ]
 
 test('each TLS mistake gets its own hint, and following the hints works', async (t) => {
-  const { network, ports } = await start(t)
+  const { cluster, ports } = await start(t)
   for (const { name, line, at, exitCode, says, advises } of cases) {
-    const ended = await run(network, line.replace('PORT', String(ports[at])))
+    const ended = await run(cluster, line.replace('PORT', String(ports[at])))
     t.is(ended.exitCode, exitCode, name)
     const [error, advice, ...rest] = ended.printed.trimEnd().split('\n')
     t.regex(error ?? '', says, name)
     t.regex(advice ?? '', advises, name)
     t.deepEqual(rest, [], name)
   }
-  const published = await run(network, `client -rp ${ports.tls} --tls-ca ${ours.ca}`, '{"text":"hello"}\n')
+  const published = await run(cluster, `client -rp ${ports.tls} --tls-ca ${ours.ca}`, '{"text":"hello"}\n')
   t.is(published.exitCode, 0, published.printed)
   t.regex(published.printed, /"text":"hello"/)
   // Host names are not verified between servers, or by tools that present a server certificate.
   for (const port of [ports.tls, ports.named]) {
     const letters = port === ports.tls ? 'bbb' : 'ccc'
-    const tree = await run(network, `tree localhost:${port} -s ${letters} ${flagsOf(good)}`)
+    const tree = await run(cluster, `tree localhost:${port} -s ${letters} ${flagsOf(good)}`)
     t.is(tree.exitCode, 0, tree.printed)
   }
 })
 
 test('a taken username, an invalid username and a wrong secret each get their own hint', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
-  const client = (flags: string): Promise<Ended> => run(network, `client -rp ${port} ${flags}`)
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
+  const client = (flags: string): Promise<Ended> => run(cluster, `client -rp ${port} ${flags}`)
   const registered = await client('-u aaron')
   t.regex(registered.printed, /^registered aaron with the secret \S+\n$/)
   const taken = await client('-u aaron')

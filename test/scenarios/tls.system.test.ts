@@ -9,7 +9,7 @@ import { freePort } from '@jwp/transport'
 import test from 'ava'
 import { ask } from '../support/ask-http.js'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const authority = new TestAuthority('the CA of the network')
 const another = new TestAuthority('the CA of another network')
@@ -20,13 +20,13 @@ test.after.always(() => {
 const ca = readFileSync(authority.ca, 'utf8')
 
 test('servers, clock, clients and tools work over TLS, including failover', async (t) => {
-  const network = new RealNetwork(t)
-  network.authority = authority
-  await network.startClock()
-  await network.startServer('a')
-  await Promise.all([network.startServer('b', 'a'), network.startServer('c', 'a')])
-  await network.untilShape('a b<a c<a')
-  const { port } = network.server('b')
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
+  await cluster.startClock()
+  await cluster.startServer('a')
+  await Promise.all([cluster.startServer('b', 'a'), cluster.startServer('c', 'a')])
+  await cluster.untilShape('a b<a c<a')
+  const { port } = cluster.server('b')
 
   const connection = await connect({ servers: [`localhost:${port}`], tls: { ca } })
   t.teardown(() => connection.close({ now: true }))
@@ -34,45 +34,45 @@ test('servers, clock, clients and tools work over TLS, including failover', asyn
   connection.on('broadcast', ({ activity }) => got.push(activity['text']))
   await connection.send({ text: 'before' })
   await eventually('the root has the time from the clock', async () =>
-    (await network.status('a'))?.clock.mode === 'clock' ? true : undefined,
+    (await cluster.status('a'))?.clock.mode === 'clock' ? true : undefined,
   )
 
-  const byHand = new LineClient(t, network.server('c').port, ca)
+  const byHand = new LineClient(t, cluster.server('c').port, ca)
   await byHand.ask({ command: 'LOGIN', username: 'anonymous' })
-  const piped = network.start('client', port, ['client', '-rp', String(port), '--tls-ca', authority.ca])
+  const piped = cluster.start('client', port, ['client', '-rp', String(port), '--tls-ca', authority.ca])
   piped.child.stdin!.end('{"text":"from a pipe"}\n')
   t.is(await piped.ended, 0, piped.printed())
   await byHand.take('ACTIVITY_BROADCAST')
 
-  const tree = network.start('tree', 0, ['tree', '--json', ...network.tlsFlags()])
+  const tree = cluster.start('tree', 0, ['tree', '--json', ...cluster.tlsFlags()])
   t.is(await tree.ended, 0, tree.printed())
   t.is((JSON.parse(tree.printed()) as { servers: unknown[] }).servers.length, 3)
 
-  await network.kill('a')
-  await network.untilOneTree('b', 'c')
+  await cluster.kill('a')
+  await cluster.untilOneTree('b', 'c')
   await connection.send({ text: 'after the root' })
-  await network.kill('b')
+  await cluster.kill('b')
   await connection.send({ text: 'at another server' })
   await eventually('all came, once', () => (got.length === 4 ? true : undefined))
   t.deepEqual(got, ['before', 'from a pipe', 'after the root', 'at another server'])
 })
 
 test('an autoscaled server also uses TLS', async (t) => {
-  const network = new RealNetwork(t)
-  network.authority = authority
-  await network.startClock()
-  const a = await network.startServer('a', undefined, ['--max-clients', '1', '--autoscale'])
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
+  await cluster.startClock()
+  const a = await cluster.startServer('a', undefined, ['--max-clients', '1', '--autoscale'])
   const server = `localhost:${a.port}`
   const connections = [1, 2].map(() => connect({ servers: [server], tls: { ca } }))
   for (const connection of await Promise.all(connections)) t.teardown(() => connection.close({ now: true }))
-  t.is(network.started().length, 1)
-  t.is((await network.status('a'))!.clients, 1)
+  t.is(cluster.started().length, 1)
+  t.is((await cluster.status('a'))!.clients, 1)
 })
 
 test('a peer without TLS gets an explanation in its own protocol', async (t) => {
-  const network = new RealNetwork(t)
-  network.authority = authority
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
+  const { port } = await cluster.startServer('a')
   const info = 'this server speaks TLS only: connect with TLS'
 
   const plain = new LineClient(t, port)
@@ -86,24 +86,24 @@ test('a peer without TLS gets an explanation in its own protocol', async (t) => 
   t.deepEqual(await learnedBy(port, undefined), [{ type: 'AUTHENTICATION_FAIL', info }])
 
   const argv = ['server', '-lp', String(await freePort()), '-rp', String(port), '-s', 'aaa']
-  const server = network.start('x', 0, argv)
+  const server = cluster.start('x', 0, argv)
   t.is(await server.ended, 4)
   t.regex(server.printed(), /speaks TLS only/)
 
-  const client = network.start('client', port, ['client', '-rp', String(port)])
+  const client = cluster.start('client', port, ['client', '-rp', String(port)])
   client.child.stdin!.end()
   t.not(await client.ended, 0)
   t.regex(client.printed(), /speaks TLS only/)
 })
 
 test('a server without a valid cluster certificate is refused, and learns nothing', async (t) => {
-  const network = new RealNetwork(t)
-  network.authority = authority
-  await network.startServer('a')
-  await network.startServer('b', 'a')
-  const { port } = network.server('a')
+  const cluster = new RealCluster(t)
+  cluster.authority = authority
+  await cluster.startServer('a')
+  await cluster.startServer('b', 'a')
+  const { port } = cluster.server('a')
   const before = await eventually('the server knows its child', async () => {
-    const status = await network.status('a')
+    const status = await cluster.status('a')
     return status !== undefined && status.children.length > 0 && status.contacts > 0 ? status : undefined
   })
   const trusting = { ...another.issue(), ca: authority.ca }
@@ -117,7 +117,7 @@ test('a server without a valid cluster certificate is refused, and learns nothin
     t.regex((learned[0] as { info: string }).info, words)
 
     const argv = ['server', '-lp', String(await freePort()), '-rp', String(port), '-s', 'aaa']
-    const refused = network.start('x', 0, [...argv, ...network.tlsFlags(files)])
+    const refused = cluster.start('x', 0, [...argv, ...cluster.tlsFlags(files)])
     t.is(await refused.ended, 4, refused.printed())
     t.regex(refused.printed(), words)
     t.is(/local certificate has expired/.test(refused.printed()), what === 'an expired one')
@@ -129,17 +129,17 @@ test('a server without a valid cluster certificate is refused, and learns nothin
       info: "a certificate from the cluster's CA is required (--tls-cert, --tls-key)",
     },
   ])
-  const after = await network.status('a')
+  const after = await cluster.status('a')
   t.deepEqual(after?.children, before.children)
   t.is(after?.contacts, before.contacts, 'nothing of them was kept')
 })
 
 test('a client rejects a server certificate from another CA or for another host', async (t) => {
-  const network = new RealNetwork(t)
-  network.authority = another
-  const { port } = await network.startServer('a')
-  network.authority = authority
-  const client = network.start('client', port, ['client', '-rp', String(port), '--tls-ca', authority.ca])
+  const cluster = new RealCluster(t)
+  cluster.authority = another
+  const { port } = await cluster.startServer('a')
+  cluster.authority = authority
+  const client = cluster.start('client', port, ['client', '-rp', String(port), '--tls-ca', authority.ca])
   client.child.stdin!.end()
   t.is(await client.ended, 5)
   t.regex(client.printed(), /cannot be trusted: its certificate is signed by no CA that this side trusts/)
@@ -147,21 +147,21 @@ test('a client rejects a server certificate from another CA or for another host'
     message: /its certificate is signed by no CA that this side trusts/,
   })
 
-  network.authority = { issue: () => authority.issue({ names: 'DNS:elsewhere.lan' }) }
-  const elsewhere = await network.startServer('b')
+  cluster.authority = { issue: () => authority.issue({ names: 'DNS:elsewhere.lan' }) }
+  const elsewhere = await cluster.startServer('b')
   await t.throwsAsync(connect({ servers: [`localhost:${elsewhere.port}`], tls: { ca }, withinMs: 4_000 }), {
     message: /its certificate is for another host/,
   })
-  await network.startServer('c', 'b')
-  await network.untilShape('b c<b')
+  await cluster.startServer('c', 'b')
+  await cluster.untilShape('b c<b')
 })
 
 test('invalid certificates and world-readable keys are refused at start-up', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const { cert, key, ca: file } = authority.issue()
   const start = async (files: { cert: string; key: string; ca: string }): Promise<string> => {
-    const argv = ['server', '-lp', String(await freePort()), ...network.tlsFlags(files)]
-    const server = network.start('x', 0, argv)
+    const argv = ['server', '-lp', String(await freePort()), ...cluster.tlsFlags(files)]
+    const server = cluster.start('x', 0, argv)
     t.is(await server.ended, 2)
     return server.printed()
   }

@@ -2,9 +2,9 @@
 import test from 'ava'
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
-import { RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
-interface Picture {
+interface TopReport {
   readonly servers: readonly { name: string; in: number; out: number; clients: number }[]
   readonly topics: readonly { topic?: string; in: number; out?: number }[]
 }
@@ -29,25 +29,25 @@ const linesOf = <Line>(command: JwpProcess): Line[] =>
     .flatMap((line) => (line.startsWith('{') ? [JSON.parse(line) as Line] : []))
 
 test("jwp top shows each server's load and jwp trace each message's path, also while a server dies", async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
   const named = (name: string): string[] => ['--name', name]
-  await network.startServer('a', undefined, named('a'))
-  await network.startServer('b', 'a', named('b'))
-  await network.startServer('c', 'a', named('c'))
-  const reader = await connect({ servers: [`localhost:${network.server('c').port}`], broadcasts: false })
+  await cluster.startServer('a', undefined, named('a'))
+  await cluster.startServer('b', 'a', named('b'))
+  await cluster.startServer('c', 'a', named('c'))
+  const reader = await connect({ servers: [`localhost:${cluster.server('c').port}`], broadcasts: false })
   const subscription = reader.subscribe('team/#')
   await subscription.ready
-  const publisher = await connect({ servers: [`localhost:${network.server('b').port}`] })
+  const publisher = await connect({ servers: [`localhost:${cluster.server('b').port}`] })
   const publishing = setInterval(() => void publisher.send({ text: 'x' }, { topic: 'team/red' }), 10)
   t.teardown(async () => {
     clearInterval(publishing)
     await Promise.all([publisher.close(), reader.close()])
   })
 
-  const top = network.start('top', 0, ['top', '--json', '--count', '2', '--every', '300ms'])
+  const top = cluster.start('top', 0, ['top', '--json', '--count', '2', '--every', '300ms'])
   t.is(await top.ended, 0, top.printed())
-  const picture = linesOf<Picture>(top)[1]!
+  const picture = linesOf<TopReport>(top)[1]!
   t.deepEqual(picture.servers.map(({ name }) => name).sort(), ['a', 'b', 'c'])
   t.true(picture.servers.find(({ name }) => name === 'b')!.in > 0)
   t.true(picture.servers.find(({ name }) => name === 'c')!.out > 0)
@@ -55,7 +55,7 @@ test("jwp top shows each server's load and jwp trace each message's path, also w
   t.is(busiest!.topic, 'team/red')
   t.true(busiest!.in > 0 && busiest!.out! > 0)
 
-  const trace = network.start('trace', 0, ['trace', 'team/#', '--json', '--rate', '20'])
+  const trace = cluster.start('trace', 0, ['trace', 'team/#', '--json', '--rate', '20'])
   const told = (what: string, fits: (message: Message) => boolean): Promise<Message> =>
     eventually(what, () => linesOf<Message>(trace).findLast(fits))
   // Servers start tracing at different times, so wait for a message whose arrival all of them have seen.
@@ -70,7 +70,7 @@ test("jwp top shows each server's load and jwp trace each message's path, also w
   t.is(whole.servers.find(({ server }) => server === 'c')!.clients, 1)
   t.false('activity' in whole, 'the payload is not shown')
 
-  await network.kill('b')
+  await cluster.kill('b')
   const after = await told('it goes on with those that live', ({ servers }) => servers.length === 2)
   t.false(after.servers.some(({ server }) => server === 'b'))
   trace.child.kill('SIGINT')

@@ -7,7 +7,7 @@ import { connect, register, type Connection } from '@jwp/client'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { connect as connectMqtt } from 'mqtt'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 const login = { username: 'worker', secret: 'a long password' }
 const shortLog = ['--retention-bytes', '1MiB']
@@ -15,9 +15,9 @@ const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)
 const until = (what: string, holds: () => boolean | Promise<boolean>) =>
   eventually(what, async () => ((await holds()) ? true : undefined))
 
-async function connectTo(t: ExecutionContext, network: RealNetwork, letter: string, more: object = {}) {
+async function connectTo(t: ExecutionContext, cluster: RealCluster, letter: string, more: object = {}) {
   const connection = await connect({
-    servers: [`localhost:${network.server(letter).port}`],
+    servers: [`localhost:${cluster.server(letter).port}`],
     ...login,
     ...more,
   })
@@ -46,23 +46,23 @@ async function work(connection: Connection, count: number): Promise<number[]> {
 }
 
 test('a group, a device and an MQTT session get messages that only a distant server still has', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const small = [...shortLog, '--history-bytes', '256KiB', '--no-balance']
-  await network.startClock()
-  await network.startServer('a', undefined, small)
-  await network.startServer('b', 'a', small)
-  await network.startServer('c', 'b', [...shortLog, '--no-balance'])
-  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, small)
+  await cluster.startServer('b', 'a', small)
+  await cluster.startServer('c', 'b', [...shortLog, '--no-balance'])
+  await register({ servers: [`localhost:${cluster.server('a').port}`], ...login })
   const openSession = () =>
     connectMqtt({
-      ...{ port: network.server('a').port, username: login.username, password: login.secret },
+      ...{ port: cluster.server('a').port, username: login.username, password: login.secret },
       ...{ clientId: 'lamp', clean: false, reconnectPeriod: 0 },
     })
   const device = { device: 'phone', broadcasts: false }
 
-  const producer = await connectTo(t, network, 'a')
+  const producer = await connectTo(t, cluster, 'a')
   await createGroup(producer)
-  const before = await connectTo(t, network, 'a', device)
+  const before = await connectTo(t, cluster, 'a', device)
   await before.subscribe('jobs/#', { durable: true }).ready
   await before.close()
   const first = openSession()
@@ -71,8 +71,8 @@ test('a group, a device and an MQTT session get messages that only a distant ser
 
   const count = 3_000
   await publish(producer, count)
-  await until('a has evicted most', async () => (await network.status('a'))!.log.first > count)
-  t.true((await network.status('a'))!.history!.messages < count / 2)
+  await until('a has evicted most', async () => (await cluster.status('a'))!.log.first > count)
+  t.true((await cluster.status('a'))!.history!.messages < count / 2)
 
   const session = openSession()
   t.teardown(() => void session.end(true))
@@ -83,7 +83,7 @@ test('a group, a device and an MQTT session get messages that only a distant ser
   await until('the session has all', () => received.length >= count)
   t.deepEqual(received, numbers(count))
 
-  const phone = await connectTo(t, network, 'a', device)
+  const phone = await connectTo(t, cluster, 'a', device)
   const gaps: unknown[] = []
   phone.on('gap', (gap) => gaps.push(gap))
   const read: number[] = []
@@ -91,31 +91,31 @@ test('a group, a device and an MQTT session get messages that only a distant ser
     if (read.push(activity['n'] as number) === count) break
   t.deepEqual([read, gaps], [numbers(count), []])
 
-  t.deepEqual(await work(await connectTo(t, network, 'b'), count), numbers(count))
+  t.deepEqual(await work(await connectTo(t, cluster, 'b'), count), numbers(count))
 })
 
 test('jobs whose segment is missing wait for a known server that starts late', async (t) => {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const start = (letter: string, parent?: string) =>
-    network.startServer(letter, parent, [...shortLog, '--data', join(network.folder, letter)])
-  await network.startClock()
+    cluster.startServer(letter, parent, [...shortLog, '--data', join(cluster.folder, letter)])
+  await cluster.startClock()
   await start('a')
   await start('b', 'a')
-  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
-  const producer = await connectTo(t, network, 'a')
+  await register({ servers: [`localhost:${cluster.server('a').port}`], ...login })
+  const producer = await connectTo(t, cluster, 'a')
   await createGroup(producer)
   const count = 500
   await publish(producer, count)
   await producer.close()
   for (const letter of ['a', 'b'])
-    await until('the jobs are archived', async () => (await network.status(letter))!.log.first > count + 100)
+    await until('the jobs are archived', async () => (await cluster.status(letter))!.log.first > count + 100)
 
-  await network.kill('a', 'b')
-  const folder = join(network.folder, 'a', 'history')
+  await cluster.kill('a', 'b')
+  const folder = join(cluster.folder, 'a', 'history')
   for (const name of readdirSync(folder)) if (name.endsWith('.segment')) rmSync(join(folder, name))
   await start('a')
-  await network.untilShape('a')
-  const done = work(await connectTo(t, network, 'a'), count)
+  await cluster.untilShape('a')
+  const done = work(await connectTo(t, cluster, 'a'), count)
   // The absence is the fault under test: it outlasts the wait for servers that only reattach.
   await setTimeout(8_000)
   await start('b', 'a')
@@ -123,12 +123,12 @@ test('jobs whose segment is missing wait for a known server that starts late', a
 })
 
 test('a device and an MQTT session wait for a restarting server that has their backlog', async (t) => {
-  const network = new RealNetwork(t)
-  const flags = (letter: string) => [...shortLog, '--no-balance', '--data', join(network.folder, letter)]
-  await network.startClock()
-  await network.startServer('a', undefined, [...flags('a'), '--history-bytes', '256KiB'])
-  await network.startServer('b', 'a', flags('b'))
-  const { port } = network.server('a')
+  const cluster = new RealCluster(t)
+  const flags = (letter: string) => [...shortLog, '--no-balance', '--data', join(cluster.folder, letter)]
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, [...flags('a'), '--history-bytes', '256KiB'])
+  await cluster.startServer('b', 'a', flags('b'))
+  const { port } = cluster.server('a')
   await register({ servers: [`localhost:${port}`], ...login })
   const openSession = () =>
     connectMqtt({
@@ -136,29 +136,29 @@ test('a device and an MQTT session wait for a restarting server that has their b
       ...{ clientId: 'lamp', clean: false, reconnectPeriod: 0 },
     })
   const device = { device: 'phone', broadcasts: false }
-  const before = await connectTo(t, network, 'a', device)
+  const before = await connectTo(t, cluster, 'a', device)
   await before.subscribe('jobs/#', { durable: true }).ready
   await before.close()
   const first = openSession()
   await first.subscribeAsync('jobs/#', { qos: 1 })
   await first.endAsync()
   const count = 1_000
-  await publish(await connectTo(t, network, 'a'), count)
+  await publish(await connectTo(t, cluster, 'a'), count)
   for (const letter of ['a', 'b'])
-    await until('the jobs are archived', async () => (await network.status(letter))!.log.first > count + 100)
-  await network.kill('b')
+    await until('the jobs are archived', async () => (await cluster.status(letter))!.log.first > count + 100)
+  await cluster.kill('b')
 
   const session = openSession()
   t.teardown(() => void session.end(true))
   const received: number[] = []
   session.on('message', (_topic, payload) => received.push((JSON.parse(String(payload)) as { n: number }).n))
-  const phone = await connectTo(t, network, 'a', device)
+  const phone = await connectTo(t, cluster, 'a', device)
   const gaps: unknown[] = []
   phone.on('gap', (gap) => gaps.push(gap))
   const backlog = phone.subscribe('jobs/#', { durable: true })
   // The absence is the fault under test: it outlasts the wait for servers that only reattach.
   await setTimeout(7_000)
-  await network.startServer('b', 'a', flags('b'))
+  await cluster.startServer('b', 'a', flags('b'))
   await until('the session has all', () => received.length >= count)
   t.deepEqual(received, numbers(count))
   const read: number[] = []
@@ -167,43 +167,43 @@ test('a device and an MQTT session wait for a restarting server that has their b
 })
 
 test('a drain waits until a new server has copied the jobs that only the drained one has', async (t) => {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, shortLog)
-  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
-  const producer = await connectTo(t, network, 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, shortLog)
+  await register({ servers: [`localhost:${cluster.server('a').port}`], ...login })
+  const producer = await connectTo(t, cluster, 'a')
   await createGroup(producer)
   const count = 8_000
   const text = 'x'.repeat(5_000)
   await Promise.all(numbers(count).map((n) => producer.send({ n, text }, { topic: `jobs/${n % 50}` })))
-  await until('the jobs are archived', async () => (await network.status('a'))!.log.first > count - 500)
+  await until('the jobs are archived', async () => (await cluster.status('a'))!.log.first > count - 500)
   // Live traffic slows the copy down.
   const ticks = setInterval(() => void producer.send({}, { topic: 'tick' }).catch(() => undefined), 20)
   t.teardown(() => clearInterval(ticks))
 
-  await network.startServer('b', 'a', shortLog)
-  await until('b is copying', async () => (await network.status('b'))!.history!.toCopy > 0)
-  const drain = network.start('drain', 0, ['drain', String(network.server('a').port), '--exit'])
+  await cluster.startServer('b', 'a', shortLog)
+  await until('b is copying', async () => (await cluster.status('b'))!.history!.toCopy > 0)
+  const drain = cluster.start('drain', 0, ['drain', String(cluster.server('a').port), '--exit'])
   t.is(await drain.ended, 0, drain.printed())
-  t.deepEqual(await work(await connectTo(t, network, 'b'), count), numbers(count))
+  t.deepEqual(await work(await connectTo(t, cluster, 'b'), count), numbers(count))
 })
 
 async function drainOnlyCopy(t: ExecutionContext) {
-  const network = new RealNetwork(t)
-  await network.startClock()
-  await network.startServer('a', undefined, shortLog)
-  await network.startServer('b', 'a', [...shortLog, '--history-bytes', '200KiB'])
-  await register({ servers: [`localhost:${network.server('a').port}`], ...login })
-  const producer = await connectTo(t, network, 'a')
+  const cluster = new RealCluster(t)
+  await cluster.startClock()
+  await cluster.startServer('a', undefined, shortLog)
+  await cluster.startServer('b', 'a', [...shortLog, '--history-bytes', '200KiB'])
+  await register({ servers: [`localhost:${cluster.server('a').port}`], ...login })
+  const producer = await connectTo(t, cluster, 'a')
   await createGroup(producer)
   const text = 'x'.repeat(5_000)
   await Promise.all(numbers(500).map((n) => producer.send({ n, text }, { topic: 'jobs/a' })))
-  await until('b has evicted jobs', async () => (await network.status('b'))!.losses!.length > 0)
+  await until('b has evicted jobs', async () => (await cluster.status('b'))!.losses!.length > 0)
   let count = 0
   const drain = async (name: string, ...flags: string[]) => {
-    const command = network.start(`drain ${++count}`, 0, [
+    const command = cluster.start(`drain ${++count}`, 0, [
       'drain',
-      String(network.server(name).port),
+      String(cluster.server(name).port),
       ...flags,
     ])
     return [
@@ -216,18 +216,18 @@ async function drainOnlyCopy(t: ExecutionContext) {
   await drain('b', '--undo')
   t.deepEqual(await drain('a'), [0, onlyCopy])
   t.deepEqual(await drain('a', '--exit'), [1, onlyCopy])
-  return { network, drain, onlyCopy }
+  return { cluster, drain, onlyCopy }
 }
 
 test('a drain stops no server that alone has waiting jobs, until they have run', async (t) => {
-  const { network, drain } = await drainOnlyCopy(t)
-  t.deepEqual(await work(await connectTo(t, network, 'b'), 500), numbers(500))
+  const { cluster, drain } = await drainOnlyCopy(t)
+  t.deepEqual(await work(await connectTo(t, cluster, 'b'), 500), numbers(500))
   await until('a is safe to stop', async () => (await drain('a'))[1] === 'safe to stop')
   t.deepEqual(await drain('a', '--exit'), [0, 'has stopped'])
 })
 
 test('a drain with --force stops a server that has the only copy of jobs, and warns', async (t) => {
-  const { network, drain, onlyCopy } = await drainOnlyCopy(t)
+  const { cluster, drain, onlyCopy } = await drainOnlyCopy(t)
   t.deepEqual((await drain('a', '--exit', '--force')).sort(), [0, 'has stopped', onlyCopy])
-  t.is(await network.server('a').ended, 0)
+  t.is(await cluster.server('a').ended, 0)
 })

@@ -4,48 +4,48 @@ import { join } from 'node:path'
 import { EtcdProcess } from '@jwp/cli/dist/chaos/etcd-process.js'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { Audience } from '../support/audience.js'
+import { Workload } from '../support/workload.js'
 import { ClockGroup } from '../support/clock-group.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 async function assertGuarded(
   t: ExecutionContext,
-  network: RealNetwork,
+  cluster: RealCluster,
   setWritable: (isWritable: boolean) => unknown,
   reason: RegExp,
   whileUnwritable?: () => Promise<void>,
 ): Promise<void> {
-  const flags = (letter: string): string[] => ['--strict', '--data', join(network.folder, letter)]
-  const { port } = await network.startServer('a', undefined, flags('a'))
-  for (const letter of ['b', 'c']) await network.startServer(letter, 'a', flags(letter))
-  await eventually('all are members', async () => (await network.status('a'))?.strict?.members.length === 3)
-  const audience = new Audience(t, network)
-  await audience.join('b')
-  await audience.publishSteadily()
+  const flags = (letter: string): string[] => ['--strict', '--data', join(cluster.folder, letter)]
+  const { port } = await cluster.startServer('a', undefined, flags('a'))
+  for (const letter of ['b', 'c']) await cluster.startServer(letter, 'a', flags(letter))
+  await eventually('all are members', async () => (await cluster.status('a'))?.strict?.members.length === 3)
+  const workload = new Workload(t, cluster)
+  await workload.join('b')
+  await workload.publishSteadily()
   const untilTrouble = (value: number) =>
     eventually(
       `the metric is ${value}`,
-      async () => (await network.metrics('a'))['jwp_strict_has_trouble'] === value,
+      async () => (await cluster.metrics('a'))['jwp_strict_has_trouble'] === value,
     )
 
   await setWritable(false)
   await untilTrouble(1)
-  const drain = network.start('drain', 0, ['drain', String(port)])
+  const drain = cluster.start('drain', 0, ['drain', String(port)])
   t.is(await drain.ended, 1)
   t.regex(drain.printed(), reason)
-  await audience.untilAcknowledged(10)
+  await workload.untilAcknowledged(10)
   await whileUnwritable?.()
 
   await setWritable(true)
   await untilTrouble(0)
-  await audience.judge()
+  await workload.assertDelivery()
 }
 
 test.serial('with etcd at NOSPACE, the unwritable record is reported and a drain is refused', async (t) => {
   const etcd = await EtcdProcess.start()
   t.teardown(() => etcd.end())
-  const network = new RealNetwork(t)
-  await ClockGroup.start(network, etcd.url, 1)
+  const cluster = new RealCluster(t)
+  await ClockGroup.start(cluster, etcd.url, 1)
   const setWritable = async (isWritable: boolean): Promise<void> => {
     const body = JSON.stringify({
       action: isWritable ? 'DEACTIVATE' : 'ACTIVATE',
@@ -54,12 +54,12 @@ test.serial('with etcd at NOSPACE, the unwritable record is reported and a drain
     })
     t.true((await fetch(`${etcd.url}/v3/maintenance/alarm`, { method: 'POST', body })).ok)
   }
-  await assertGuarded(t, network, setWritable, /NOSPACE/, async () => {
+  await assertGuarded(t, cluster, setWritable, /NOSPACE/, async () => {
     await eventually(
       'the clock gives no timestamps',
-      async () => (await network.status('a'))?.clock.refusal !== undefined,
+      async () => (await cluster.status('a'))?.clock.refusal !== undefined,
     )
-    const doctor = network.start('doctor', 0, ['doctor', '-rp', String(network.server('a').port)])
+    const doctor = cluster.start('doctor', 0, ['doctor', '-rp', String(cluster.server('a').port)])
     t.is(await doctor.ended, 1)
     t.regex(doctor.printed(), /NOSPACE[^]*a clock is running but gives no usable timestamps/)
     t.notRegex(doctor.printed(), /is unreachable|jwp clock/)
@@ -69,10 +69,10 @@ test.serial('with etcd at NOSPACE, the unwritable record is reported and a drain
 test.serial(
   'with a clock that cannot create files, the unwritable record is reported and a drain is refused',
   async (t) => {
-    const network = new RealNetwork(t)
-    await network.startClock()
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
     // Permissions do not stop the superuser, but a folder in the file's place does.
-    const probe = join(network.folder, 'clock.json.cluster.probe')
+    const probe = join(cluster.folder, 'clock.json.cluster.probe')
     const block = () =>
       eventually('the probe is blocked', () =>
         mkdir(probe).then(
@@ -82,7 +82,7 @@ test.serial(
       )
     await assertGuarded(
       t,
-      network,
+      cluster,
       (isWritable) => (isWritable ? rmdir(probe) : block()),
       /cannot write the cluster/,
     )

@@ -7,13 +7,13 @@ import { TestAuthority } from '#certificates'
 import test, { type ExecutionContext } from 'ava'
 import { ask } from '../support/ask-http.js'
 import { LineClient } from '../support/line-client.js'
-import { isRunning, RealNetwork, type JwpProcess } from '../support/real-network.js'
+import { isRunning, RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const login = { command: 'LOGIN', username: 'anonymous' }
 const hello = { command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } }
 
 interface Up {
-  readonly network: RealNetwork
+  readonly cluster: RealCluster
   readonly process: JwpProcess
   /** The servers' ports, starting with the root's. */
   readonly ports: readonly number[]
@@ -22,11 +22,11 @@ interface Up {
 
 /** Runs `jwp up`, and waits until its servers form one tree. */
 async function startUp(t: ExecutionContext, count: number, flags: readonly string[]): Promise<Up> {
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const clock = await freePortRange(count + 1)
   const ports = Array.from({ length: count }, (_, at) => clock + 1 + at)
   const places = ['--servers', String(count), '--clock-port', String(clock), '--port-base', String(ports[0])]
-  const process = network.start('up', 0, ['up', ...places, ...flags])
+  const process = cluster.start('up', 0, ['up', ...places, ...flags])
   const tls = flags.includes('--tls-cert')
   const status = (port: number): Promise<ServerStatus> =>
     eventually(`${port} answers`, async () => {
@@ -39,7 +39,7 @@ async function startUp(t: ExecutionContext, count: number, flags: readonly strin
       return role === 'child' || clock.mode === 'clock' || undefined
     })
   }
-  return { network, process, ports, status }
+  return { cluster, process, ports, status }
 }
 
 test('jwp up uses TLS for its clock, its servers and its tree display', async (t) => {
@@ -47,13 +47,13 @@ test('jwp up uses TLS for its clock, its servers and its tree display', async (t
   t.teardown(() => authority.end())
   const { cert, key, ca } = authority.issue()
   const flags = ['--tls-cert', cert, '--tls-key', key, '--tls-ca', ca]
-  const { network, process, ports } = await startUp(t, 2, flags)
+  const { cluster, process, ports } = await startUp(t, 2, flags)
   const trusted = readFileSync(ca, 'utf8')
   const connection = await connect({ servers: [`localhost:${ports[1]}`], tls: { ca: trusted } })
   await connection.send({ text: 'safe' })
   await connection.close()
 
-  const tree = network.start('tree', 0, ['tree', '--json', ...flags])
+  const tree = cluster.start('tree', 0, ['tree', '--json', ...flags])
   t.is(await tree.ended, 0, tree.printed())
   t.is((JSON.parse(tree.printed()) as { servers: unknown[] }).servers.length, 2)
   const plain = new LineClient(t, ports[0]!)
@@ -67,9 +67,9 @@ test('jwp up refuses a key that does not match its certificate before starting a
   const authority = new TestAuthority()
   t.teardown(() => authority.end())
   const { cert, ca } = authority.issue()
-  const network = new RealNetwork(t)
-  const files = network.tlsFlags({ cert, key: authority.issue().key, ca })
-  const process = network.start('up', 0, ['up', ...files])
+  const cluster = new RealCluster(t)
+  const files = cluster.tlsFlags({ cert, key: authority.issue().key, ca })
+  const process = cluster.start('up', 0, ['up', ...files])
   t.is(await process.ended, 2)
   t.regex(process.printed(), /^error: invalid TLS files/)
 })
@@ -87,7 +87,7 @@ test('jwp up passes the retention and offline flags to its servers', async (t) =
 
   await publisher.send({ text: 'after she had gone' })
   const after = new LineClient(t, ports[1]!)
-  after.say({ command: 'LOGIN', ...ann })
+  after.send({ command: 'LOGIN', ...ann })
   const { activity } = await after.take('ACTIVITY_BROADCAST')
   t.is((activity as { text?: unknown }).text, 'after she had gone')
 
@@ -102,13 +102,13 @@ test('jwp up passes the retention and offline flags to its servers', async (t) =
 })
 
 test('jwp up passes limits and --no-balance to every server', async (t) => {
-  const { network, ports, status } = await startUp(t, 2, ['--no-balance', '--max-rate', '20'])
+  const { cluster, ports, status } = await startUp(t, 2, ['--no-balance', '--max-rate', '20'])
   const clients = ports.flatMap((port, at) => Array.from({ length: at * 4 }, () => new LineClient(t, port)))
   clients.push(new LineClient(t, ports[0]!))
   for (const client of clients) t.is((await client.ask(login))['command'], 'LOGIN_SUCCESS')
   const startedMs = performance.now()
   const [at, elsewhere] = [clients[0]!, clients.at(-1)!]
-  for (const client of [at, elsewhere]) for (let n = 0; n < 40; n++) client.say(hello)
+  for (const client of [at, elsewhere]) for (let n = 0; n < 40; n++) client.send(hello)
   const got = (client: LineClient): number =>
     client.lines.filter(({ command }) => command === 'ACTIVITY_BROADCAST').length
   await eventually('all came', () => clients.every((client) => got(client) >= 80) || undefined)
@@ -117,7 +117,7 @@ test('jwp up passes limits and --no-balance to every server', async (t) => {
   t.is((await status(ports[1]!)).clients, 4, 'no client was sent to the other server, which has one')
   t.true(clients.every(({ lines }) => lines.every(({ command }) => command !== 'REDIRECT')))
   t.deepEqual(
-    network.started().map(({ port }) => port),
+    cluster.started().map(({ port }) => port),
     ports,
   )
 })
@@ -129,16 +129,16 @@ async function grown(t: ExecutionContext): Promise<Up & { started: { port: numbe
   t.is((await up.status(port!)).maxClients, 1)
   await new LineClient(t, port!).ask(login)
   const second = new LineClient(t, port!)
-  second.say(login)
+  second.send(login)
   const redirect = await second.take('REDIRECT')
-  const started = up.network.started().find((server) => server.port === redirect['port'])!
+  const started = up.cluster.started().find((server) => server.port === redirect['port'])!
   const third = new LineClient(t, started.port)
   t.is((await third.ask(login))['command'], 'LOGIN_SUCCESS')
   return { ...up, started }
 }
 
 test('autoscaled servers stop gracefully with jwp up', async (t) => {
-  const { network, process, started, ports, status } = await grown(t)
+  const { cluster, process, started, ports, status } = await grown(t)
   t.deepEqual(
     (await status(ports[0]!)).children.map(({ address }) => address.port),
     [started.port],
@@ -150,7 +150,7 @@ test('autoscaled servers stop gracefully with jwp up', async (t) => {
   // The process has exited, but may not have been reaped yet.
   await eventually('it has ended', () => !isRunning(started.pid) || undefined)
   t.regex(
-    readFileSync(`${network.folder}/started-${started.port}.log`, 'utf8'),
+    readFileSync(`${cluster.folder}/started-${started.port}.log`, 'utf8'),
     /left the cluster gracefully/,
   )
 })

@@ -3,10 +3,10 @@ import { softwareVersion } from '@jwp/protocol'
 import { defaultAdmissionLimits, dialLink, eventually, freePort, type Link, SharedPort } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
 import { LineClient } from '../support/line-client.js'
-import { RealNetwork } from '../support/real-network.js'
+import { RealCluster } from '../support/real-cluster.js'
 
 /** The join request of a server that predates version negotiation. */
-const oldQuestion = {
+const oldRequest = {
   type: 'AUTHENTICATE',
   secret: 'aaa',
   mysecret: 'old',
@@ -47,7 +47,7 @@ function answerTo(t: ExecutionContext, port: number, question: object): Promise<
 }
 
 /** Starts a fake peer that replies with `answer`, and records the requests. */
-async function pretend(
+async function startFakePeer(
   t: ExecutionContext,
   answer: (message: { type: string; dry?: boolean }) => object,
 ): Promise<{ port: number; asked: string[] }> {
@@ -74,12 +74,12 @@ async function pretend(
 }
 
 test('a new server refuses an old server, tool or root with an explanation', async (t) => {
-  const network = new RealNetwork(t)
-  const { port } = await network.startServer('a')
+  const cluster = new RealCluster(t)
+  const { port } = await cluster.startServer('a')
   for (const question of [
-    oldQuestion,
-    { ...oldQuestion, versions: [1, 1] },
-    { ...oldQuestion, versions: [7, 9] },
+    oldRequest,
+    { ...oldRequest, versions: [1, 1] },
+    { ...oldRequest, versions: [7, 9] },
     { type: 'STATUS', secret: 'aaa' },
     { type: 'OFFER', secret: 'aaa', clients: 5, count: 5 },
     {
@@ -96,15 +96,15 @@ test('a new server refuses an old server, tool or root with an explanation', asy
     t.is(answer.type, 'AUTHENTICATION_FAIL')
     t.regex(answer.info!, /^no protocol version in common: this server speaks versions 2 to 3, you /)
   }
-  const status = (await network.status('a'))!
+  const status = (await cluster.status('a'))!
   t.like(status, { version: softwareVersion, protocol: [2, 3] })
   const metrics = await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()
   const info = `jwp_version_info{version="${softwareVersion}",protocol_oldest="2",protocol_newest="3"} 1`
   t.true(metrics.includes(info))
-  const tree = network.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa'])
+  const tree = cluster.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa'])
   t.is(await tree.ended, 0)
   t.true(tree.printed().includes(`jwp ${softwareVersion}, protocol 2`))
-  const json = network.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa', '--json'])
+  const json = cluster.start('tree', 0, ['tree', `localhost:${port}`, '-s', 'aaa', '--json'])
   t.is(await json.ended, 0)
   t.like((JSON.parse(json.printed()) as { servers: object[] }).servers[0], {
     version: softwareVersion,
@@ -113,34 +113,34 @@ test('a new server refuses an old server, tool or root with an explanation', asy
 })
 
 test('a new server or tool that contacts an old server exits with code 4 and an explanation', async (t) => {
-  const network = new RealNetwork(t)
-  const old = await pretend(t, ({ type }) =>
+  const cluster = new RealCluster(t)
+  const old = await startFakePeer(t, ({ type }) =>
     type === 'STATUS' ? { type: 'STATUS_RESULT', status: {} } : { type: 'REFUSE', why: 'rooted' },
   )
   const argv = ['server', '-lp', String(await freePort()), '-rp', String(old.port), '-s', 'aaa', '-ms', 'bbb']
-  const server = network.start('b', 0, argv)
+  const server = cluster.start('b', 0, argv)
   t.is(await server.ended, 4)
   t.regex(server.printed(), /no protocol version in common: this server speaks versions 2 to 3, that one/)
   t.true(old.asked.length <= 2, `asked ${old.asked.length} times`)
-  const tree = network.start('tree', 0, ['tree', `localhost:${old.port}`, '-s', 'aaa'])
+  const tree = cluster.start('tree', 0, ['tree', `localhost:${old.port}`, '-s', 'aaa'])
   t.is(await tree.ended, 4)
   t.regex(tree.printed(), /no protocol version in common: this jwp speaks versions 2 to 3, that server/)
 })
 
 test('with an incompatible clock, the root uses hybrid time and logs why', async (t) => {
-  const network = new RealNetwork(t)
-  const old = await pretend(t, (message) => ({
+  const cluster = new RealCluster(t)
+  const old = await startFakePeer(t, (message) => ({
     ...message,
     type: 'GRANT',
     start: 2 ** 50,
     versions: undefined,
   }))
-  network.clockPlaces = `127.0.0.1:${old.port}`
-  const server = await network.startServer('a')
+  cluster.clockAddresses = `127.0.0.1:${old.port}`
+  const server = await cluster.startServer('a')
   // A client publishes: the message needs a timestamp.
   const client = new LineClient(t, server.port)
   await client.ask({ command: 'LOGIN', username: 'anonymous' })
-  client.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
+  client.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
   await eventually(
     'the log says why',
     () =>
@@ -149,9 +149,9 @@ test('with an incompatible clock, the root uses hybrid time and logs why', async
   )
   // The status is cached for 100 ms, so it may be older than the log line.
   await eventually('the status says so', async () =>
-    (await network.status('a'))?.clock.mode === 'hybrid' ? true : undefined,
+    (await cluster.status('a'))?.clock.mode === 'hybrid' ? true : undefined,
   )
-  const clock = await network.startClock()
+  const clock = await cluster.startClock()
   const answer = await answerTo(t, clock.port, { type: 'TIME', nonce: 1, count: 1, atLeast: 0 })
   t.is(answer.type, 'TIME_REFUSED')
   t.regex(answer.info!, /no protocol version in common: this clock speaks versions 1 to 2, the server/)

@@ -28,19 +28,19 @@ test('every link on the site points to an existing file and anchor', (t) => {
       .filter((file) => file.endsWith('.html'))
       .map((file) => [file, readFileSync(join(folder, file), 'utf8')]),
   )
-  const places = new Map([...pages].map(([file, html]) => [file, new Set(matches(html, /\sid="([^"]*)"/g))]))
+  const anchors = new Map([...pages].map(([file, html]) => [file, new Set(matches(html, /\sid="([^"]*)"/g))]))
   const broken = [...pages].flatMap(([file, html]) =>
     matches(html, /\s(?:href|src)="([^"]*)"/g)
       .filter((link) => !/^(https?|mailto|data):/.test(link))
       .filter((link) => {
         const [path = '', place] = decodeURI(link).split('#', 2)
         const target = path === '' ? file : posix.join(posix.dirname(file), path)
-        return !files.has(target) || (place !== undefined && places.get(target)?.has(place) !== true)
+        return !files.has(target) || (place !== undefined && anchors.get(target)?.has(place) !== true)
       })
       .map((link) => `${file}: ${link}`),
   )
   t.deepEqual(broken, [])
-  t.true(places.get('docs/build/topics.html')?.has('retained-messages'))
+  t.true(anchors.get('docs/build/topics.html')?.has('retained-messages'))
   for (const name of ['connect', 'Connection'])
     t.true([...files].some((file) => file.endsWith(`/${name}.html`)))
   // Guards against a build that silently leaves out most pages.
@@ -97,7 +97,7 @@ test('the site search works by keyboard, and the playground runs', async (t) => 
 })
 
 /** Sample pages with long tables, code, the API reference and an expandable menu. */
-const looked = {
+const samplePages = {
   light: ['index.html', 'reference/classes/Connection.html'],
   dark: ['deploy/compose.yaml.html', 'docs/build/topics.html'],
   phone: ['docs/reference/guarantees.html', 'docs/internals/decisions/index.html'],
@@ -108,7 +108,7 @@ test('the site passes the axe accessibility checks', async (t) => {
   const home = await serve(t)
   for (const [name, options] of Object.entries(views)) {
     const page = await browser.newPage(options)
-    for (const place of looked[name as keyof typeof looked]) {
+    for (const place of samplePages[name as keyof typeof samplePages]) {
       await page.goto(home + place)
       t.is(await page.evaluate('document.documentElement.scrollWidth'), options.viewport.width, place)
       t.deepEqual(await axeFaults(page), [], `${place}, ${name}`)

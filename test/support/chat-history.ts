@@ -1,7 +1,7 @@
 /** Publishes numbered chat messages in a real cluster, and pages through their history. */
 import { connect } from '@jwp/client'
 import { eventually } from '@jwp/transport'
-import type { RealNetwork } from './real-network.js'
+import type { RealCluster } from './real-cluster.js'
 
 /** With these flags, the log holds about 130 of the messages. */
 export const smallLog = ['--retention-bytes', '1MiB']
@@ -13,20 +13,20 @@ export const until = (what: string, holds: () => boolean | Promise<boolean>): Pr
   eventually(what, async () => (await holds()) || undefined)
 
 export class ChatHistory {
-  constructor(private readonly network: RealNetwork) {}
+  constructor(private readonly cluster: RealCluster) {}
 
   /** Runs a `jwp` command against a server. @throws unless it succeeds */
   async operate(letter: string, ...argv: string[]): Promise<void> {
-    const command = this.network.start(argv[0]!, 0, [...argv, '-rp', `${this.network.server(letter).port}`])
+    const command = this.cluster.start(argv[0]!, 0, [...argv, '-rp', `${this.cluster.server(letter).port}`])
     if ((await command.ended) !== 0) throw new Error(`jwp ${argv.join(' ')}: ${command.printed()}`)
   }
 
   /** Message n has 8 kB, and the topic `chat/room-R`, where R is n modulo 3. */
   async publish(letter: string, all: readonly number[]): Promise<void> {
-    const servers = [`localhost:${this.network.server(letter).port}`]
+    const servers = [`localhost:${this.cluster.server(letter).port}`]
     const writer = await connect({ servers, broadcasts: false })
     // Otherwise the writer would reconnect for ever, and keep a failed test's process alive.
-    void this.network.server(letter).ended.then(() => writer.close({ now: true }))
+    void this.cluster.server(letter).ended.then(() => writer.close({ now: true }))
     const text = 'x'.repeat(8_000)
     try {
       for (let at = 0; at < all.length; at += 50)
@@ -41,14 +41,14 @@ export class ChatHistory {
   /** The log drops messages only once their write is complete. */
   async untilArchived(letter: string, messages: number): Promise<void> {
     await until(`${letter} has archived ${messages} messages`, async () => {
-      const status = await this.network.status(letter)
+      const status = await this.cluster.status(letter)
       return (status?.history?.messages ?? 0) >= messages && status!.log.first > messages
     })
   }
 
   /** Pages backwards through `GET /history`, and repeats pages that are still being copied. */
   async read(letter: string): Promise<{ numbers: number[]; gap?: string }> {
-    const url = `http://localhost:${this.network.server(letter).port}/history?topic=chat/%23&limit=100`
+    const url = `http://localhost:${this.cluster.server(letter).port}/history?topic=chat/%23&limit=100`
     const all: { numbers: number[]; gap?: string } = { numbers: [] }
     for (let bound = ''; ;) {
       const response = await fetch(url + bound)

@@ -1,5 +1,5 @@
 /** A cluster's replicated clocks as real processes, named c1, c2, …, over one etcd. */
-import type { JwpProcess, RealNetwork } from './real-network.js'
+import type { JwpProcess, RealCluster } from './real-cluster.js'
 import { eventually, freePort } from '@jwp/transport'
 
 export interface PeerStatus {
@@ -12,22 +12,22 @@ export interface PeerStatus {
 
 export class ClockGroup {
   readonly names: readonly string[]
-  readonly #network: RealNetwork
+  readonly #cluster: RealCluster
   readonly #etcdUrl: string
   readonly #processes = new Map<string, JwpProcess>()
 
   /** Starts all clocks and waits for a leader. Servers started afterwards are configured with all of them. */
-  static async start(network: RealNetwork, etcdUrl: string, count: number): Promise<ClockGroup> {
-    const group = new ClockGroup(network, etcdUrl, count)
+  static async start(cluster: RealCluster, etcdUrl: string, count: number): Promise<ClockGroup> {
+    const group = new ClockGroup(cluster, etcdUrl, count)
     for (const name of group.names) await group.start(name)
-    network.clockPlaces = group.names.map((name) => `localhost:${group.port(name)}`).join(',')
+    cluster.clockAddresses = group.names.map((name) => `localhost:${group.port(name)}`).join(',')
     await group.untilLed()
     return group
   }
 
   /** Creates the group without starting any clock. */
-  constructor(network: RealNetwork, etcdUrl: string, count: number) {
-    this.#network = network
+  constructor(cluster: RealCluster, etcdUrl: string, count: number) {
+    this.#cluster = cluster
     this.#etcdUrl = etcdUrl
     this.names = Array.from({ length: count }, (_, k) => `c${k + 1}`)
   }
@@ -44,7 +44,7 @@ export class ClockGroup {
   async start(name: string, more: readonly string[] = []): Promise<void> {
     const port = this.#processes.get(name)?.port ?? (await freePort())
     const argv = ['clock', '-lp', String(port), '--peers', this.#etcdUrl, ...more]
-    this.#processes.set(name, this.#network.start(name, port, argv))
+    this.#processes.set(name, this.#cluster.start(name, port, argv))
     await eventually(`${name} answers`, () => this.status(name))
   }
 

@@ -1,7 +1,7 @@
 /** Runs a program from `examples/`, with access to its input and output. */
 import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
-import type { JwpProcess, RealNetwork } from './real-network.js'
+import type { JwpProcess, RealCluster } from './real-cluster.js'
 
 const examples = fileURLToPath(new URL('../../../examples/', import.meta.url))
 
@@ -10,9 +10,9 @@ export class ExampleProgram {
   readonly #name: string
 
   /** @param path below `examples/` */
-  constructor(network: RealNetwork, path: string, ...words: string[]) {
+  constructor(cluster: RealCluster, path: string, ...words: string[]) {
     this.#name = [path, ...words].join(' ')
-    this.#process = network.startCommand(this.#name, 0, [process.execPath, examples + path, ...words])
+    this.#process = cluster.startCommand(this.#name, 0, [process.execPath, examples + path, ...words])
   }
 
   get lines(): readonly string[] {

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import type { ExecutionContext } from 'ava'
-import { RealNetwork } from './real-network.js'
+import { RealCluster } from './real-cluster.js'
 import { registryEnvironment } from './registry.js'
 
 const run = promisify(execFile)
@@ -29,18 +29,18 @@ export async function checkInstallation(t: ExecutionContext, home: string): Prom
   t.is(await node('-p', "typeof require('@jwp/client').connect"), 'function')
   t.is(await node('-p', "require('./node_modules/@jwp/cli/bin/bundle.js').isBundleNew()"), 'true')
 
-  const network = new RealNetwork(t)
+  const cluster = new RealCluster(t)
   const jwp = join(home, 'node_modules/.bin/jwp')
   const env = { ...process.env, JWP_RUNTIME_DIR: join(home, 'runtime') }
   const demo = await run(jwp, ['demo', '--rate', '100', '--json'], { cwd: home, env })
   t.like(JSON.parse(demo.stdout), { ok: true })
 
   // Exercise the parts outside the bundle: the storage, lock, token and metrics libraries, and the browser files.
-  const key = join(network.folder, 'issuer.pem')
+  const key = join(cluster.folder, 'issuer.pem')
   writeFileSync(key, generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' }))
-  const flags = ['--data', join(network.folder, 'data'), '--auth-jwt-key', key]
-  const { port } = await network.startServer('a', undefined, flags, { program: jwp })
-  t.is((await network.metrics('a'))['jwp_is_root'], 1)
+  const flags = ['--data', join(cluster.folder, 'data'), '--auth-jwt-key', key]
+  const { port } = await cluster.startServer('a', undefined, flags, { program: jwp })
+  t.is((await cluster.metrics('a'))['jwp_is_root'], 1)
   for (const path of ['/client.js', '/tree', '/play'])
     t.is((await fetch(`http://localhost:${port}${path}`)).status, 200, path)
 

@@ -25,7 +25,7 @@ export class LineClient {
     t.teardown(() => this.#socket.destroy())
   }
 
-  say(command: object): void {
+  send(command: object): void {
     this.#socket.write(`${JSON.stringify(command)}\n`)
   }
 
@@ -40,7 +40,7 @@ export class LineClient {
   /** Sends a command, and returns the next line received. */
   async ask(command: object): Promise<Line> {
     const before = this.lines.length
-    this.say(command)
+    this.send(command)
     return eventually(`an answer to ${JSON.stringify(command)}`, () => this.lines[before])
   }
 

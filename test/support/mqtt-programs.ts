@@ -1,7 +1,7 @@
 /** The programs that MQTT scenarios run beside the servers. */
 import { fileURLToPath } from 'node:url'
 import { eventually } from '@jwp/transport'
-import type { RealNetwork } from './real-network.js'
+import type { RealCluster } from './real-cluster.js'
 
 const pahoClient = fileURLToPath(new URL('../../support/paho-client.py', import.meta.url))
 
@@ -11,10 +11,10 @@ export interface Account {
 }
 
 /** `jwp users add` at this server. */
-export async function addUser(network: RealNetwork, letter: string): Promise<Account> {
+export async function addUser(cluster: RealCluster, letter: string): Promise<Account> {
   const account = { username: 'fleet', password: 'horse battery' }
-  const port = String(network.server(letter).port)
-  const command = network.start('users', 0, [
+  const port = String(cluster.server(letter).port)
+  const command = cluster.start('users', 0, [
     'users',
     'add',
     account.username,
@@ -29,13 +29,13 @@ export async function addUser(network: RealNetwork, letter: string): Promise<Acc
 
 /** Starts `paho-client.py`, and waits until it has subscribed. */
 export async function startPaho(
-  network: RealNetwork,
+  cluster: RealCluster,
   port: number,
   { username, password }: Account,
   version: 4 | 5,
 ) {
   // Debian's packages are visible only to Debian's interpreter.
-  const paho = network.startCommand('paho', 0, [
+  const paho = cluster.startCommand('paho', 0, [
     '/usr/bin/python3',
     '-u',
     pahoClient,

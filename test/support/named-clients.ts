@@ -2,18 +2,18 @@
 import { connect, register, type Connection } from '@jwp/client'
 import type { ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
-import type { JwpProcess, RealNetwork } from './real-network.js'
+import type { JwpProcess, RealCluster } from './real-cluster.js'
 
 export const secretOf = (username: string): string => `${username}'s`
 
 export class NamedClients {
   readonly #t: ExecutionContext
-  readonly #network: RealNetwork
+  readonly #cluster: RealCluster
   readonly #processes: JwpProcess[] = []
 
-  constructor(t: ExecutionContext, network: RealNetwork) {
+  constructor(t: ExecutionContext, cluster: RealCluster) {
     this.#t = t
-    this.#network = network
+    this.#cluster = cluster
   }
 
   /** A client that publishes at this server, and sees which users are online. */
@@ -29,16 +29,16 @@ export class NamedClients {
 
   /** Starts `jwp client --listen`, which prints each broadcast as a line, and waits until the user is online. */
   async start(username: string, letter: string, observer: Connection): Promise<JwpProcess> {
-    const { port } = this.#network.server(letter)
+    const { port } = this.#cluster.server(letter)
     const argv = ['client', '-rp', String(port), '-u', username, '-s', secretOf(username), '--listen']
-    const client = this.#network.start(`${username}@${letter}`, 0, argv)
+    const client = this.#cluster.start(`${username}@${letter}`, 0, argv)
     this.#processes.push(client)
     await untilOnline(observer, username, true)
     return client
   }
 
   #address(letter: string): string {
-    return `localhost:${this.#network.server(letter).port}`
+    return `localhost:${this.#cluster.server(letter).port}`
   }
 }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { eventually, freePort } from '@jwp/transport'
 import type { CertificateFiles } from '#certificates'
 import { ask } from './ask-http.js'
-import type { RealNetwork } from './real-network.js'
+import type { RealCluster } from './real-cluster.js'
 
 export interface NginxOptions {
   readonly letters: readonly string[]
@@ -15,11 +15,11 @@ export interface NginxOptions {
 
 /** Starts nginx, and resolves with its port. It is stopped with the cluster. */
 export async function startNginx(
-  network: RealNetwork,
+  cluster: RealCluster,
   { letters, certificate, path = '/' }: NginxOptions,
 ): Promise<number> {
   const port = await freePort()
-  const file = join(network.folder, `nginx-${port}.conf`)
+  const file = join(cluster.folder, `nginx-${port}.conf`)
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
   writeFileSync(
     file,
@@ -28,7 +28,7 @@ export async function startNginx(
       access_log off;
       ${temporary.map((name) => `${name}_temp_path ${file}.${name};`).join(' ')}
       map $http_upgrade $connection_upgrade { default upgrade; '' close; }
-      upstream jwp { ${letters.map((letter) => `server 127.0.0.1:${network.server(letter).port};`).join(' ')} }
+      upstream jwp { ${letters.map((letter) => `server 127.0.0.1:${cluster.server(letter).port};`).join(' ')} }
       server {
         listen 127.0.0.1:${port} ssl;
         ssl_certificate ${certificate.cert};
@@ -43,7 +43,7 @@ export async function startNginx(
       }
     }`,
   )
-  network.startCommand('nginx', port, ['nginx', '-e', 'stderr', '-c', file], {
+  cluster.startCommand('nginx', port, ['nginx', '-e', 'stderr', '-c', file], {
     PATH: `${process.env['PATH']}:/usr/sbin`,
   })
   await eventually(

@@ -8,7 +8,7 @@ export class PausableReader {
   /** The `k` field of each activity, in arrival order. */
   readonly got: number[] = []
   /** All lines other than broadcasts, each with the number of broadcasts received before it. */
-  readonly said: (Line & { readonly after: number })[] = []
+  readonly otherLines: (Line & { readonly after: number })[] = []
   closed = false
   readonly #socket: Socket
 
@@ -29,12 +29,12 @@ export class PausableReader {
   static async login(t: ExecutionContext, port: number, more: object = {}): Promise<PausableReader> {
     const reader = new PausableReader(t, port)
     reader.#socket.write(`${JSON.stringify({ command: 'LOGIN', username: 'anonymous', ...more })}\n`)
-    await eventually('it is logged in', () => reader.said[0])
+    await eventually('it is logged in', () => reader.otherLines[0])
     return reader
   }
 
   get welcome(): Line {
-    return this.said[0]!
+    return this.otherLines[0]!
   }
 
   stopReading(): void {
@@ -52,7 +52,7 @@ export class PausableReader {
   #take(line: Line): void {
     const { command, activity } = line
     if (command === 'ACTIVITY_BROADCAST') this.got.push((activity as { k: number }).k)
-    else this.said.push({ ...line, after: this.got.length })
+    else this.otherLines.push({ ...line, after: this.got.length })
   }
 }
 

@@ -7,9 +7,9 @@ import { readFileSync } from 'node:fs'
 const SystemDate = Date
 let aheadMs = 0
 
-class CalendarDate extends SystemDate {
+class ShiftedDate extends SystemDate {
   constructor(...given: unknown[]) {
-    super(...((given.length === 0 ? [CalendarDate.now()] : given) as [number]))
+    super(...((given.length === 0 ? [ShiftedDate.now()] : given) as [number]))
   }
 
   static override now(): number {
@@ -17,7 +17,7 @@ class CalendarDate extends SystemDate {
   }
 }
 
-globalThis.Date = CalendarDate as unknown as DateConstructor
+globalThis.Date = ShiftedDate as unknown as DateConstructor
 process.on('SIGUSR2', () => {
   aheadMs += Number(readFileSync(process.env['TEST_SLEPT_MS']!, 'utf8'))
 })

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { eventually, freePortRange } from '@jwp/transport'
 import type { ExecutionContext } from 'ava'
 import { ask } from './ask-http.js'
-import { steadyEnvironment } from './real-network.js'
+import { steadyEnvironment } from './real-cluster.js'
 
 const root = fileURLToPath(new URL('../../../', import.meta.url))
 

@@ -8,16 +8,16 @@ import { misspellings, readWords, sentencesOfManual, startSpeller } from './supp
 const words = readWords()
 const isKnown = startSpeller(words)
 const manual = 'packages/cli/dist/man/jwp.1'
-const isRight = 'add correctly spelled words to test/tidy/words.txt, in sorted order'
+const hint = 'add correctly spelled words to test/tidy/words.txt, in sorted order'
 
 test('the documentation uses correct British spelling', (t) => {
-  t.deepEqual(misspellings(readMarkdown(), isKnown), [], isRight)
+  t.deepEqual(misspellings(readMarkdown(), isKnown), [], hint)
 })
 
 test('the --help texts use correct British spelling', (t) => {
   const text = sentencesOfManual(readFileSync(path.join(root, manual), 'utf8'))
   t.true(text.includes('Start a local cluster'))
-  t.deepEqual(misspellings([{ path: manual, text }], isKnown), [], isRight)
+  t.deepEqual(misspellings([{ path: manual, text }], isKnown), [], hint)
 })
 
 test("the project's word list is sorted, and has no word that the dictionary has", (t) => {

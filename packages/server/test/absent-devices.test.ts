@@ -9,23 +9,23 @@ import {
 } from '@jwp/protocol'
 import { AbsentDevices } from '#dist/core/broker/durable/absent-devices.js'
 import { HistoryCore } from './support/history-core.js'
-import { Ground, platform } from './support/pieces.js'
+import { ComponentFixture, platform } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const me = asPublisherId('me')
 const beganMs = Date.UTC(2026, 0, 1)
 const at = (ms: number): Timestamp => timestampAtUnixMs(beganMs + ms)
 
-class Bench {
+class Fixture {
   readonly time = { nowMs: 0 }
   readonly role = { isRoot: true }
   readonly log = { lastTimestamp: at(0) }
   readonly devices: AbsentDevices
   applied: (() => void) | undefined
-  #said: GoneBody[] = []
+  #published: GoneBody[] = []
 
   constructor(limits: { readonly backlogMs: number; readonly retentionMs: number }) {
-    const { options } = new Ground({ limits, timing: { decideWithinMs: 100 } })
+    const { options } = new ComponentFixture({ limits, timing: { decideWithinMs: 100 } })
     this.devices = new AbsentDevices(
       partial({
         ...{ time: this.time, role: this.role, log: this.log, options, platform },
@@ -33,7 +33,7 @@ class Bench {
         presence: { row: () => undefined },
         ownEntries: {
           publishJson: (_: EntryKind, body: object, applied: () => void) => {
-            this.#said.push(body as GoneBody)
+            this.#published.push(body as GoneBody)
             this.applied = applied
           },
         },
@@ -41,10 +41,10 @@ class Bench {
     )
   }
 
-  said(): GoneBody[] {
-    this.#said = []
+  published(): GoneBody[] {
+    this.#published = []
     this.devices.tick()
-    return this.#said
+    return this.#published
   }
 }
 
@@ -53,52 +53,52 @@ test('a device is declared absent once it has been offline for longer than the r
     { backlogMs: 1_000, retentionMs: 10 },
     { backlogMs: 0, retentionMs: 1_000 },
   ]) {
-    const bench = new Bench(limits)
-    bench.devices.now('ann\nphone', at(5))
-    bench.time.nowMs = 5
-    bench.devices.now('ann\ndesktop', at(10))
-    bench.log.lastTimestamp = at(1_000_000)
-    bench.time.nowMs = 1_000
-    t.deepEqual(bench.said(), [], 'a jump in log time alone expires no device')
-    bench.time.nowMs = 1_001
-    bench.log.lastTimestamp = at(1_005)
-    t.deepEqual(bench.said(), [], 'local time alone expires no device')
-    bench.log.lastTimestamp = at(1_006)
-    t.deepEqual(bench.said(), [{ server: me, connections: [], devices: [['ann\nphone', at(5)]] }])
+    const fixture = new Fixture(limits)
+    fixture.devices.now('ann\nphone', at(5))
+    fixture.time.nowMs = 5
+    fixture.devices.now('ann\ndesktop', at(10))
+    fixture.log.lastTimestamp = at(1_000_000)
+    fixture.time.nowMs = 1_000
+    t.deepEqual(fixture.published(), [], 'a jump in log time alone expires no device')
+    fixture.time.nowMs = 1_001
+    fixture.log.lastTimestamp = at(1_005)
+    t.deepEqual(fixture.published(), [], 'local time alone expires no device')
+    fixture.log.lastTimestamp = at(1_006)
+    t.deepEqual(fixture.published(), [{ server: me, connections: [], devices: [['ann\nphone', at(5)]] }])
   }
 })
 
 test('a device that returns is not declared absent', (t) => {
-  const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
-  bench.devices.now('ann\nphone', at(0))
-  bench.devices.now('ann\nphone', undefined)
-  bench.log.lastTimestamp = at(1_000)
-  bench.time.nowMs = 1_000
-  t.deepEqual(bench.said(), [])
+  const fixture = new Fixture({ backlogMs: 10, retentionMs: 10 })
+  fixture.devices.now('ann\nphone', at(0))
+  fixture.devices.now('ann\nphone', undefined)
+  fixture.log.lastTimestamp = at(1_000)
+  fixture.time.nowMs = 1_000
+  t.deepEqual(fixture.published(), [])
 })
 
 test('only the root declares a device absent, and repeats that only if its entry was lost', (t) => {
-  const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
-  bench.devices.now('ann\nphone', at(0))
-  bench.log.lastTimestamp = at(1_000)
-  bench.time.nowMs = 1_000
-  bench.role.isRoot = false
-  t.is(bench.said().length, 0)
-  bench.role.isRoot = true
-  t.is(bench.said().length, 1)
-  t.is(bench.said().length, 0, 'the first entry is still pending')
-  bench.time.nowMs = 1_100
-  t.is(bench.said().length, 1, 'a lost entry is repeated')
-  bench.applied!()
-  t.is(bench.said().length, 1, 'the next entry can follow at once')
+  const fixture = new Fixture({ backlogMs: 10, retentionMs: 10 })
+  fixture.devices.now('ann\nphone', at(0))
+  fixture.log.lastTimestamp = at(1_000)
+  fixture.time.nowMs = 1_000
+  fixture.role.isRoot = false
+  t.is(fixture.published().length, 0)
+  fixture.role.isRoot = true
+  t.is(fixture.published().length, 1)
+  t.is(fixture.published().length, 0, 'the first entry is still pending')
+  fixture.time.nowMs = 1_100
+  t.is(fixture.published().length, 1, 'a lost entry is repeated')
+  fixture.applied!()
+  t.is(fixture.published().length, 1, 'the next entry can follow at once')
 })
 
 test('one entry lists a bounded number of devices', (t) => {
-  const bench = new Bench({ backlogMs: 10, retentionMs: 10 })
-  for (let k = 0; k < 2_500; k++) bench.devices.now(`${k}\nphone`, at(0))
-  bench.log.lastTimestamp = at(1_000)
-  bench.time.nowMs = 1_000
-  t.is(bench.said()[0]!.devices!.length, 1_000)
+  const fixture = new Fixture({ backlogMs: 10, retentionMs: 10 })
+  for (let k = 0; k < 2_500; k++) fixture.devices.now(`${k}\nphone`, at(0))
+  fixture.log.lastTimestamp = at(1_000)
+  fixture.time.nowMs = 1_000
+  t.is(fixture.published()[0]!.devices!.length, 1_000)
 })
 
 test('after a restart, a jump of log time expires no device, and its earlier absence still counts', (t) => {

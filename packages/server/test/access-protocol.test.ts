@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const operatorToken = 'only operators know this'
 
@@ -21,20 +21,20 @@ const change = (
   who = 'everyone',
 ): Promise<OperatorAnswer> => ask(server, 'POST', { who, may, filter, verdict })
 
-async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<Talker> {
-  const talker = new Talker(t, server)
-  const answer = await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more })
+async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<RawClient> {
+  const client = new RawClient(t, server)
+  const answer = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more })
   t.is(answer['command'], 'LOGIN_SUCCESS')
-  return talker
+  return client
 }
 
-const say = (talker: Talker, text: string, topic?: string): void =>
-  talker.say({ command: 'ACTIVITY_MESSAGE', topic, activity: { text } })
+const publish = (client: RawClient, text: string, topic?: string): void =>
+  client.send({ command: 'ACTIVITY_MESSAGE', topic, activity: { text } })
 
-async function heardUpTo(talker: Talker, last: string): Promise<unknown[]> {
+async function receivedUpTo(client: RawClient, last: string): Promise<unknown[]> {
   const heard: unknown[] = []
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] !== 'ACTIVITY_BROADCAST') heard.push(line['command'])
     else if ((line['activity'] as Line)['text'] === last) return heard
     else heard.push((line['activity'] as Line)['text'])
@@ -43,34 +43,34 @@ async function heardUpTo(talker: Talker, last: string): Promise<unknown[]> {
 
 test('a deny rule stops delivery of its topics at every server, and of no others', async (t) => {
   const root = await serve(t, { operatorToken })
-  const below = await serveBelow(t, root, { operatorToken })
+  const below = await serveChildOf(t, root, { operatorToken })
   const reader = await logIn(t, below, { subscribe: ['team/#', 'team/red'] })
   const placed = await logIn(t, root, { features: ['topics', 'resume'], subscribe: ['team/red'] })
   const publisher = await logIn(t, root)
-  say(publisher, 'before', 'team/red')
-  say(publisher, 'first')
-  t.deepEqual(await heardUpTo(reader, 'first'), ['before'])
+  publish(publisher, 'before', 'team/red')
+  publish(publisher, 'first')
+  t.deepEqual(await receivedUpTo(reader, 'first'), ['before'])
   const { code, body } = await change(below, 'deny', 'subscribe', 'team/red')
   t.is(code, 200)
-  say(publisher, 'secret', 'team/red')
-  say(publisher, 'open', 'team/blue')
-  say(publisher, 'second')
+  publish(publisher, 'secret', 'team/red')
+  publish(publisher, 'open', 'team/blue')
+  publish(publisher, 'second')
   const withdrawn = await reader.next()
   t.like(withdrawn, { command: 'UNSUBSCRIBED', filters: ['team/red'], index: body['index'] })
   t.is(withdrawn['why'], 'no permission to read this')
-  t.deepEqual(await heardUpTo(reader, 'second'), ['open'])
+  t.deepEqual(await receivedUpTo(reader, 'second'), ['open'])
   t.deepEqual(
-    (await heardUpTo(placed, 'second')).filter((what) => what !== 'AT' && what !== 'EPOCH'),
+    (await receivedUpTo(placed, 'second')).filter((what) => what !== 'AT' && what !== 'EPOCH'),
     ['before', 'first', 'UNSUBSCRIBED'],
   )
-  reader.say({ command: 'SUBSCRIBE', filters: ['team/red', 'team/green'] })
+  reader.send({ command: 'SUBSCRIBE', filters: ['team/red', 'team/green'] })
   t.like(await reader.next(), { command: 'SUBSCRIBED', filters: ['team/green'], denied: ['team/red'] })
   const { body: listed } = await ask(root, 'GET')
   t.deepEqual(listed['rules'], [{ who: 'everyone', may: 'subscribe', filter: 'team/red', verdict: 'deny' }])
   t.is((await change(root, 'default', 'subscribe', 'team/red')).code, 200)
-  say(publisher, 'again', 'team/red')
-  say(publisher, 'third')
-  t.deepEqual(await heardUpTo(reader, 'third'), ['again'])
+  publish(publisher, 'again', 'team/red')
+  publish(publisher, 'third')
+  t.deepEqual(await receivedUpTo(reader, 'third'), ['again'])
 })
 
 test('a denied publish is refused and not published, with and without message ids', async (t) => {
@@ -89,22 +89,22 @@ test('a denied publish is refused and not published, with and without message id
     t.deepEqual(answer, { command: 'INVALID_MESSAGE', info, code: 'forbidden' })
   }
   const other = await logIn(t, server)
-  say(other, 'end', 'other')
-  t.deepEqual(await heardUpTo(reader, 'end'), [])
+  publish(other, 'end', 'other')
+  t.deepEqual(await receivedUpTo(reader, 'end'), [])
 })
 
 test('in a closed cluster, plain clients receive the messages that rules allow', async (t) => {
   const server = await serve(t, { operatorToken, access: 'closed' })
-  const refused = await new Talker(t, server).loginAnonymously()
+  const refused = await new RawClient(t, server).loginAnonymously()
   const answer = await refused.ask({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: {} })
   t.is(answer['info'], 'the activity was not published: anonymous may not publish without a topic')
-  const reader = await new Talker(t, server).loginAnonymously()
-  const publisher = await new Talker(t, server).loginAnonymously()
+  const reader = await new RawClient(t, server).loginAnonymously()
+  const publisher = await new RawClient(t, server).loginAnonymously()
   await change(server, 'allow', 'publish', '$broadcast')
-  say(publisher, 'unheard')
+  publish(publisher, 'unheard')
   await change(server, 'allow', 'subscribe', '$broadcast')
-  say(publisher, 'heard')
-  t.deepEqual(await heardUpTo(reader, 'heard'), [])
+  publish(publisher, 'heard')
+  t.deepEqual(await receivedUpTo(reader, 'heard'), [])
 })
 
 test('operator requests need the token, and malformed ones get an error', async (t) => {
@@ -133,13 +133,13 @@ test('operator requests need the token, and malformed ones get an error', async 
 test('$sys/events needs an allow rule, and servers publish to it only if one exists', async (t) => {
   const root = await serve(t, { operatorToken })
   const reader = await logIn(t, root)
-  reader.say({ command: 'SUBSCRIBE', filters: ['$sys/events'] })
+  reader.send({ command: 'SUBSCRIBE', filters: ['$sys/events'] })
   t.like(await reader.next(), { command: 'SUBSCRIBED', filters: [], denied: ['$sys/events'] })
   const before = root.status().log.last
-  const first = await serveBelow(t, root)
+  const first = await serveChildOf(t, root)
   t.is(root.status().log.last, before, 'without an allow rule, no event is logged')
   await change(root, 'allow', 'subscribe', '$sys/events', 'anonymous')
-  reader.say({ command: 'SUBSCRIBE', filters: ['$sys/events'] })
+  reader.send({ command: 'SUBSCRIBE', filters: ['$sys/events'] })
   t.like(await reader.next(), { command: 'SUBSCRIBED', filters: ['$sys/events'] })
   first.kill()
   const told = await reader.next()

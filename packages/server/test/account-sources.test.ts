@@ -96,7 +96,7 @@ test('a valid answer is parsed, and a malformed one counts as no answer', (t) =>
 })
 
 /** Creates `ExternalAccounts` over a fake account source. */
-function asking(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
+function accountsWith(ask: AccountSource['ask'], cacheMs: number, limitMs = withinMs) {
   const told: ServerInput[] = []
   const warnings: string[] = []
   const accounts = new ExternalAccounts({
@@ -121,7 +121,7 @@ test('positive answers are cached for a while, and others are not', async (t) =>
     questions.push(question)
     return Promise.resolve(`{"allowed":${question.includes('horse')}}`)
   }
-  const { logIn } = asking(answer, 60_000)
+  const { logIn } = accountsWith(answer, 60_000)
   t.like(await logIn('horse'), { type: 'accounts-answered', answer: { ok: true } })
   t.like(await logIn('horse'), { type: 'accounts-answered', answer: { ok: true } })
   t.is(questions.length, 1)
@@ -129,7 +129,7 @@ test('positive answers are cached for a while, and others are not', async (t) =>
   t.like(await logIn('cat'), { answer: { ok: false } })
   t.like(await logIn('cat'), { answer: { ok: false } })
   t.is(questions.length, 3)
-  const never = asking(answer, 0)
+  const never = accountsWith(answer, 0)
   await never.logIn('horse')
   await never.logIn('horse')
   t.is(questions.length, 5)
@@ -139,7 +139,7 @@ test('a failing source does not deny the user, and is logged once', async (t) =>
   let isDown = true
   const ask = (): Promise<string> =>
     isDown ? Promise.reject(new Error('it is on fire')) : Promise.resolve('{"allowed":true}')
-  const { logIn, warnings } = asking(ask, 0)
+  const { logIn, warnings } = accountsWith(ask, 0)
   const failed = { type: 'job-failed', info: 'the authentication backend is unavailable' }
   t.like(await logIn('horse'), failed)
   t.like(await logIn('horse'), failed)
@@ -151,19 +151,22 @@ test('a failing source does not deny the user, and is logged once', async (t) =>
 })
 
 test('an answer for one address does not apply to another', async (t) => {
-  const { logIn } = asking((asked) => Promise.resolve(`{"allowed":${asked.includes('192.0.2.1')}}`), 60_000)
+  const { logIn } = accountsWith(
+    (asked) => Promise.resolve(`{"allowed":${asked.includes('192.0.2.1')}}`),
+    60_000,
+  )
   t.like(await logIn('horse'), { answer: { ok: true } })
   t.like(await logIn('horse', { address: '203.0.113.7' }), { answer: { ok: false } })
 })
 
 test('an accepted token counts only if the answer names its user', async (t) => {
-  const { logIn } = asking(() => Promise.resolve('{"allowed":true}'), 0)
+  const { logIn } = accountsWith(() => Promise.resolve('{"allowed":true}'), 0)
   t.like(await logIn(undefined, { token: 'x' }), { type: 'job-failed' })
 })
 
 test('an acceptance that follows a line of stray output admits no other user', async (t) => {
   const program = programOf(t, `read -r q; echo looking; read -r q; echo '{"allowed":true}'`)
-  const { logIn } = asking(program.ask.bind(program), 0)
+  const { logIn } = accountsWith(program.ask.bind(program), 0)
   t.like(await logIn('horse'), { type: 'job-failed' })
   t.like(await logIn('wrong'), { type: 'job-failed' })
 })
@@ -174,7 +177,7 @@ test('requests that have waited too long are not sent', async (t) => {
     asked++
     return new Promise((resolve) => setTimeout(resolve, 600, '{"allowed":true}'))
   }
-  const { logIn } = asking(slow, 0, 500)
+  const { logIn } = accountsWith(slow, 0, 500)
   const answers = await Promise.all(Array.from({ length: 8 }, () => logIn('horse')))
   t.true(asked < 8)
   t.is(answers.filter(({ type }) => type === 'accounts-answered').length, asked)

@@ -1,11 +1,11 @@
 /** ACLs for membership of consumer groups. */
 import test from 'ava'
 import type { SessionRule } from '@jwp/protocol'
-import { AclCore, publish, tokenOf, topicsIn, type Say } from './support/acl-core.js'
+import { AclCore, publish, tokenOf, topicsIn, type Send } from './support/acl-core.js'
 
 let lastId = 0
 /** @returns `joined`, or the code of the refusal */
-function join(say: Say, filter: string, group = 'mailer', more: object = {}): unknown {
+function join(say: Send, filter: string, group = 'mailer', more: object = {}): unknown {
   const [answer] = say({ command: 'CONSUME', id: ++lastId, group, filter, concurrency: 10, ...more })
   return answer!['command'] === 'CONSUMING' ? 'joined' : answer!['code']
 }

@@ -1,12 +1,12 @@
 /** Presence follows the ACLs of `$presence`. */
 import test from 'ava'
-import { AclCore, tokenOf, type Say } from './support/acl-core.js'
+import { AclCore, tokenOf, type Send } from './support/acl-core.js'
 
 const features = ['presence', 'renewal']
 const denied = { online: [], onlineMore: true, presenceDenied: true }
 
 /** Logs in `username`, and returns the usernames in the presence events that the observing client receives. */
-function heardOf(acl: AclCore, say: Say, username: string): unknown[] {
+function presenceAfterLogin(acl: AclCore, say: Send, username: string): unknown[] {
   acl.connect(username)
   acl.lone.pass(1_000)
   return say().map((line) => line['username'])
@@ -18,20 +18,20 @@ test('a closed cluster sends no presence until a rule allows it', (t) => {
   acl.rule('allow', 'subscribe', '$session/#')
   acl.connect('ann')
   const say = acl.connect('anonymous', { features })
-  t.deepEqual(heardOf(acl, say, 'bob'), [])
+  t.deepEqual(presenceAfterLogin(acl, say, 'bob'), [])
   acl.rule('allow', 'subscribe', '$presence', 'anonymous')
   t.deepEqual(say(), [{ command: 'ONLINE', online: ['ann', 'bob'] }])
-  t.deepEqual(heardOf(acl, say, 'cy'), ['cy'])
+  t.deepEqual(presenceAfterLogin(acl, say, 'cy'), ['cy'])
 })
 
 test('a deny rule stops presence for its subject alone', (t) => {
   const acl = new AclCore('open')
   const [first, second] = [acl.connect('ann', { features }), acl.connect('bob', { features })]
-  heardOf(acl, first, 'cy')
+  presenceAfterLogin(acl, first, 'cy')
   second()
   acl.rule('deny', 'subscribe', '$presence', 'user:ann')
   t.deepEqual(first(), [{ command: 'ONLINE', ...denied }])
-  t.deepEqual([heardOf(acl, second, 'di'), first()], [['di'], []])
+  t.deepEqual([presenceAfterLogin(acl, second, 'di'), first()], [['di'], []])
 })
 
 test('a renewal grants and withdraws presence', (t) => {
@@ -43,5 +43,5 @@ test('a renewal grants and withdraws presence', (t) => {
     online: ['ann'],
   })
   t.like(renew(tokenOf('ann')), denied)
-  t.deepEqual(heardOf(acl, say, 'bob'), [])
+  t.deepEqual(presenceAfterLogin(acl, say, 'bob'), [])
 })

@@ -10,7 +10,7 @@ import {
 } from '@jwp/protocol'
 import { asSeenFrom } from '#dist/core/replication/tree/seen-addresses.js'
 import { authenticate } from './support/authenticate.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const accepted = asLinkId(2)
@@ -21,21 +21,21 @@ const at = (name: string, host: string, port: number, secret = name): Address =>
   secret,
 })
 
-function accept(server: CoreAtHand, link: LinkId, remoteHost: string, message: ServerMessage): void {
+function accept(server: ManualCore, link: LinkId, remoteHost: string, message: ServerMessage): void {
   server.turn({ type: 'link-accepted', link, remoteHost }, { type: 'link-message', link, message })
 }
 
-const dialled = (server: CoreAtHand): { link: LinkId; address: Address }[] =>
+const dialled = (server: ManualCore): { link: LinkId; address: Address }[] =>
   server.effects.flatMap((effect) => (effect.type === 'dial' ? [effect] : []))
 
-const sentOn = (server: CoreAtHand, link: LinkId): ServerMessage[] =>
+const sentOn = (server: ManualCore, link: LinkId): ServerMessage[] =>
   server.effects.flatMap((effect) => (effect.type === 'send' && effect.link === link ? [effect.message] : []))
 
-const remembered = (server: CoreAtHand): readonly Address[] | undefined =>
+const remembered = (server: ManualCore): readonly Address[] | undefined =>
   server.effects.findLast((effect) => effect.type === 'remember-contacts')?.contacts
 
-function root(contacts: readonly Address[] = []): CoreAtHand {
-  const server = new CoreAtHand({ contacts })
+function root(contacts: readonly Address[] = []): ManualCore {
+  const server = new ManualCore({ contacts })
   server.turn({ type: 'start' })
   return server
 }
@@ -142,7 +142,7 @@ test('a secret that a probe found wrong is replaced by the secret that a child r
 
 test("a server whose name is taken retries before it exits, in case the name's owner has just died", (t) => {
   const remote = address('a')
-  const server = new CoreAtHand({ remote })
+  const server = new ManualCore({ remote })
   server.turn({ type: 'start' })
   const [first] = dialled(server)
   const taken: ServerMessage = { type: 'REFUSE', why: 'taken' }

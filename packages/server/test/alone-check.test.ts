@@ -1,11 +1,11 @@
 /** The check whether a root is alone: only then may it commit by itself. */
 import test from 'ava'
 import { AloneCheck } from '#dist/core/replication/tree/alone-check.js'
-import { address, effectsOf, Ground } from './support/pieces.js'
+import { address, effectsOf, ComponentFixture } from './support/component-fixture.js'
 
 const graceMs = 2_000
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   readonly alone = new AloneCheck({
     ...{ time: this.time, timers: this.timers, role: this.role, children: this.children },
     ...{ deadpool: this.deadpool, links: this.links },
@@ -27,71 +27,71 @@ class Bench extends Ground {
 }
 
 test('a root that was certain to be alone when it founded its tree may commit at once', (t) => {
-  const bench = new Bench()
-  t.false(bench.alone.mayCommitAlone())
-  bench.alone.becameRoot({ isCertainlyAlone: true })
-  t.true(bench.alone.mayCommitAlone())
-  bench.alone.childJoined()
-  t.false(bench.alone.mayCommitAlone(), 'a child has joined')
+  const fixture = new Fixture()
+  t.false(fixture.alone.mayCommitAlone())
+  fixture.alone.becameRoot({ isCertainlyAlone: true })
+  t.true(fixture.alone.mayCommitAlone())
+  fixture.alone.childJoined()
+  t.false(fixture.alone.mayCommitAlone(), 'a child has joined')
 })
 
 test('a root that is not certain to be alone may commit after the grace period', (t) => {
-  const bench = new Bench()
-  t.is(bench.alone.certainAtMs(), graceMs)
-  bench.time.nowMs = graceMs - 1
-  t.false(bench.alone.mayCommitAlone())
-  bench.time.nowMs = graceMs
-  t.true(bench.alone.mayCommitAlone())
+  const fixture = new Fixture()
+  t.is(fixture.alone.certainAtMs(), graceMs)
+  fixture.time.nowMs = graceMs - 1
+  t.false(fixture.alone.mayCommitAlone())
+  fixture.time.nowMs = graceMs
+  t.true(fixture.alone.mayCommitAlone())
 })
 
 test('a root that loses its last child probes all known servers, and is alone if all refuse the connection', (t) => {
-  const bench = new Bench(['x', 'y'])
-  bench.time.nowMs = 10_000
-  bench.alone.childLost()
-  const [x, y] = bench.probes()
+  const fixture = new Fixture(['x', 'y'])
+  fixture.time.nowMs = 10_000
+  fixture.alone.childLost()
+  const [x, y] = fixture.probes()
   t.deepEqual([x?.name, y?.name].sort(), ['x', 'y'])
-  t.is(bench.alone.certainAtMs(), 10_000 + graceMs, 'the grace period restarts')
-  bench.alone.lost(x!.link, 'gone')
-  t.false(bench.alone.mayCommitAlone(), 'y may be there')
-  bench.alone.lost(y!.link, 'gone')
-  t.true(bench.alone.mayCommitAlone())
+  t.is(fixture.alone.certainAtMs(), 10_000 + graceMs, 'the grace period restarts')
+  fixture.alone.lost(x!.link, 'gone')
+  t.false(fixture.alone.mayCommitAlone(), 'y may be there')
+  fixture.alone.lost(y!.link, 'gone')
+  t.true(fixture.alone.mayCommitAlone())
 })
 
 test('an unreachable server may be alive, so the root is not proved alone and cancels its other probes', (t) => {
-  const bench = new Bench(['x', 'y'])
-  bench.alone.childLost()
-  const [x, y] = bench.probes()
-  bench.alone.lost(x!.link, 'unreachable')
+  const fixture = new Fixture(['x', 'y'])
+  fixture.alone.childLost()
+  const [x, y] = fixture.probes()
+  fixture.alone.lost(x!.link, 'unreachable')
   t.deepEqual(
-    effectsOf(bench.take(), 'close').map(({ link }) => link),
+    effectsOf(fixture.take(), 'close').map(({ link }) => link),
     [y!.link],
   )
-  bench.alone.lost(y!.link, 'gone')
-  t.false(bench.alone.mayCommitAlone())
+  fixture.alone.lost(y!.link, 'gone')
+  t.false(fixture.alone.mayCommitAlone())
 })
 
 test('a root is not alone if a probed server accepts the connection', (t) => {
-  const bench = new Bench(['x', 'y'])
-  bench.alone.childLost()
-  const [x, y] = bench.probes()
-  bench.alone.opened(y!.link)
-  bench.alone.lost(x!.link, 'gone')
-  t.false(bench.alone.mayCommitAlone())
+  const fixture = new Fixture(['x', 'y'])
+  fixture.alone.childLost()
+  const [x, y] = fixture.probes()
+  fixture.alone.opened(y!.link)
+  fixture.alone.lost(x!.link, 'gone')
+  t.false(fixture.alone.mayCommitAlone())
 })
 
 test('a root that knows no other server is alone as soon as it loses its last child', (t) => {
-  const bench = new Bench()
-  bench.alone.childLost()
-  t.true(bench.alone.mayCommitAlone())
+  const fixture = new Fixture()
+  fixture.alone.childLost()
+  t.true(fixture.alone.mayCommitAlone())
 })
 
 test('only a root without children sends probes', (t) => {
-  const bench = new Bench(['x'])
-  bench.addChild('left')
-  bench.take()
-  bench.alone.childLost()
-  t.deepEqual(bench.dialled(), [])
-  const child = new Bench(['x'])
+  const fixture = new Fixture(['x'])
+  fixture.addChild('left')
+  fixture.take()
+  fixture.alone.childLost()
+  t.deepEqual(fixture.dialled(), [])
+  const child = new Fixture(['x'])
   child.becomeChild()
   child.take()
   child.alone.childLost()
@@ -103,14 +103,14 @@ for (const [what, change] of [
   ['a parent', (alone: AloneCheck) => alone.parentFound()],
 ] as const)
   test(`${what} cancels the probes, and their late results are ignored`, (t) => {
-    const bench = new Bench(['x'])
-    bench.alone.childLost()
-    const [x] = bench.probes()
-    change(bench.alone)
+    const fixture = new Fixture(['x'])
+    fixture.alone.childLost()
+    const [x] = fixture.probes()
+    change(fixture.alone)
     t.deepEqual(
-      effectsOf(bench.take(), 'close').map(({ link }) => link),
+      effectsOf(fixture.take(), 'close').map(({ link }) => link),
       [x!.link],
     )
-    bench.alone.lost(x!.link, 'gone')
-    t.false(bench.alone.mayCommitAlone())
+    fixture.alone.lost(x!.link, 'gone')
+    t.false(fixture.alone.mayCommitAlone())
   })

@@ -4,7 +4,15 @@ import type { Address, LinkId, ServerMessageOf } from '@jwp/protocol'
 import { ClockChoice } from '#dist/core/replication/log/clock-choice.js'
 import { Attachment } from '#dist/core/replication/tree/attachment.js'
 import type { ParentFound } from '#dist/core/replication/tree/tree-listener.js'
-import { address, ancestor, clock, effectsOf, Ground, idOf, term } from './support/pieces.js'
+import {
+  address,
+  ancestor,
+  clock,
+  effectsOf,
+  ComponentFixture,
+  idOf,
+  term,
+} from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 type Success = ServerMessageOf<'AUTHENTICATION_SUCCESS'>
@@ -23,9 +31,9 @@ const success = (over: Partial<Success> = {}): Success => ({
   ...over,
 })
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   /** Calls to the mocked collaborators, in order. */
-  readonly told: string[] = []
+  readonly calls: string[] = []
   readonly found: ParentFound[] = []
   readonly clocks = new ClockChoice(clock)
   readonly attachment = new Attachment(
@@ -34,27 +42,27 @@ class Bench extends Ground {
       ...{ self: this.self, time: this.time, role: this.role, terms: this.terms, log: this.log },
       ...{ links: this.links, deadpool: this.deadpool, clocks: this.clocks, outbox: this.outbox },
       supportedLevels: this.supportedLevels,
-      topology: { announce: () => this.told.push('announce to the children') },
+      topology: { announce: () => this.calls.push('announce to the children') },
       search: {
         begin: ({ left }: { readonly left: Address | undefined }) =>
-          this.told.push(left === undefined ? 'search' : `search without ${left.name}`),
-        end: (keep: LinkId | undefined) => this.told.push(`end the search, keep ${keep}`),
-        lost: (link: LinkId, how: string, why: string) => this.told.push(`attempt ${link} ${how}: ${why}`),
-        backOff: () => this.told.push('back off'),
-        stayed: (forMs: number) => this.told.push(`stayed ${forMs} ms`),
+          this.calls.push(left === undefined ? 'search' : `search without ${left.name}`),
+        end: (keep: LinkId | undefined) => this.calls.push(`end the search, keep ${keep}`),
+        lost: (link: LinkId, how: string, why: string) => this.calls.push(`attempt ${link} ${how}: ${why}`),
+        backOff: () => this.calls.push('back off'),
+        stayed: (forMs: number) => this.calls.push(`stayed ${forMs} ms`),
       },
-      joinRequests: { orphaned: () => this.told.push('answer who asked us') },
+      joinRequests: { orphaned: () => this.calls.push('answer who asked us') },
       host: {
-        stamps: { sawStamp: (stamp = 0) => this.told.push(`stamp ${stamp}`), stampForChildren: () => ({}) },
+        stamps: { sawStamp: (stamp = 0) => this.calls.push(`stamp ${stamp}`), stampForChildren: () => ({}) },
       },
       treeListeners: {
         parentFound: (found: ParentFound) => {
           this.found.push(found)
-          this.told.push('parent found')
+          this.calls.push('parent found')
         },
-        parentLost: () => this.told.push('parent lost'),
+        parentLost: () => this.calls.push('parent lost'),
       },
-      onMergeLost: (link: LinkId) => this.told.push(`merge over ${link} is over`),
+      onMergeLost: (link: LinkId) => this.calls.push(`merge over ${link} is over`),
     }),
   )
 
@@ -65,8 +73,8 @@ class Bench extends Ground {
     return link
   }
 
-  takeTold(): string[] {
-    return this.told.splice(0)
+  takeCalls(): string[] {
+    return this.calls.splice(0)
   }
 
   closed(): LinkId[] {
@@ -84,105 +92,105 @@ const path = (over: Partial<ServerMessageOf<'PATH'>> = {}): ServerMessageOf<'PAT
 })
 
 test('attaching to a parent updates the role, link, term, clock and own address', (t) => {
-  const bench = new Bench()
+  const fixture = new Fixture()
   const standby = { host: 'other', port: 9 }
-  const link = bench.attach({ clock: standby, you: { ...address('me'), host: '10.0.0.7' } })
-  t.deepEqual(bench.role.now, { name: 'child', parentLink: link, parentId: idOf('parent') })
-  t.is(bench.links.get(link)?.purpose, 'parent')
-  t.is(bench.terms.highest, 3)
-  t.deepEqual(bench.clocks.known, standby)
-  t.is(bench.self.address.host, '10.0.0.7', 'the host under which the parent sees us')
-  t.deepEqual(bench.takeTold(), [`end the search, keep ${link}`, 'parent found'])
-  t.deepEqual(bench.events(), [{ event: 'became-child', parent: idOf('parent') }])
+  const link = fixture.attach({ clock: standby, you: { ...address('me'), host: '10.0.0.7' } })
+  t.deepEqual(fixture.role.now, { name: 'child', parentLink: link, parentId: idOf('parent') })
+  t.is(fixture.links.get(link)?.purpose, 'parent')
+  t.is(fixture.terms.highest, 3)
+  t.deepEqual(fixture.clocks.known, standby)
+  t.is(fixture.self.address.host, '10.0.0.7', 'the host under which the parent sees us')
+  t.deepEqual(fixture.takeCalls(), [`end the search, keep ${link}`, 'parent found'])
+  t.deepEqual(fixture.events(), [{ event: 'became-child', parent: idOf('parent') }])
 })
 
 test("the common log prefix is computed against the root's log, because the parent may only be lagging", (t) => {
-  const bench = new Bench()
-  bench.write(['a', 'a', 'a'])
-  bench.attach({
+  const fixture = new Fixture()
+  fixture.write(['a', 'a', 'a'])
+  fixture.attach({
     rootLineage: [
       [term(1), 2],
       [term(2), 8],
     ],
   })
   t.deepEqual(
-    bench.found.map(({ common }) => common),
+    fixture.found.map(({ common }) => common),
     [2],
   )
 })
 
 test('a parent whose path to the root contains this server is rejected as a cycle', (t) => {
-  const bench = new Bench()
-  const link = bench.attach({ path: [ancestor('parent'), { ...ancestor('me'), id: bench.self.id }] })
-  t.true(bench.role.isOrphan)
-  t.deepEqual(bench.closed(), [link])
-  t.deepEqual(bench.takeTold(), [
+  const fixture = new Fixture()
+  const link = fixture.attach({ path: [ancestor('parent'), { ...ancestor('me'), id: fixture.self.id }] })
+  t.true(fixture.role.isOrphan)
+  t.deepEqual(fixture.closed(), [link])
+  t.deepEqual(fixture.takeCalls(), [
     `attempt ${link} gone: its path to the root leads through this server`,
     `merge over ${link} is over`,
   ])
-  t.is(bench.terms.highest, 0)
+  t.is(fixture.terms.highest, 0)
 })
 
 test('an earlier process of this server in the path does not count as a cycle', (t) => {
-  const bench = new Bench()
-  bench.attach({ path: [ancestor('parent'), { id: idOf('me#0'), address: address('me') }] })
-  t.is(bench.role.now.name, 'child')
+  const fixture = new Fixture()
+  fixture.attach({ path: [ancestor('parent'), { id: idOf('me#0'), address: address('me') }] })
+  t.is(fixture.role.now.name, 'child')
 })
 
 test('an acceptance on a closed link is ignored', (t) => {
-  const bench = new Bench()
-  const link = bench.openLink('parent', 'inquiry')
-  bench.links.close(link)
-  bench.attachment.accepted(link, success())
-  t.true(bench.role.isOrphan)
-  t.deepEqual(bench.told, [])
+  const fixture = new Fixture()
+  const link = fixture.openLink('parent', 'inquiry')
+  fixture.links.close(link)
+  fixture.attachment.accepted(link, success())
+  t.true(fixture.role.isOrphan)
+  t.deepEqual(fixture.calls, [])
 })
 
 test('a changed path to the root is stored for failover and forwarded to the children', (t) => {
-  const bench = new Bench()
-  bench.attach()
-  bench.takeTold()
+  const fixture = new Fixture()
+  fixture.attach()
+  fixture.takeCalls()
   const [above, heir] = [ancestor('other'), ancestor('heir')]
-  bench.attachment.pathChanged(path({ path: [above], succession: [heir], epochNumber: 9, resumedStamp: 4 }))
-  t.deepEqual(bench.deadpool.path, [above])
-  t.deepEqual(bench.deadpool.heirs, [heir])
-  t.is(bench.terms.highest, 9)
-  t.deepEqual(bench.takeTold(), ['stamp 4', 'announce to the children'])
+  fixture.attachment.pathChanged(path({ path: [above], succession: [heir], epochNumber: 9, resumedStamp: 4 }))
+  t.deepEqual(fixture.deadpool.path, [above])
+  t.deepEqual(fixture.deadpool.heirs, [heir])
+  t.is(fixture.terms.highest, 9)
+  t.deepEqual(fixture.takeCalls(), ['stamp 4', 'announce to the children'])
 })
 
 test('a server that appears in its own path to the root detaches, and backs off before it searches', (t) => {
-  const bench = new Bench()
-  const link = bench.attach()
-  bench.takeTold()
-  bench.take()
-  bench.time.nowMs = 300
-  bench.attachment.pathChanged(path({ path: [{ ...ancestor('me'), id: bench.self.id }] }))
-  t.deepEqual(bench.closed(), [link])
-  t.deepEqual(bench.takeTold(), [
+  const fixture = new Fixture()
+  const link = fixture.attach()
+  fixture.takeCalls()
+  fixture.take()
+  fixture.time.nowMs = 300
+  fixture.attachment.pathChanged(path({ path: [{ ...ancestor('me'), id: fixture.self.id }] }))
+  t.deepEqual(fixture.closed(), [link])
+  t.deepEqual(fixture.takeCalls(), [
     ...['stamp 0', 'back off', 'parent lost', 'stayed 300 ms', 'search', 'answer who asked us'],
   ])
-  t.deepEqual(bench.deadpool.path, [], 'a wrong path is not kept')
+  t.deepEqual(fixture.deadpool.path, [], 'a wrong path is not kept')
 })
 
 test('a server that loses its parent notifies listeners, starts a search and answers pending join requests', (t) => {
-  const bench = new Bench()
-  bench.time.nowMs = 1_000
-  bench.attach()
-  bench.takeTold()
-  bench.take()
-  bench.time.nowMs = 4_500
-  bench.attachment.lost('silent for too long', undefined)
-  t.deepEqual(bench.takeTold(), ['parent lost', 'stayed 3500 ms', 'search', 'answer who asked us'])
-  t.deepEqual(bench.events(), [{ event: 'orphaned', parent: idOf('parent'), why: 'silent for too long' }])
+  const fixture = new Fixture()
+  fixture.time.nowMs = 1_000
+  fixture.attach()
+  fixture.takeCalls()
+  fixture.take()
+  fixture.time.nowMs = 4_500
+  fixture.attachment.lost('silent for too long', undefined)
+  t.deepEqual(fixture.takeCalls(), ['parent lost', 'stayed 3500 ms', 'search', 'answer who asked us'])
+  t.deepEqual(fixture.events(), [{ event: 'orphaned', parent: idOf('parent'), why: 'silent for too long' }])
 })
 
 test('a parent that leaves gracefully is excluded from the search, and a short attachment to it causes no backoff', (t) => {
-  const bench = new Bench()
-  const link = bench.attach()
-  bench.deadpool.pathChanged([ancestor('parent'), ancestor('root')], [])
-  bench.takeTold()
-  bench.take()
-  bench.attachment.parentLeaves(link)
-  t.deepEqual(bench.takeTold(), ['parent lost', 'search without parent', 'answer who asked us'])
-  t.is(bench.links.get(link), undefined)
+  const fixture = new Fixture()
+  const link = fixture.attach()
+  fixture.deadpool.pathChanged([ancestor('parent'), ancestor('root')], [])
+  fixture.takeCalls()
+  fixture.take()
+  fixture.attachment.parentLeaves(link)
+  t.deepEqual(fixture.takeCalls(), ['parent lost', 'search without parent', 'answer who asked us'])
+  t.is(fixture.links.get(link), undefined)
 })

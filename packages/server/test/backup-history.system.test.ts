@@ -9,7 +9,7 @@ import { DataStores } from '#dist/shell/disk/data-stores.js'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
 import { openHistory } from '#dist/shell/disk/history/open-history.js'
 import { adding, chunkAt, conditionOf, newFolder, segmentFiles, until } from './support/history-fixtures.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { makeCore } from './support/make-core.js'
 
 test('a backup restores the history as of its start, despite concurrent writes', async (t) => {
@@ -55,12 +55,12 @@ test('a backup restores the history as of its start, despite concurrent writes',
 })
 
 test('policies and tombstones that have left the log survive a backup', async (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   const settle = (): void => {
     for (let round = 0; round < 20; round++) {
       if (server.effects.some(({ type }) => type === 'ask-clock')) server.grant()
       else if (round % 2 === 0 && server.changes.length > 0) server.stored()
-      else server.rest()
+      else server.flushLazyWrites()
     }
   }
   server.turn({ type: 'start' })
@@ -74,7 +74,7 @@ test('policies and tombstones that have left the log survive a backup', async (t
   }
   for (let second = 0; second < 700; second++) {
     server.pass(1_000)
-    server.rest()
+    server.flushLazyWrites()
   }
   settle()
   const { records } = server.onDisk.base

@@ -5,14 +5,14 @@ import { dialLink, eventually, type Link } from '@jwp/transport'
 import type { RunningServer } from '@jwp/server'
 import { authenticate } from './support/authenticate.js'
 import { address } from './support/make-core.js'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 /** Connects a bystander client, and returns a check that it can still publish and receive. */
 async function witness(t: ExecutionContext, server: RunningServer): Promise<() => Promise<void>> {
-  const client = await new Talker(t, server).loginAnonymously()
+  const client = await new RawClient(t, server).loginAnonymously()
   let n = 0
   return async () => {
-    client.say({ command: 'ACTIVITY_MESSAGE', activity: { n: ++n } })
+    client.send({ command: 'ACTIVITY_MESSAGE', activity: { n: ++n } })
     t.deepEqual((await client.next())['activity'], { n, authenticated_user: 'anonymous' })
   }
 }
@@ -59,11 +59,11 @@ const badLines: readonly (readonly [string, string | Buffer, RegExp])[] = [
   ['an endless line', 'x'.repeat(2_000_000), /longer than 1048576 bytes/],
 ]
 
-for (const [story, bytes, words] of badLines) {
-  test(`a client that sends ${story} gets an error and is disconnected`, async (t) => {
+for (const [title, bytes, words] of badLines) {
+  test(`a client that sends ${title} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const unharmed = await witness(t, server)
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     client.raw(bytes)
     const { command, info } = await client.next()
     t.is(command, 'INVALID_MESSAGE')
@@ -77,12 +77,12 @@ test("a logged-in client's activity is refused unless it is a JSON object", asyn
   const server = await serve(t)
   const unharmed = await witness(t, server)
   for (const activity of [undefined, null, 'text', 7, ['list']]) {
-    const client = await new Talker(t, server).loginAnonymously()
+    const client = await new RawClient(t, server).loginAnonymously()
     const answer = await client.ask({ command: 'ACTIVITY_MESSAGE', activity })
     t.is(answer['command'], 'INVALID_MESSAGE', JSON.stringify(activity))
     await client.untilClosed()
   }
-  const late = new Talker(t, server)
+  const late = new RawClient(t, server)
   await late.ask({ command: 'REGISTER', username: 'x', secret: 'y' })
   await late.ask({ command: 'LOGIN', username: 'x', secret: 'y' })
   t.regex(
@@ -95,7 +95,7 @@ test("a logged-in client's activity is refused unless it is a JSON object", asyn
 test('a connection that is reset in the middle of a line is cleaned up', async (t) => {
   const server = await serve(t)
   const unharmed = await witness(t, server)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   client.raw('{"command":"LOG')
   client.socket.resetAndDestroy()
   await eventually('it is forgotten', () => (server.status().clients === 1 ? true : undefined))
@@ -106,10 +106,10 @@ test('messages after an unfilled id gap block no other client, and are freed wit
   const server = await serve(t)
   const unharmed = await witness(t, server)
   for (let k = 0; k < 20; k++) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
-    for (let id = 2; id <= 1_000; id++) client.say({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
-    client.say({ command: 'PING', nonce: k })
+    for (let id = 2; id <= 1_000; id++) client.send({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
+    client.send({ command: 'PING', nonce: k })
     await eventually('all of it is read', () => client.lines.find((line) => line['command'] === 'PONG'))
     client.socket.destroy()
   }
@@ -120,12 +120,12 @@ test('messages after an unfilled id gap block no other client, and are freed wit
 
 test('a client that does not read costs no memory, and gets everything when it does', async (t) => {
   const server = await serve(t)
-  const lazy = await new Talker(t, server).loginAnonymously()
+  const lazy = await new RawClient(t, server).loginAnonymously()
   lazy.socket.pause()
-  const busy = await new Talker(t, server).loginAnonymously()
+  const busy = await new RawClient(t, server).loginAnonymously()
   const count = 4_000
   const text = 'x'.repeat(4_000)
-  for (let n = 1; n <= count; n++) busy.say({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
+  for (let n = 1; n <= count; n++) busy.send({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
   await eventually(
     'the other one has everything',
     () => (busy.lines.length >= count ? true : undefined),
@@ -225,7 +225,7 @@ test('an invalid first message on a server link closes only that link', async (t
 
 test('a server that asks to attach below its own descendant is refused', async (t) => {
   const root = await serve(t, { secret: 'right' })
-  const child = await serveBelow(t, root)
+  const child = await serveChildOf(t, root)
   const { id } = root.status()
   const asked = authenticate(address('elsewhere'), { secret: child.address.secret, mysecret: 'right', id })
   const { link, messages } = await dial(t, child)

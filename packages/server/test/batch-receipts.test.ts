@@ -2,9 +2,9 @@
 import test from 'ava'
 import { pendingRuns, type LinkId } from '@jwp/protocol'
 import { BatchReceipts, receiptDelayMs } from '#dist/core/replication/log/batch-receipts.js'
-import { effectsOf, Ground, pending } from './support/pieces.js'
+import { effectsOf, ComponentFixture, pending } from './support/component-fixture.js'
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   /** Callbacks that wait for the disk write. */
   readonly unstored: (() => void)[] = []
   readonly receipts = new BatchReceipts({
@@ -42,66 +42,66 @@ class Bench extends Ground {
 }
 
 test('a receipt that no client waits for is sent once, with the next LOG after the batch is on disk', (t) => {
-  const bench = new Bench()
-  bench.receive(1)
-  t.deepEqual(bench.flush(), [])
-  t.is(bench.receipts.take(bench.child), undefined, 'it is not on the disk yet')
-  bench.store()
-  t.deepEqual(bench.flush(), [])
-  t.is(bench.receipts.take(bench.child), 1)
-  t.is(bench.receipts.take(bench.child), undefined)
-  t.is(bench.receipts.nextDeadlineMs(), undefined)
+  const fixture = new Fixture()
+  fixture.receive(1)
+  t.deepEqual(fixture.flush(), [])
+  t.is(fixture.receipts.take(fixture.child), undefined, 'it is not on the disk yet')
+  fixture.store()
+  t.deepEqual(fixture.flush(), [])
+  t.is(fixture.receipts.take(fixture.child), 1)
+  t.is(fixture.receipts.take(fixture.child), undefined)
+  t.is(fixture.receipts.nextDeadlineMs(), undefined)
 })
 
 test('without a following LOG, a receipt is sent by itself', (t) => {
-  const bench = new Bench()
-  bench.receive(1)
-  bench.flush()
-  bench.store()
-  const dueMs = bench.time.nowMs + receiptDelayMs
-  t.is(bench.receipts.nextDeadlineMs(), dueMs)
-  bench.time.nowMs += 5
-  bench.receive(2)
-  bench.flush()
-  bench.store()
-  t.is(bench.receipts.nextDeadlineMs(), dueMs, 'the first one has waited already')
-  bench.time.nowMs = dueMs
-  t.deepEqual(bench.flush(), [2])
-  t.is(bench.receipts.nextDeadlineMs(), undefined)
-  t.is(bench.receipts.take(bench.child), undefined)
+  const fixture = new Fixture()
+  fixture.receive(1)
+  fixture.flush()
+  fixture.store()
+  const dueMs = fixture.time.nowMs + receiptDelayMs
+  t.is(fixture.receipts.nextDeadlineMs(), dueMs)
+  fixture.time.nowMs += 5
+  fixture.receive(2)
+  fixture.flush()
+  fixture.store()
+  t.is(fixture.receipts.nextDeadlineMs(), dueMs, 'the first one has waited already')
+  fixture.time.nowMs = dueMs
+  t.deepEqual(fixture.flush(), [2])
+  t.is(fixture.receipts.nextDeadlineMs(), undefined)
+  t.is(fixture.receipts.take(fixture.child), undefined)
 })
 
 test('a receipt that is due waits until the batch is on disk', (t) => {
-  const bench = new Bench()
-  bench.receive(1)
-  bench.flush()
-  bench.time.nowMs += receiptDelayMs
-  t.deepEqual(bench.flush(), [])
-  t.is(bench.receipts.nextDeadlineMs(), undefined)
-  bench.store()
-  t.deepEqual(bench.flush(), [1])
+  const fixture = new Fixture()
+  fixture.receive(1)
+  fixture.flush()
+  fixture.time.nowMs += receiptDelayMs
+  t.deepEqual(fixture.flush(), [])
+  t.is(fixture.receipts.nextDeadlineMs(), undefined)
+  fixture.store()
+  t.deepEqual(fixture.flush(), [1])
 })
 
 test('a receipt that a client waits for is sent once the batch is on disk, with the earlier ones', (t) => {
-  const bench = new Bench()
-  bench.receive(1)
-  bench.receive(2, { confirm: true })
-  t.deepEqual(bench.flush(), [])
-  bench.store()
-  t.deepEqual(bench.flush(), [2])
-  bench.receive(3)
-  bench.flush()
-  bench.store()
-  t.deepEqual(bench.flush(), [], 'the confirm flag applies only once')
+  const fixture = new Fixture()
+  fixture.receive(1)
+  fixture.receive(2, { confirm: true })
+  t.deepEqual(fixture.flush(), [])
+  fixture.store()
+  t.deepEqual(fixture.flush(), [2])
+  fixture.receive(3)
+  fixture.flush()
+  fixture.store()
+  t.deepEqual(fixture.flush(), [], 'the confirm flag applies only once')
 })
 
 test('a disconnected child gets no receipt', (t) => {
-  const bench = new Bench()
-  const { child } = bench
-  bench.receive(1, { confirm: true })
-  bench.flush()
-  bench.receipts.childLost(bench.children.get(child)!)
-  bench.store()
-  t.deepEqual(bench.flush(), [])
-  t.is(bench.receipts.take(child), undefined)
+  const fixture = new Fixture()
+  const { child } = fixture
+  fixture.receive(1, { confirm: true })
+  fixture.flush()
+  fixture.receipts.childLost(fixture.children.get(child)!)
+  fixture.store()
+  t.deepEqual(fixture.flush(), [])
+  t.is(fixture.receipts.take(child), undefined)
 })

@@ -1,13 +1,13 @@
 /** Subscribers receive the exact bytes of a published body, over real sockets. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { serve, Talker } from './support/server-under-test.js'
+import { serve, RawClient } from './support/server-under-test.js'
 
 /** Returns a function that reads the client's next line as unparsed text. */
-function rawLines(talker: Talker): () => Promise<string> {
+function rawLines(client: RawClient): () => Promise<string> {
   let text = ''
-  talker.socket.removeAllListeners('data')
-  talker.socket.on('data', (chunk: Buffer) => (text += chunk.toString()))
+  client.socket.removeAllListeners('data')
+  client.socket.on('data', (chunk: Buffer) => (text += chunk.toString()))
   return () =>
     eventually('a line comes', () => {
       const end = text.indexOf('\n')
@@ -28,8 +28,8 @@ function withLength(text: string | Buffer): Buffer {
 for (const writeUtf of [false, true]) {
   test(`${writeUtf ? 'writeUTF' : 'lines'}: numbers, order and escapes stay as they were written`, async (t) => {
     const server = await serve(t)
-    const ann = await new Talker(t, server, { writeUtf }).loginAnonymously()
-    const bob = new Talker(t, server)
+    const ann = await new RawClient(t, server, { writeUtf }).loginAnonymously()
+    const bob = new RawClient(t, server)
     await bob.ask({ command: 'LOGIN', username: 'anonymous', features: ['resume'] })
     const [plain, placed] = [rawLines(ann), rawLines(bob)]
     const members = String.raw`"big":12345678901234567890,"huge":1e400,"neg":-0,"p":1.10,"b":1,"a":"\u0041","a":2`
@@ -43,7 +43,7 @@ for (const writeUtf of [false, true]) {
 
 test('writeUTF: line breaks between tokens become spaces, and lone surrogates are preserved', async (t) => {
   const server = await serve(t)
-  const ann = await new Talker(t, server, { writeUtf: true }).loginAnonymously()
+  const ann = await new RawClient(t, server, { writeUtf: true }).loginAnonymously()
   const line = rawLines(ann)
   const parts = [
     '{"command":"ACTIVITY_MESSAGE",\n"activity":\r\n{"a"\n:\t"',
@@ -59,7 +59,7 @@ test('writeUTF: line breaks between tokens become spaces, and lone surrogates ar
 
 test('a byte order mark is ignored, and a message that escaping would make too long is refused', async (t) => {
   const server = await serve(t)
-  const ann = new Talker(t, server)
+  const ann = new RawClient(t, server)
   ann.raw('\ufeff{"command":"LOGIN","username":"anonymous"}\n\ufeff\n')
   t.is((await ann.next())['command'], 'LOGIN_SUCCESS')
   // 0.9 MB, which escaping would expand to 2.7 MB for each subscriber.
@@ -72,7 +72,7 @@ test('a byte order mark is ignored, and a message that escaping would make too l
 
 test('a body that would grow when serialised again keeps its original length', async (t) => {
   const server = await serve(t)
-  const ann = await new Talker(t, server).loginAnonymously()
+  const ann = await new RawClient(t, server).loginAnonymously()
   const line = rawLines(ann)
   const members = `"a":[${Array<string>(160_000).fill('1e20').join(',')}]`
   ann.raw(`{"command":"ACTIVITY_MESSAGE","activity":{${members}}}\n`)
@@ -88,10 +88,10 @@ test('an error that quotes a name escapes its invisible characters', async (t) =
     ['REGISTER', 'REGISTER_FAILED'],
     ['LOGIN', 'LOGIN_FAILED'],
   ]) {
-    const answer = await new Talker(t, server).ask({ command, username: 'a\u202eb\u200b', secret: 'x' })
+    const answer = await new RawClient(t, server).ask({ command, username: 'a\u202eb\u200b', secret: 'x' })
     t.is(answer['command'], field)
     t.true(String(answer['info']).startsWith(String.raw`a\u202eb\u200b `), String(answer['info']))
   }
-  const answer = await new Talker(t, server).ask({ command: 'X\u2066', username: 'x' })
+  const answer = await new RawClient(t, server).ask({ command: 'X\u2066', username: 'x' })
   t.is(answer['info'], String.raw`unknown command "X\u2066"`)
 })

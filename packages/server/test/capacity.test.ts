@@ -66,18 +66,18 @@ class Root {
     return client
   }
 
-  say(client: ClientId, value: object): void {
+  send(client: ClientId, value: object): void {
     this.turn({ type: 'client-line', client, value })
   }
 
   logIn(number: number, more: object = {}): ClientId {
     const client = this.open(number)
-    this.say(client, { command: 'LOGIN', username: 'anonymous', ...more })
+    this.send(client, { command: 'LOGIN', username: 'anonymous', ...more })
     return client
   }
 
   /** All commands sent to the client, as text. */
-  told(client: ClientId): string[] {
+  repliesTo(client: ClientId): string[] {
     return this.effects.flatMap((effect) => {
       if (effect.type !== 'send-to-client' || effect.client !== client) return []
       const { command } = effect
@@ -103,21 +103,21 @@ test('without --autoscale, a full server refuses new logins and keeps its client
     ClientId,
     ClientId,
   ]
-  t.deepEqual([root.told(first), root.told(second)], [welcome, welcome])
-  t.deepEqual(root.told(third), ['LOGIN_FAILED: not decided: all servers are full, try again later'])
+  t.deepEqual([root.repliesTo(first), root.repliesTo(second)], [welcome, welcome])
+  t.deepEqual(root.repliesTo(third), ['LOGIN_FAILED: not decided: all servers are full, try again later'])
   t.true(root.isClosed(third))
   t.false(root.isClosed(first) || root.isClosed(second))
   t.deepEqual(root.starts(), [])
   root.turn({ type: 'client-closed', client: first })
-  t.deepEqual(root.told(root.logIn(4)), welcome, 'the slot is free again')
+  t.deepEqual(root.repliesTo(root.logIn(4)), welcome, 'the slot is free again')
 })
 
 test('a connection uses no client slot before its login, and no second slot for a second LOGIN', (t) => {
   const root = new Root({ maxClients: 1 })
   for (let number = 10; number < 20; number++) root.open(number)
   const client = root.logIn(1)
-  root.say(client, { command: 'LOGIN', username: 'anonymous' })
-  t.deepEqual(root.told(client), [...welcome, ...welcome])
+  root.send(client, { command: 'LOGIN', username: 'anonymous' })
+  t.deepEqual(root.repliesTo(client), [...welcome, ...welcome])
 })
 
 test('a session that resumes on a new connection reuses its client slot', (t) => {
@@ -127,7 +127,7 @@ test('a session that resumes on a new connection reuses its client slot', (t) =>
   const session = '1'.padStart(32, '0')
   const publisher = `jwp session ${session} anonymous`.slice(0, 32)
   const resume = { session, publisher, lineage: [] }
-  t.deepEqual(root.told(root.logIn(2, { ...features, resume })), welcome)
+  t.deepEqual(root.repliesTo(root.logIn(2, { ...features, resume })), welcome)
   t.true(root.isClosed(before))
   t.is(root.core.inspect().places.taken, 1)
 })
@@ -140,7 +140,7 @@ test('logins at a full server share one autoscale start, and take any slot that 
   t.deepEqual(root.core.inspect().places, { taken: 1, waiting: 3 })
   root.turn({ type: 'client-closed', client: first })
   t.deepEqual(
-    waiting.map((client) => root.told(client)),
+    waiting.map((client) => root.repliesTo(client)),
     [welcome, [], []],
   )
   root.turn({ type: 'client-closed', client: waiting[1]! })
@@ -156,7 +156,7 @@ test('a failed autoscale start is reported to waiting logins and to those that a
   waiting.push(root.logIn(4))
   const words = `LOGIN_FAILED: not decided: all servers are full, and starting another failed (${info}), try again later`
   t.deepEqual(
-    waiting.map((client) => root.told(client)),
+    waiting.map((client) => root.repliesTo(client)),
     [[words], [words], [words]],
   )
   t.is(root.starts().length, 1)
@@ -172,21 +172,21 @@ test('waiting for autoscaling ends at the login timeout, and a start that hangs 
   root.logIn(1)
   const waits = root.logIn(2)
   root.pass(decideWithinMs - 1)
-  t.deepEqual(root.told(waits), [])
+  t.deepEqual(root.repliesTo(waits), [])
   root.pass(1)
-  t.deepEqual(root.told(waits), [
+  t.deepEqual(root.repliesTo(waits), [
     'LOGIN_FAILED: not decided: all servers are full, and another one is still being started, try again',
   ])
   t.false(root.effects.some(({ type }) => type === 'abandon-start'))
   root.pass(startWithinMs - decideWithinMs)
   t.true(root.effects.some(({ type }) => type === 'abandon-start'))
-  t.regex(root.told(root.logIn(3))[0]!, /starting another failed \(it did not join within 30000 ms\)/)
+  t.regex(root.repliesTo(root.logIn(3))[0]!, /starting another failed \(it did not join within 30000 ms\)/)
 })
 
 test('no server is started at the autoscaling limit', (t) => {
   const root = new Root({ maxClients: 1, maxServers: 1 })
   root.logIn(1)
-  t.deepEqual(root.told(root.logIn(2)), [
+  t.deepEqual(root.repliesTo(root.logIn(2)), [
     'LOGIN_FAILED: not decided: the only server is full and the autoscaling limit is reached, try again later',
   ])
   t.deepEqual(root.starts(), [])
@@ -197,20 +197,27 @@ test('logins that wait for a slot are refused when the server shuts down', (t) =
   root.logIn(1)
   const waits = root.logIn(2)
   root.turn({ type: 'leave' })
-  t.deepEqual(root.told(waits), ['LOGIN_FAILED: not decided: this server is shutting down, try another one'])
+  t.deepEqual(root.repliesTo(waits), [
+    'LOGIN_FAILED: not decided: this server is shutting down, try another one',
+  ])
 })
 
 test('an implicit login by first message needs a slot, and gets an error if the server is full', (t) => {
   const root = new Root({ maxClients: 1 })
   const client = root.open(2)
-  root.say(client, { command: 'REGISTER', username: 'ann', secret: 's' })
+  root.send(client, { command: 'REGISTER', username: 'ann', secret: 's' })
   const job = root.effects.findLast((effect) => effect.type === 'hash-secret')!.job
   root.turn({ type: 'secret-hashed', job, salt: 'aa', verifier: 'bb' })
   root.pass(2_000)
-  t.deepEqual(root.told(client), ['REGISTER_SUCCESS: register success for ann'])
+  t.deepEqual(root.repliesTo(client), ['REGISTER_SUCCESS: register success for ann'])
   root.logIn(1)
-  root.say(client, { command: 'ACTIVITY_MESSAGE', username: 'ann', secret: 's', activity: { text: 'hello' } })
-  t.deepEqual(root.told(client).slice(1), [
+  root.send(client, {
+    command: 'ACTIVITY_MESSAGE',
+    username: 'ann',
+    secret: 's',
+    activity: { text: 'hello' },
+  })
+  t.deepEqual(root.repliesTo(client).slice(1), [
     'AUTHENTICATION_FAIL: all servers are full, try again later; the message was not sent',
   ])
   t.true(root.isClosed(client))

@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { asEpoch, asPublisherId, type EntryKind, type LogEntry } from '@jwp/protocol'
 import { Amendments } from '#dist/core/broker/accounts/amendments.js'
 import { Directory } from '#dist/core/broker/accounts/directory.js'
-import { platform } from './support/pieces.js'
+import { platform } from './support/component-fixture.js'
 
 class Tables {
   readonly amendments = new Amendments({ platform })
@@ -62,24 +62,24 @@ function entryOf(kind: EntryKind, body: object, n: number): LogEntry {
 
 const account = fc.constantFrom('a1', 'a2', 'a3')
 const username = fc.constantFrom(...names)
-type Said = readonly [EntryKind, object]
-const body: fc.Arbitrary<Said> = fc.oneof(
+type KindAndBody = readonly [EntryKind, object]
+const body: fc.Arbitrary<KindAndBody> = fc.oneof(
   fc
     .tuple(username, account, fc.array(account, { maxLength: 2 }))
-    .map(([name, salt, after]): Said => [
+    .map(([name, salt, after]): KindAndBody => [
       'register',
       { username: name, salt, verifier: `of ${salt}`, after: after.filter((other) => other !== salt) },
     ]),
   fc
     .tuple(username, account, fc.boolean())
-    .map(([name, its, isBanned]): Said => [
+    .map(([name, its, isBanned]): KindAndBody => [
       'account',
       { username: name, account: its, does: 'ban', ban: { isBanned }, knows: [] },
     ]),
   fc
     .tuple(username, account)
-    .map(([name, its]): Said => ['account', { username: name, account: its, does: 'delete' }]),
-  fc.tuple(username, account, fc.constantFrom('01', '02')).map(([name, its, verifier]): Said => [
+    .map(([name, its]): KindAndBody => ['account', { username: name, account: its, does: 'delete' }]),
+  fc.tuple(username, account, fc.constantFrom('01', '02')).map(([name, its, verifier]): KindAndBody => [
     'account',
     {
       ...{ username: name, account: its, does: 'secret', knows: [] },

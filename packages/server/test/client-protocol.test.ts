@@ -2,20 +2,20 @@
 import type { RunningServer } from '@jwp/server'
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 for (const writeUtf of [false, true]) {
   const dialect = writeUtf ? 'writeUTF' : 'lines'
 
   test(`${dialect}: log in, publish, receive, log out`, async (t) => {
     const server = await serve(t)
-    const [ann, bob] = [new Talker(t, server, { writeUtf }), new Talker(t, server)]
+    const [ann, bob] = [new RawClient(t, server, { writeUtf }), new RawClient(t, server)]
     t.deepEqual(await ann.ask({ command: 'LOGIN', username: 'anonymous' }), {
       command: 'LOGIN_SUCCESS',
       info: 'logged in as user anonymous',
     })
     await bob.loginAnonymously()
-    ann.say({
+    ann.send({
       command: 'ACTIVITY_MESSAGE',
       username: 'anonymous',
       secret: null,
@@ -27,7 +27,7 @@ for (const writeUtf of [false, true]) {
         activity: { text: 'grüße 🌲', authenticated_user: 'anonymous' },
       })
     }
-    ann.say({ command: 'LOGOUT' })
+    ann.send({ command: 'LOGOUT' })
     await ann.untilClosed()
     t.deepEqual(ann.lines, [], 'LOGOUT is not answered')
     t.false(bob.closed)
@@ -35,7 +35,7 @@ for (const writeUtf of [false, true]) {
 
   test(`${dialect}: register once, log in with the secret, be refused without`, async (t) => {
     const server = await serve(t)
-    const client = new Talker(t, server, { writeUtf })
+    const client = new RawClient(t, server, { writeUtf })
     t.deepEqual(await client.ask({ command: 'REGISTER', username: 'aaron', secret: 'sesame' }), {
       command: 'REGISTER_SUCCESS',
       info: 'register success for aaron',
@@ -76,7 +76,7 @@ for (const writeUtf of [false, true]) {
         { command: 'LOGIN_FAILED', info: 'nobody is not registered', code: 'not-registered' },
       ],
     ] as const) {
-      const other = new Talker(t, server, { writeUtf })
+      const other = new RawClient(t, server, { writeUtf })
       t.deepEqual(await other.ask(command), expected)
       await other.untilClosed()
     }
@@ -85,7 +85,7 @@ for (const writeUtf of [false, true]) {
 
 test('an anonymous client may register, and stays anonymous until its next LOGIN', async (t) => {
   const server = await serve(t)
-  const client = await new Talker(t, server).loginAnonymously()
+  const client = await new RawClient(t, server).loginAnonymously()
   t.deepEqual(await client.ask({ command: 'REGISTER', username: 'aaron', secret: 'sesame' }), {
     command: 'REGISTER_SUCCESS',
     info: 'register success for aaron',
@@ -98,7 +98,7 @@ test('an anonymous client may register, and stays anonymous until its next LOGIN
   t.like(await client.ask({ command: 'ACTIVITY_MESSAGE', activity: { a: 2 } }), {
     activity: { a: 2, authenticated_user: 'aaron' },
   })
-  const late = await new Talker(t, server).loginAnonymously()
+  const late = await new RawClient(t, server).loginAnonymously()
   t.like(await late.ask({ command: 'REGISTER', username: 'aaron', secret: 'other' }), {
     command: 'REGISTER_FAILED',
   })
@@ -108,7 +108,7 @@ test('an anonymous client may register, and stays anonymous until its next LOGIN
 for (const secret of [7, true, { a: 1 }, ['x'], 'x'.repeat(5_000)]) {
   test(`the secret ${JSON.stringify(secret).slice(0, 20)} is ignored for an anonymous client`, async (t) => {
     const server = await serve(t)
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     const command = { command: 'LOGIN', username: 'anonymous', secret }
     t.like(await client.ask(command), { command: 'LOGIN_SUCCESS' })
     t.like(await client.ask({ ...command, command: 'ACTIVITY_MESSAGE', activity: { a: 1 } }), {
@@ -119,9 +119,9 @@ for (const secret of [7, true, { a: 1 }, ['x'], 'x'.repeat(5_000)]) {
 
 test('a first activity with newly registered credentials logs the client in', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   await client.ask({ command: 'REGISTER', username: 'eve', secret: 's' })
-  client.say({ command: 'ACTIVITY_MESSAGE', username: 'eve', secret: 's', activity: { n: 1 } })
+  client.send({ command: 'ACTIVITY_MESSAGE', username: 'eve', secret: 's', activity: { n: 1 } })
   t.deepEqual(await client.next(), {
     command: 'ACTIVITY_BROADCAST',
     activity: { n: 1, authenticated_user: 'eve' },
@@ -130,7 +130,7 @@ test('a first activity with newly registered credentials logs the client in', as
 
 test('a client with wrong credentials gets an error and is disconnected', async (t) => {
   const server = await serve(t)
-  const registered = new Talker(t, server)
+  const registered = new RawClient(t, server)
   await registered.ask({ command: 'REGISTER', username: 'ann', secret: 's' })
   const cases: readonly (readonly [readonly object[], object])[] = [
     [[], { command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: {} }],
@@ -144,7 +144,7 @@ test('a client with wrong credentials gets an error and is disconnected', async 
     ],
   ]
   for (const [before, command] of cases) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     for (const each of before) await client.ask(each)
     t.is((await client.ask(command))['command'], 'AUTHENTICATION_FAIL')
     await client.untilClosed()
@@ -153,7 +153,7 @@ test('a client with wrong credentials gets an error and is disconnected', async 
 
 test('commands sent in one go are answered in order, also while a secret is hashed', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   client.raw(
     [
       { command: 'REGISTER', username: 'zoe', secret: 's' },
@@ -172,18 +172,18 @@ test('commands sent in one go are answered in order, also while a secret is hash
 
 test('unknown features are not granted, and replies to a plain client name no features', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   const answer = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'telepathy'] })
   t.deepEqual(answer['features'], ['ack'])
-  const plain = await new Talker(t, server).ask({ command: 'LOGIN', username: 'anonymous', features: [] })
+  const plain = await new RawClient(t, server).ask({ command: 'LOGIN', username: 'anonymous', features: [] })
   t.deepEqual(Object.keys(plain), ['command', 'info'])
 })
 
 test('ack: ids may come out of order and again; each is broadcast once, in order', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
-  for (const id of [3, 1, 2, 2, 1, 3]) client.say({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
+  for (const id of [3, 1, 2, 2, 1, 3]) client.send({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
   const seen: unknown[] = []
   let acknowledged = 0
   await eventually('all are acknowledged', () => {
@@ -194,7 +194,7 @@ test('ack: ids may come out of order and again; each is broadcast once, in order
     return acknowledged === 3 && seen.length === 3 ? true : undefined
   })
   t.deepEqual(seen, [1, 2, 3])
-  client.say({ command: 'ACTIVITY_MESSAGE', id: 2, activity: { id: 2 } })
+  client.send({ command: 'ACTIVITY_MESSAGE', id: 2, activity: { id: 2 } })
   t.deepEqual(
     await client.next(),
     { command: 'ACTIVITY_ACK', id: 3, level: 'logged' },
@@ -205,7 +205,7 @@ test('ack: ids may come out of order and again; each is broadcast once, in order
 test('ack: an id far ahead, or none, is refused', async (t) => {
   const server = await serve(t)
   for (const id of [1_002, 0, -1, 1.5, '1', undefined]) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
     t.is(
       (await client.ask({ command: 'ACTIVITY_MESSAGE', id, activity: {} }))['command'],
@@ -218,20 +218,20 @@ test('ack: an id far ahead, or none, is refused', async (t) => {
 
 test('resume: the session goes on at another server where it stopped', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
-  const before = new Talker(t, root)
+  const child = await serveChildOf(t, root)
+  const before = new RawClient(t, root)
   const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume', 'servers'] }
   const welcome = await before.ask(login)
   t.is(welcome['expect'], 1)
   t.deepEqual(welcome['servers'], [{ hostname: 'localhost', port: child.port }])
-  before.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { n: 1 } })
+  before.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { n: 1 } })
   const broadcast = await eventually('it comes back', () =>
     before.lines.find((line) => line['command'] === 'ACTIVITY_BROADCAST'),
   )
   t.like(broadcast, { publisher: welcome['publisher'], n: 1, index: Number(welcome['at']) + 1 })
   before.socket.destroy()
-  const other = await new Talker(t, root).loginAnonymously()
-  other.say({ command: 'ACTIVITY_MESSAGE', activity: { n: 'missed' } })
+  const other = await new RawClient(t, root).loginAnonymously()
+  other.send({ command: 'ACTIVITY_MESSAGE', activity: { n: 'missed' } })
   await other.next()
   await eventually('the child has it', () =>
     child.status().log.applied === root.status().log.applied ? true : undefined,
@@ -239,12 +239,12 @@ test('resume: the session goes on at another server where it stopped', async (t)
 
   const lineage = [[broadcast['epoch'], broadcast['index']]]
   const resume = { session: welcome['session'], publisher: welcome['publisher'], lineage }
-  const after = new Talker(t, child)
+  const after = new RawClient(t, child)
   const again = await after.ask({ ...login, resume })
   t.like(again, { command: 'LOGIN_SUCCESS', expect: 2, at: broadcast['index'], session: welcome['session'] })
   t.deepEqual((await after.next())['activity'], { n: 'missed', authenticated_user: 'anonymous' })
 
-  const thief = new Talker(t, child)
+  const thief = new RawClient(t, child)
   const stolen = await thief.ask({ ...login, resume: { ...resume, session: '0'.repeat(32) } })
   t.deepEqual(stolen, {
     command: 'LOGIN_FAILED',
@@ -255,39 +255,39 @@ test('resume: the session goes on at another server where it stopped', async (t)
 
 test('resume: a client that kept only its session continues after its last confirmation', async (t) => {
   const server = await serve(t)
-  const before = new Talker(t, server)
+  const before = new RawClient(t, server)
   const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] }
   const { session, publisher } = await before.ask(login)
-  const broadcasts = (talker: Talker): Line[] =>
-    talker.lines.filter((line) => line['command'] === 'ACTIVITY_BROADCAST')
-  for (let id = 1; id <= 3; id++) before.say({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
+  const broadcasts = (rawClient: RawClient): Line[] =>
+    rawClient.lines.filter((line) => line['command'] === 'ACTIVITY_BROADCAST')
+  for (let id = 1; id <= 3; id++) before.send({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
   await eventually('all come back', () => (broadcasts(before).length === 3 ? true : undefined))
   const second = broadcasts(before)[1]!
-  before.say({ command: 'DELIVERED', index: second['index'] })
-  before.say({ command: 'PING', nonce: 1 })
+  before.send({ command: 'DELIVERED', index: second['index'] })
+  before.send({ command: 'PING', nonce: 1 })
   await eventually('it is heard', () => before.lines.find((line) => line['command'] === 'PONG'))
   before.socket.destroy()
 
-  const after = new Talker(t, server)
+  const after = new RawClient(t, server)
   t.like(await after.ask({ ...login, resume: { session, publisher } }), { at: second['index'], expect: 4 })
   t.like(await after.next(), { command: 'ACTIVITY_BROADCAST', n: 3 })
 })
 
 test('resume: an index that was never sent cannot be confirmed', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   const { at } = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['resume'] })
-  client.say({ command: 'DELIVERED', index: at })
-  client.say({ command: 'PING', nonce: 7 })
+  client.send({ command: 'DELIVERED', index: at })
+  client.send({ command: 'PING', nonce: 7 })
   t.deepEqual(await client.next(), { command: 'PONG', nonce: 7 })
   t.is((await client.ask({ command: 'DELIVERED', index: Number(at) + 1_000 }))['command'], 'INVALID_MESSAGE')
 })
 
 test('a server that leaves redirects its clients, in their dialect', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
-  const plain = await new Talker(t, child).loginAnonymously()
-  const java = await new Talker(t, child, { writeUtf: true }).loginAnonymously()
+  const child = await serveChildOf(t, root)
+  const plain = await new RawClient(t, child).loginAnonymously()
+  const java = await new RawClient(t, child, { writeUtf: true }).loginAnonymously()
   t.is((await child.leave()).exitCode, 0)
   t.deepEqual(await plain.next(), { command: 'REDIRECT', hostname: 'localhost', port: root.port })
   t.deepEqual(await java.next(), { command: 'REDIRECT', hostname: 'localhost', port: String(root.port) })
@@ -297,7 +297,7 @@ test('a server that leaves redirects its clients, in their dialect', async (t) =
 test('a server-link command from a client gets an error, in any shape', async (t) => {
   const server = await serve(t)
   for (const fields of [{}, { secret: 'right' }, { secret: 7, hostname: null }, { type: 'AUTHENTICATE' }]) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     t.deepEqual(await client.ask({ command: 'AUTHENTICATE', ...fields }), {
       command: 'AUTHENTICATION_FAIL',
       info: 'only servers authenticate, over net-ipc: a client logs in',
@@ -315,7 +315,7 @@ test('a server-link command from a client gets an error, in any shape', async (t
     'LOG',
     'TIME',
   ]) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     const answer = await client.ask({ command, secret: {}, nonce: 'x' })
     t.deepEqual(answer, {
       command: 'INVALID_MESSAGE',
@@ -331,25 +331,25 @@ test('a command with missing or mistyped fields gets an error and affects no oth
   const odd = [undefined, null, 7, true, [], {}, '']
   for (const command of ['LOGIN', 'REGISTER', 'ACTIVITY_MESSAGE', 'DELIVERED', 'PING'])
     for (const value of odd) {
-      const client = new Talker(t, server)
+      const client = new RawClient(t, server)
       const fields = { username: value, secret: value, activity: value, index: value }
       const answer = await client.ask({ command, ...fields })
       t.regex(String(answer['command']), /^(INVALID_MESSAGE|AUTHENTICATION_FAIL)$/)
       t.regex(String(answer['info']), /\w/)
       await client.untilClosed()
     }
-  await new Talker(t, server).loginAnonymously()
+  await new RawClient(t, server).loginAnonymously()
 })
 
 test('the secret field of an anonymous client is ignored', async (t) => {
   const server = await serve(t)
   for (const secret of [7, true, {}, ['x'], 'x']) {
-    const client = new Talker(t, server)
+    const client = new RawClient(t, server)
     t.deepEqual(await client.ask({ command: 'LOGIN', username: 'anonymous', secret }), {
       command: 'LOGIN_SUCCESS',
       info: 'logged in as user anonymous',
     })
-    client.say({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', secret, activity: { secret: 'none' } })
+    client.send({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', secret, activity: { secret: 'none' } })
     t.is((await client.next())['command'], 'ACTIVITY_BROADCAST')
   }
 })
@@ -357,7 +357,7 @@ test('the secret field of an anonymous client is ignored', async (t) => {
 test('versions: sent to a client that asks for features; a client with none in common is refused', async (t) => {
   const server = await serve(t)
   const login = { command: 'LOGIN', username: 'anonymous' }
-  const ask = (more: object): Promise<Line> => new Talker(t, server).ask({ ...login, ...more })
+  const ask = (more: object): Promise<Line> => new RawClient(t, server).ask({ ...login, ...more })
   for (const versions of [undefined, [1, 1], [1, 9], 1])
     t.is((await ask({ features: ['ack'], versions }))['version'], 1)
   t.deepEqual(await ask({ features: ['ack'], versions: [2, 3] }), {
@@ -373,11 +373,11 @@ test('versions: sent to a client that asks for features; a client with none in c
 })
 
 /** Starts two servers with load balancing, and waits until they know each other's load. */
-async function twoThatBalance(t: ExecutionContext): Promise<[RunningServer, RunningServer]> {
+async function balancingPair(t: ExecutionContext): Promise<[RunningServer, RunningServer]> {
   const root = await serve(t, { balance: true })
-  const child = await serveBelow(t, root, { balance: true })
+  const child = await serveChildOf(t, root, { balance: true })
   // A redirect, at login or later, shows that the servers know of each other.
-  const probes = [1, 2, 3, 4].map(() => new Talker(t, root))
+  const probes = [1, 2, 3, 4].map(() => new RawClient(t, root))
   for (const probe of probes) await probe.loginAnonymously()
   const moved = await eventually('they know of each other', () =>
     probes.find(({ lines }) => lines.some(({ command }) => command === 'REDIRECT')),
@@ -390,31 +390,31 @@ async function twoThatBalance(t: ExecutionContext): Promise<[RunningServer, Runn
 
 for (const first of ['REGISTER', 'LOGIN'] as const) {
   test(`a client that disconnects after ${first} and reconnects at once is not redirected`, async (t) => {
-    const [root] = await twoThatBalance(t)
+    const [root] = await balancingPair(t)
     for (let k = 0; k < 8; k++) {
       const secret = 'sesame'
-      const before = new Talker(t, root)
+      const before = new RawClient(t, root)
       const username = first === 'LOGIN' ? 'anonymous' : `user${k}`
       t.like(await before.ask({ command: first, username, secret }), { command: `${first}_SUCCESS` })
       before.socket.end()
-      const again = new Talker(t, root)
+      const again = new RawClient(t, root)
       t.like(await again.ask({ command: 'LOGIN', username, secret }), { command: 'LOGIN_SUCCESS' })
       // A redirected client would receive REDIRECT instead of its own message.
-      again.say({ command: 'ACTIVITY_MESSAGE', activity: { k } })
+      again.send({ command: 'ACTIVITY_MESSAGE', activity: { k } })
       t.is((await again.next())['command'], 'ACTIVITY_BROADCAST')
-      again.say({ command: 'LOGOUT' })
+      again.send({ command: 'LOGOUT' })
       await eventually('it is gone', () => root.status().clients === 0 || undefined)
     }
   })
 }
 
 test('a connection that only registers causes no redirect of other clients', async (t) => {
-  const [root] = await twoThatBalance(t)
+  const [root] = await balancingPair(t)
   for (let k = 0; k < 3; k++) {
-    const registering = new Talker(t, root)
+    const registering = new RawClient(t, root)
     await registering.ask({ command: 'REGISTER', username: `user${k}`, secret: 'sesame' })
   }
-  const client = await new Talker(t, root).loginAnonymously()
-  client.say({ command: 'ACTIVITY_MESSAGE', activity: { k: 1 } })
+  const client = await new RawClient(t, root).loginAnonymously()
+  client.send({ command: 'ACTIVITY_MESSAGE', activity: { k: 1 } })
   t.is((await client.next())['command'], 'ACTIVITY_BROADCAST')
 })

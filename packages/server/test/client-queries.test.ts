@@ -4,13 +4,13 @@ import test from 'ava'
 import { finish } from '#dist/core/broker/monitoring/job.js'
 import { mergePages, PageCollector, type Page, type SortKey } from '#dist/core/broker/monitoring/paging.js'
 import { HistoryCore, numbersOf, range } from './support/history-core.js'
-import { connect, disconnect, publish, scene, subscribe, unsubscribe } from './support/mqtt-scene.js'
+import { connect, disconnect, publish, mqttFixture, subscribe, unsubscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'
 
 const roomy = { retentionBytes: 64_000_000 }
 
 test('clients: an anonymous MQTT client is listed with its filters, window and will', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   const will = { topic: 'last', payload: Buffer.of(0, 255), qos: 1, retain: true, delaySeconds: 5 } as const
   connect(
     s,
@@ -36,7 +36,7 @@ test('clients: an anonymous MQTT client is listed with its filters, window and w
 
 for (const count of [1_000, 5_000])
   test(`clients: lag counts exactly the unsent of ${count} messages, in the queue and in the log`, (t) => {
-    const { s } = scene(roomy)
+    const { s } = mqttFixture(roomy)
     connect(s, { receiveMaximum: 24 }, subscribe(1), subscribe(1, { filter: '+' }))
     s.mqttPublisher()(
       1,
@@ -58,7 +58,7 @@ for (const count of [1_000, 5_000])
 for (let seed = 1; seed <= 12; seed++)
   test(`clients: the lag of an offline session is what it gets on its return, seed ${seed}`, (t) => {
     const random = new Random(seed)
-    const { s, say, pushOutOfLog } = scene(seed % 2 === 0 ? roomy : {})
+    const { s, say, pushOutOfLog } = mqttFixture(seed % 2 === 0 ? roomy : {})
     const filters = ['a/+', 'a/1', '+/2', 'b/#'].filter((_, k) => k === 0 || random.below(2) === 0)
     const first = connect(
       s,
@@ -156,7 +156,7 @@ for (const [how, withdraw] of Object.entries(withdrawals))
   })
 
 test('clients: messages that were denied when they were published do not count as lag', (t) => {
-  const { s, say } = scene(roomy)
+  const { s, say } = mqttFixture(roomy)
   connect(s, {}, subscribe(1)).send(disconnect)
   for (const verdict of ['deny', 'default', 'deny', 'default'] as const) {
     say(publish(`before ${verdict}`))
@@ -222,7 +222,7 @@ test('clients: the late end of an older connection does not hide the last discon
 })
 
 test('clients: the "why" query names the nearest filter, the denying rule and a refused subscription', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   s.setReadRule('deny', 'secret/#')
   s.setReadRule('deny', 'dev/{client}/key')
   const filters = ['x', 'Home/+/temp', 'home/kitchen/door/state', 'dev/#', 'secret/plans', '$share/g/jobs']
@@ -250,7 +250,7 @@ test('clients: the "why" query names the nearest filter, the denying rule and a 
 })
 
 test('clients: the "why" query reports which topics are kept for an offline session', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   connect(s, {}, subscribe(1), subscribe(0, { filter: 'live' })).send(disconnect)
   connect(s, { clientId: 'clean', sessionExpirySeconds: 0 }, subscribe(1)).close()
   const { why } = operatorOf(s)
@@ -263,7 +263,7 @@ test('clients: the "why" query reports which topics are kept for an offline sess
 })
 
 test('clients: each way to disconnect has its reason, and that of a session survives a restart', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   const as = (clientId: string, keepAliveSeconds = 0) => connect(s, { clientId, keepAliveSeconds })
   as('normal').send(disconnect)
   as('connection-closed').close()
@@ -352,7 +352,7 @@ test('clients: the memory of past connections is bounded, and keeps the newest',
 })
 
 test('clients: small pages by id and by lag together equal the whole list', (t) => {
-  const { s, say } = scene(roomy)
+  const { s, say } = mqttFixture(roomy)
   for (const k of range(0, 60))
     connect(
       s,

@@ -4,7 +4,7 @@ import test from 'ava'
 import { ClientEventLimit } from '#dist/shell/client-event-limit.js'
 import { HistoryCore } from './support/history-core.js'
 import { LoneCore } from './support/lone-core.js'
-import { connect, disconnect, subscribe } from './support/mqtt-scene.js'
+import { connect, disconnect, subscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'
 
 const filter = '$sys/clients'

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { asEpoch, asPublisherId, entriesIn, EntryRun, LogRun } from '@jwp/protocol'
 import { MemoryLogStore, type ServerEffect, type StoredBlock } from '@jwp/server/core'
 import { Log } from '#dist/core/replication/log/log.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const platform = { decodeUtf8: (text: Uint8Array): string => new TextDecoder().decode(text) }
 const logCache = { tailBytes: 600, coldBytes: 5_000 }
@@ -85,17 +85,17 @@ test('a disk-backed log caches only its tail and the most recently read blocks',
 })
 
 test('a server that cannot read a cold entry reports a disk failure and exits with 1', (t) => {
-  const before = new CoreAtHand()
+  const before = new ManualCore()
   before.turn({ type: 'start' })
   before.logIn()
-  before.say(
+  before.send(
     ...Array.from({ length: 60 }, (_, k) => ({ command: 'ACTIVITY_MESSAGE', id: k + 1, activity: { k } })),
   )
   before.grant()
   before.stored()
   const state = before.onDisk
   const log = new WatchedStore(state.base.index, state.runs)
-  const server = new CoreAtHand({ disk: { restored: { ...state, runs: [] }, log, logCache } })
+  const server = new ManualCore({ disk: { restored: { ...state, runs: [] }, log, logCache } })
   t.is(server.core.inspect().lastIndex, 61)
   log.isDamaged = true
   const effects: ServerEffect[] = server.turn({ type: 'start' })

@@ -2,12 +2,12 @@
 import test from 'ava'
 import { asServerId, type LinkId } from '@jwp/protocol'
 import type { ServerEffect, ServerEvent, ServerInput } from '@jwp/server/core'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const minuteMs = 60_000
 
-class Newcomer extends CoreAtHand {
+class JoiningServer extends ManualCore {
   readonly events: ServerEvent[] = []
   readonly #dialled: LinkId[] = []
 
@@ -33,7 +33,7 @@ class Newcomer extends CoreAtHand {
   }
 
   /** Runs a turn with these inputs, and records the events and dials. */
-  hear(...inputs: ServerInput[]): void {
+  receive(...inputs: ServerInput[]): void {
     this.note(this.turn(...inputs))
   }
 
@@ -43,9 +43,9 @@ class Newcomer extends CoreAtHand {
 }
 
 test('if the configured parent accepts connections but stays silent, a server waits a minute, warns and becomes root', (t) => {
-  const server = new Newcomer()
+  const server = new JoiningServer()
   const take = (link: LinkId): void => {
-    server.hear({ type: 'link-connected', link })
+    server.receive({ type: 'link-connected', link })
   }
   server.passes(minuteMs - 5_000, take)
   t.is(server.role, 'orphan')
@@ -56,34 +56,34 @@ test('if the configured parent accepts connections but stays silent, a server wa
 })
 
 test('if the configured parent is an orphan too, the better-ranked server becomes root', (t) => {
-  const server = new Newcomer()
+  const server = new JoiningServer()
   server.passes(20_000, (link) => {
-    server.hear({ type: 'link-opened', link, roundTripMs: 1 })
+    server.receive({ type: 'link-opened', link, roundTripMs: 1 })
     const position = { epochNumber: 0, index: 0, rank: 1_000_000, id: asServerId('zzz#1') }
-    server.hear({ type: 'link-message', link, message: { type: 'REFUSE', why: 'orphan', position } })
+    server.receive({ type: 'link-message', link, message: { type: 'REFUSE', why: 'orphan', position } })
   })
   t.is(server.role, 'root')
 })
 
 test('a server keeps waiting for a configured parent that is busy', (t) => {
-  const server = new Newcomer()
+  const server = new JoiningServer()
   server.passes(2 * minuteMs, (link) => {
-    server.hear({ type: 'link-opened', link, roundTripMs: 1 })
-    server.hear({ type: 'link-message', link, message: { type: 'REFUSE', why: 'busy' } })
+    server.receive({ type: 'link-opened', link, roundTripMs: 1 })
+    server.receive({ type: 'link-message', link, message: { type: 'REFUSE', why: 'busy' } })
   })
   t.is(server.role, 'orphan')
 })
 
 test('if the configured parent refuses connections, a server eventually founds a cluster', (t) => {
-  const server = new Newcomer()
+  const server = new JoiningServer()
   server.passes(20_000, (link) => {
-    server.hear({ type: 'link-failed', link, why: 'refused', info: 'nobody listens' })
+    server.receive({ type: 'link-failed', link, why: 'refused', info: 'nobody listens' })
   })
   t.is(server.role, 'root')
 })
 
 test('the dial timeout eventually allows for a link that takes four seconds to open', (t) => {
-  const server = new Newcomer()
+  const server = new JoiningServer()
   const dialledMs = new Map<LinkId, number>()
   let isOpen = false
   for (let k = 0; k < 600 && !isOpen; k++) {

@@ -2,53 +2,57 @@
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const ann = { username: 'ann', secret: "ann's" }
 const features = ['resume', 'topics']
 
 async function annAt(t: ExecutionContext, server: RunningServer): Promise<void> {
-  t.like(await new Talker(t, server).ask({ command: 'REGISTER', ...ann }), { command: 'REGISTER_SUCCESS' })
+  t.like(await new RawClient(t, server).ask({ command: 'REGISTER', ...ann }), { command: 'REGISTER_SUCCESS' })
 }
 
-async function logIn(t: ExecutionContext, server: RunningServer, device?: unknown): Promise<[Talker, Line]> {
-  const talker = new Talker(t, server)
-  return [talker, await talker.ask({ command: 'LOGIN', ...ann, features, device })]
+async function logIn(
+  t: ExecutionContext,
+  server: RunningServer,
+  device?: unknown,
+): Promise<[RawClient, Line]> {
+  const client = new RawClient(t, server)
+  return [client, await client.ask({ command: 'LOGIN', ...ann, features, device })]
 }
 
 async function publisherAt(
   t: ExecutionContext,
   server: RunningServer,
 ): Promise<(text: string) => Promise<void>> {
-  const talker = new Talker(t, server)
-  await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
+  const client = new RawClient(t, server)
+  await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack'] })
   let id = 0
   return async (text) => {
-    talker.say({ command: 'ACTIVITY_MESSAGE', id: ++id, activity: { text } })
-    while ((await talker.next())['command'] !== 'ACTIVITY_ACK');
+    client.send({ command: 'ACTIVITY_MESSAGE', id: ++id, activity: { text } })
+    while ((await client.next())['command'] !== 'ACTIVITY_ACK');
   }
 }
 
 /** Reads and confirms messages up to the text `last`, and returns their texts. */
-async function readUpTo(talker: Talker, last: string): Promise<string[]> {
+async function readUpTo(client: RawClient, last: string): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== last) {
-    const { command, activity, index, epoch } = await talker.next()
+    const { command, activity, index, epoch } = await client.next()
     if (command !== 'ACTIVITY_BROADCAST') continue
     texts.push((activity as { text: string }).text)
-    talker.say({ command: 'DELIVERED', index, epoch })
+    client.send({ command: 'DELIVERED', index, epoch })
   }
   return texts
 }
 
-async function logOut(talker: Talker, server: RunningServer): Promise<void> {
-  talker.say({ command: 'LOGOUT' })
+async function logOut(client: RawClient, server: RunningServer): Promise<void> {
+  client.send({ command: 'LOGOUT' })
   await eventually('she is gone', () => server.status().online === 0 || undefined)
 }
 
 test('each device gets its own backlog at any server, starting from its first login', async (t) => {
   const root = await serve(t, { offline: 'all' })
-  const child = await serveBelow(t, root, { offline: 'all' })
+  const child = await serveChildOf(t, root, { offline: 'all' })
   await annAt(t, root)
   const say = await publisherAt(t, root)
   await say('before')
@@ -77,13 +81,13 @@ test('a user is online while one of its devices is, and is listed and counted on
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, 'phone')
-  const observer = new Talker(t, server)
+  const observer = new RawClient(t, server)
   const welcome = await observer.ask({ command: 'LOGIN', username: 'anonymous', features: ['presence'] })
   t.deepEqual(welcome['online'], ['ann'])
   const [desktop] = await logIn(t, server, 'desktop')
   t.is(server.status().online, 1)
-  phone.say({ command: 'LOGOUT' })
-  desktop.say({ command: 'LOGOUT' })
+  phone.send({ command: 'LOGOUT' })
+  desktop.send({ command: 'LOGOUT' })
   t.like(await observer.next(), { command: 'PRESENCE', username: 'ann', online: false })
   t.is(server.status().online, 0)
 })
@@ -111,12 +115,12 @@ test('a seventeenth device is refused; the first sixteen, and the user without a
   t.is((await logIn(t, server))[1]['command'], 'LOGIN_SUCCESS')
 })
 
-for (const [story, device, words] of [
+for (const [title, device, words] of [
   ['a number', 7, /a device name must be a string/],
   ['too long', 'x'.repeat(65), /at most 64 bytes/],
   ['split by a line break', 'a\nb', /must not contain control characters/],
 ] as const)
-  test(`a device is refused whose name is ${story}`, async (t) => {
+  test(`a device is refused whose name is ${title}`, async (t) => {
     const server = await serve(t)
     const [, answer] = await logIn(t, server, device)
     t.is(answer['command'], 'INVALID_MESSAGE')
@@ -126,10 +130,10 @@ for (const [story, device, words] of [
 test('the device field is ignored for anonymous clients and without the feature topics', async (t) => {
   const server = await serve(t)
   await annAt(t, server)
-  const plain = await new Talker(t, server).ask({ command: 'LOGIN', ...ann, device: 7 })
+  const plain = await new RawClient(t, server).ask({ command: 'LOGIN', ...ann, device: 7 })
   t.deepEqual(plain, { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
   const nobody = { command: 'LOGIN', username: 'anonymous', features, device: 'phone' }
-  t.is((await new Talker(t, server).ask(nobody))['info'], 'logged in as user anonymous')
+  t.is((await new RawClient(t, server).ask(nobody))['info'], 'logged in as user anonymous')
 })
 
 test('a session with message ids stays with its device', async (t) => {

@@ -58,18 +58,18 @@ function newFolder(t: ExecutionContext): string {
 }
 
 /** Skips the integrity check in a child process, since this process wrote the files itself. */
-const goodEnough = (_folder: string): Promise<void> => Promise.resolve()
+const skipCheck = (_folder: string): Promise<void> => Promise.resolve()
 
 async function openAndBegin(
   path: string,
   handle: (input: ServerInput) => void = () => undefined,
 ): Promise<DiskStore> {
-  const store = await DiskStore.open({ path, sync: false }, goodEnough)
+  const store = await DiskStore.open({ path, sync: false }, skipCheck)
   store.begin(me, handle)
   return store
 }
 
-async function restoredFrom(path: string, check = goodEnough): Promise<StoredState> {
+async function restoredFrom(path: string, check = skipCheck): Promise<StoredState> {
   const store = await DiskStore.open({ path, sync: false }, check)
   const { restored } = store.takeRestored()
   await store.close()
@@ -132,7 +132,7 @@ test('changes that are only in the journal survive repeated crashes', async (t) 
       const { changes, states } = changesOf(all)
       for (let done = 0; done < changes.length; done += changesPerLife) {
         const life = changes.slice(done, done + changesPerLife)
-        const store = await DiskStore.open({ path, sync: false }, goodEnough)
+        const store = await DiskStore.open({ path, sync: false }, skipCheck)
         t.deepEqual(canonical(store.takeRestored().restored ?? nothingStored), canonical(states[done]!))
         await new Promise<void>((resolve) => {
           store.begin(me, (input) => {
@@ -293,7 +293,7 @@ test("the folder's format is raised before writing an entry that older software 
     [2, 'level', newestFormat],
     [3, 'activity', newestFormat],
   ] as const) {
-    const store = await DiskStore.open({ path, sync: false }, goodEnough)
+    const store = await DiskStore.open({ path, sync: false }, skipCheck)
     await new Promise<void>((resolve) => {
       store.begin(me, ({ type }) => {
         if (type === 'stored') resolve()
@@ -323,11 +323,11 @@ test('a truncated data file is either reported as damaged or has lost no data', 
   }
 })
 
-for (const [story, restartAfter] of [
+for (const [title, restartAfter] of [
   ['fills up', []],
   ['is full in the middle of a snapshot', ['10']],
 ] as const) {
-  test(`a disk that ${story} causes a clear error, and earlier writes stay intact`, async (t) => {
+  test(`a disk that ${title} causes a clear error, and earlier writes stay intact`, async (t) => {
     const path = newFolder(t)
     const writer = fileURLToPath(new URL('support/write-until-full.js', import.meta.url))
     // The unit is 512 bytes, so no file of the writer or its child may exceed 10 MB. Journal files start at 8 MB.
@@ -433,7 +433,7 @@ test('a server with an inconsistent stored log refuses to start, and says why', 
 })
 
 /** Corrupts the journal's checksum seed, which invalidates every frame. */
-function spoilSeed(file: string): void {
+function corruptSeed(file: string): void {
   const bytes = readFileSync(file)
   bytes[13]! ^= 1
   writeFileSync(file, bytes)
@@ -462,7 +462,7 @@ test('missing data files cause an error rather than a start with empty state', a
     [(file: string) => truncateSync(file, 13), /is damaged \(journal-2 is not a journal\)/],
     // The remainder looks like a valid, shorter journal.
     [(file: string) => truncateSync(file, 4_096), /is damaged \(the end of journal-2 is missing\)/],
-    [spoilSeed, /is damaged \(the header of journal-2 is corrupt\)/],
+    [corruptSeed, /is damaged \(the header of journal-2 is corrupt\)/],
   ] as const) {
     const path = newFolder(t)
     await written(path)

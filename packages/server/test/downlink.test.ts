@@ -3,13 +3,19 @@ import test from 'ava'
 import type { LinkId, LogIndex, SnapshotRows } from '@jwp/protocol'
 import { countOf, LogRun, maxBatchBytes } from '@jwp/protocol'
 import { Downlink } from '#dist/core/replication/log/downlink.js'
-import { effectsOf, Ground, pending, term, type GroundOptions } from './support/pieces.js'
+import {
+  effectsOf,
+  ComponentFixture,
+  pending,
+  term,
+  type FixtureOptions,
+} from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   readonly commit = { index: 0 }
   /** Children recorded as having an acknowledgement outstanding. */
-  readonly owing: LinkId[] = []
+  readonly awaitingAck: LinkId[] = []
   users: SnapshotRows['users'] = []
   /** The stable index. `demand` is the index that clients are waiting to become stable. */
   readonly stable = { index: 0 }
@@ -20,7 +26,7 @@ class Bench extends Ground {
   wakes = 0
   readonly downlink: Downlink
 
-  constructor(options: GroundOptions = {}) {
+  constructor(options: FixtureOptions = {}) {
     super(options)
     this.downlink = new Downlink(
       partial({
@@ -28,7 +34,7 @@ class Bench extends Ground {
         ...{ stable: this.stable, demand: this.demand, receipts: { take: () => this.receipt } },
         ...{ time: this.time, liveTraffic: this.liveTraffic },
         turnChanges: { noteTraffic: () => this.wakes++ },
-        inSync: { awaitAck: (link) => this.owing.push(link) },
+        inSync: { awaitAck: (link) => this.awaitingAck.push(link) },
         host: {
           tables: {
             at: () => ({
@@ -78,64 +84,64 @@ type Sent =
       readonly cut?: boolean
     }
 
-function rootWith(entries: number, options: GroundOptions = {}): Bench {
-  const bench = new Bench(options)
-  bench.becomeRoot()
-  bench.write(new Array<string>(entries).fill('a'))
-  return bench
+function rootWith(entries: number, options: FixtureOptions = {}): Fixture {
+  const fixture = new Fixture(options)
+  fixture.becomeRoot()
+  fixture.write(new Array<string>(entries).fill('a'))
+  return fixture
 }
 
 test('a root sends its whole log with the commit index, and requests acknowledgements', (t) => {
-  const bench = rootWith(3)
-  bench.commit.index = 1
-  const child = bench.join('child')
-  t.deepEqual(bench.flush(), [{ link: child, log: [1, 3, 1], ack: true }])
-  t.deepEqual(bench.owing, [child])
-  t.is(bench.downlink.sentTo(child), 3)
-  t.deepEqual(bench.flush(), [], 'the child is up to date')
+  const fixture = rootWith(3)
+  fixture.commit.index = 1
+  const child = fixture.join('child')
+  t.deepEqual(fixture.flush(), [{ link: child, log: [1, 3, 1], ack: true }])
+  t.deepEqual(fixture.awaitingAck, [child])
+  t.is(fixture.downlink.sentTo(child), 3)
+  t.deepEqual(fixture.flush(), [], 'the child is up to date')
 })
 
 test('a non-root server sends only committed entries, and requests no acknowledgements', (t) => {
-  const bench = new Bench()
-  bench.becomeChild()
-  bench.write(['a', 'a', 'a'])
-  bench.commit.index = 2
-  const child = bench.join('child')
-  t.is(bench.downlink.end, 2)
-  t.deepEqual(bench.flush(), [{ link: child, log: [1, 2, 2], ack: false }])
-  t.deepEqual(bench.owing, [])
-  bench.commit.index = 3
-  t.deepEqual(bench.flush(), [{ link: child, log: [3, 3, 3], ack: false }])
+  const fixture = new Fixture()
+  fixture.becomeChild()
+  fixture.write(['a', 'a', 'a'])
+  fixture.commit.index = 2
+  const child = fixture.join('child')
+  t.is(fixture.downlink.end, 2)
+  t.deepEqual(fixture.flush(), [{ link: child, log: [1, 2, 2], ack: false }])
+  t.deepEqual(fixture.awaitingAck, [])
+  fixture.commit.index = 3
+  t.deepEqual(fixture.flush(), [{ link: child, log: [3, 3, 3], ack: false }])
 })
 
 test('each child is sent the entries after its common log prefix', (t) => {
-  const bench = rootWith(3)
-  const [first, second] = [bench.join('first', { common: 2 }), bench.join('second')]
-  t.is(bench.downlink.sentToAll(), 0)
-  t.deepEqual(bench.flush(), [
+  const fixture = rootWith(3)
+  const [first, second] = [fixture.join('first', { common: 2 }), fixture.join('second')]
+  t.is(fixture.downlink.sentToAll(), 0)
+  t.deepEqual(fixture.flush(), [
     { link: first, log: [3, 3, 0], ack: true },
     { link: second, log: [1, 3, 0], ack: true },
   ])
-  t.is(bench.downlink.sentToAll(), 3)
+  t.is(fixture.downlink.sentToAll(), 3)
 })
 
 test('a new commit index is sent to each child once, even without new entries', (t) => {
-  const bench = rootWith(2)
-  const child = bench.join('child')
-  bench.flush()
-  t.false(bench.downlink.committedAtAll(2))
-  bench.commit.index = 2
-  t.deepEqual(bench.flush(), [{ link: child, log: [3, 2, 2], ack: true }])
-  t.true(bench.downlink.committedAtAll(2))
-  t.deepEqual(bench.flush(), [])
+  const fixture = rootWith(2)
+  const child = fixture.join('child')
+  fixture.flush()
+  t.false(fixture.downlink.committedAtAll(2))
+  fixture.commit.index = 2
+  t.deepEqual(fixture.flush(), [{ link: child, log: [3, 2, 2], ack: true }])
+  t.true(fixture.downlink.committedAtAll(2))
+  t.deepEqual(fixture.flush(), [])
 })
 
 test('a lagging child gets a few batches per turn, each with the commit index capped at its last entry', (t) => {
-  const bench = rootWith(10, { limits: { batchEntries: 2 } })
-  bench.commit.index = 9
-  const child = bench.join('child')
+  const fixture = rootWith(10, { limits: { batchEntries: 2 } })
+  fixture.commit.index = 9
+  const child = fixture.join('child')
   t.deepEqual(
-    bench.flush().map((sent) => ('log' in sent ? sent.log : sent)),
+    fixture.flush().map((sent) => ('log' in sent ? sent.log : sent)),
     [
       [1, 2, 2],
       [3, 4, 4],
@@ -143,57 +149,57 @@ test('a lagging child gets a few batches per turn, each with the commit index ca
       [7, 8, 8],
     ],
   )
-  t.true(bench.downlink.hasMore, 'another turn is wanted at once')
-  t.deepEqual(bench.flush(), [{ link: child, log: [9, 10, 9], ack: true }])
-  t.false(bench.downlink.hasMore)
+  t.true(fixture.downlink.hasMore, 'another turn is wanted at once')
+  t.deepEqual(fixture.flush(), [{ link: child, log: [9, 10, 9], ack: true }])
+  t.false(fixture.downlink.hasMore)
 })
 
 function joiningBelowChild() {
-  const bench = new Bench({ limits: { batchEntries: 2 } })
-  bench.becomeChild()
-  bench.write(new Array<string>(1_000).fill('a'))
-  bench.commit.index = 1_000
-  const child = bench.join('child')
-  const flushAll = (): Sent[] => [...bench.flush(), ...(bench.downlink.hasMore ? flushAll() : [])]
-  return { bench, child, flushAll }
+  const fixture = new Fixture({ limits: { batchEntries: 2 } })
+  fixture.becomeChild()
+  fixture.write(new Array<string>(1_000).fill('a'))
+  fixture.commit.index = 1_000
+  const child = fixture.join('child')
+  const flushAll = (): Sent[] => [...fixture.flush(), ...(fixture.downlink.hasMore ? flushAll() : [])]
+  return { fixture, child, flushAll }
 }
 
 test('any parent sends a joining child at most one window of entries beyond its stored index', (t) => {
-  const { bench, child, flushAll } = joiningBelowChild()
+  const { fixture, child, flushAll } = joiningBelowChild()
   t.true(flushAll().every((sent) => 'ack' in sent && sent.ack))
-  t.is(bench.downlink.sentTo(child), 128)
+  t.is(fixture.downlink.sentTo(child), 128)
   t.deepEqual(flushAll(), [])
-  for (let turns = 1; bench.downlink.sentTo(child) < 1_000; turns++) {
-    const stored = bench.downlink.sentTo(child)
-    bench.downlink.acknowledged(child, stored)
-    t.is(bench.wakes, turns)
+  for (let turns = 1; fixture.downlink.sentTo(child) < 1_000; turns++) {
+    const stored = fixture.downlink.sentTo(child)
+    fixture.downlink.acknowledged(child, stored)
+    t.is(fixture.wakes, turns)
     flushAll()
-    t.is(bench.downlink.sentTo(child), Math.min(1_000, stored + 128))
+    t.is(fixture.downlink.sentTo(child), Math.min(1_000, stored + 128))
   }
-  bench.write(new Array<string>(1_000).fill('a'))
-  bench.commit.index = 2_000
+  fixture.write(new Array<string>(1_000).fill('a'))
+  fixture.commit.index = 2_000
   t.true(flushAll().every((sent) => 'ack' in sent && !sent.ack))
-  t.is(bench.downlink.sentTo(child), 2_000)
+  t.is(fixture.downlink.sentTo(child), 2_000)
 })
 
 test('a joining child whose disk hangs holds the log for 30 s at most', (t) => {
-  const { bench, child, flushAll } = joiningBelowChild()
+  const { fixture, child, flushAll } = joiningBelowChild()
   flushAll()
-  t.is(bench.downlink.nextDeadlineMs(), bench.time.nowMs + 30_000)
-  bench.time.nowMs += 30_000
+  t.is(fixture.downlink.nextDeadlineMs(), fixture.time.nowMs + 30_000)
+  fixture.time.nowMs += 30_000
   flushAll()
-  t.is(bench.downlink.sentTo(child), 1_000)
+  t.is(fixture.downlink.sentTo(child), 1_000)
 })
 
 test('a batch ends with the entry that makes it too long', (t) => {
-  const bench = new Bench()
-  bench.becomeRoot()
+  const fixture = new Fixture()
+  fixture.becomeRoot()
   const half = 'x'.repeat(maxBatchBytes / 2)
   for (const n of [1, 2, 3])
-    bench.log.append(LogRun.of({ ...pending('a', n, half), epoch: term(1, 'me'), timestamp: n }))
-  bench.join('child')
+    fixture.log.append(LogRun.of({ ...pending('a', n, half), epoch: term(1, 'me'), timestamp: n }))
+  fixture.join('child')
   t.deepEqual(
-    bench.flush().map((sent) => ('log' in sent ? sent.log : sent)),
+    fixture.flush().map((sent) => ('log' in sent ? sent.log : sent)),
     [
       [1, 2, 0],
       [3, 3, 0],
@@ -202,82 +208,82 @@ test('a batch ends with the entry that makes it too long', (t) => {
 })
 
 test('a child with a blocked link is sent nothing, delays no other child and schedules no turn', (t) => {
-  const bench = rootWith(1)
-  const [slow, quick] = [bench.join('slow'), bench.join('quick')]
-  bench.links.get(slow)!.blockedSinceMs = 0
-  t.deepEqual(bench.flush(), [{ link: quick, log: [1, 1, 0], ack: true }])
-  t.false(bench.downlink.hasMore)
-  t.is(bench.downlink.sentToAll(), 0)
-  bench.links.get(slow)!.blockedSinceMs = undefined
-  t.deepEqual(bench.flush(), [{ link: slow, log: [1, 1, 0], ack: true }])
+  const fixture = rootWith(1)
+  const [slow, quick] = [fixture.join('slow'), fixture.join('quick')]
+  fixture.links.get(slow)!.blockedSinceMs = 0
+  t.deepEqual(fixture.flush(), [{ link: quick, log: [1, 1, 0], ack: true }])
+  t.false(fixture.downlink.hasMore)
+  t.is(fixture.downlink.sentToAll(), 0)
+  fixture.links.get(slow)!.blockedSinceMs = undefined
+  t.deepEqual(fixture.flush(), [{ link: slow, log: [1, 1, 0], ack: true }])
 })
 
 test('a child that holds truncated entries is notified, even without new entries', (t) => {
-  const bench = rootWith(3)
-  const [ahead, behind] = [bench.join('ahead'), bench.join('behind')]
-  bench.links.get(behind)!.blockedSinceMs = 0
-  bench.flush()
-  bench.links.get(behind)!.blockedSinceMs = undefined
-  bench.log.truncateTo(1)
-  bench.downlink.truncateTo(1)
-  t.is(bench.downlink.sentTo(ahead), 1)
-  t.deepEqual(bench.flush(), [
+  const fixture = rootWith(3)
+  const [ahead, behind] = [fixture.join('ahead'), fixture.join('behind')]
+  fixture.links.get(behind)!.blockedSinceMs = 0
+  fixture.flush()
+  fixture.links.get(behind)!.blockedSinceMs = undefined
+  fixture.log.truncateTo(1)
+  fixture.downlink.truncateTo(1)
+  t.is(fixture.downlink.sentTo(ahead), 1)
+  t.deepEqual(fixture.flush(), [
     { link: ahead, log: [2, 1, 0], ack: true, cut: true },
     { link: behind, log: [1, 1, 0], ack: true },
   ])
-  t.deepEqual(bench.flush(), [], 'the truncation is announced once')
+  t.deepEqual(fixture.flush(), [], 'the truncation is announced once')
 })
 
 test('after a truncation, replacement entries are sent without a separate truncation flag', (t) => {
-  const bench = rootWith(3)
-  const child = bench.join('child')
-  bench.flush()
-  bench.log.truncateTo(1)
-  bench.downlink.truncateTo(1)
-  bench.write(['b'], 2, 'me')
-  t.deepEqual(bench.flush(), [{ link: child, log: [2, 2, 0], ack: true }])
-  t.deepEqual(bench.flush(), [])
+  const fixture = rootWith(3)
+  const child = fixture.join('child')
+  fixture.flush()
+  fixture.log.truncateTo(1)
+  fixture.downlink.truncateTo(1)
+  fixture.write(['b'], 2, 'me')
+  t.deepEqual(fixture.flush(), [{ link: child, log: [2, 2, 0], ack: true }])
+  t.deepEqual(fixture.flush(), [])
 })
 
 test('a truncation lowers the commit index recorded as sent to each child', (t) => {
-  const bench = new Bench()
-  bench.becomeChild()
-  bench.write(['a', 'a'])
-  bench.commit.index = 2
-  bench.join('child')
-  bench.flush()
-  t.true(bench.downlink.committedAtAll(2))
-  bench.downlink.truncateTo(1)
-  t.false(bench.downlink.committedAtAll(2))
+  const fixture = new Fixture()
+  fixture.becomeChild()
+  fixture.write(['a', 'a'])
+  fixture.commit.index = 2
+  fixture.join('child')
+  fixture.flush()
+  t.true(fixture.downlink.committedAtAll(2))
+  fixture.downlink.truncateTo(1)
+  t.false(fixture.downlink.committedAtAll(2))
 })
 
 test('a child that needs dropped entries gets a snapshot, one part per turn, and then the log', (t) => {
-  const bench = rootWith(4, { limits: { snapshotRows: 2 } })
-  bench.log.dropTo(2)
-  bench.users = ['u', 'v', 'w'].map((username) => ({ username, salt: '', verifier: '', index: 1 }))
-  const child = bench.join('child', { needsSnapshot: true })
-  t.is(bench.downlink.sentTo(child), 2, 'what follows our base must not be dropped now')
-  t.deepEqual(bench.flush(), [{ link: child, type: 'SNAPSHOT_PART' }])
-  t.true(bench.downlink.hasMore)
-  t.deepEqual(bench.flush(), [
+  const fixture = rootWith(4, { limits: { snapshotRows: 2 } })
+  fixture.log.dropTo(2)
+  fixture.users = ['u', 'v', 'w'].map((username) => ({ username, salt: '', verifier: '', index: 1 }))
+  const child = fixture.join('child', { needsSnapshot: true })
+  t.is(fixture.downlink.sentTo(child), 2, 'what follows our base must not be dropped now')
+  t.deepEqual(fixture.flush(), [{ link: child, type: 'SNAPSHOT_PART' }])
+  t.true(fixture.downlink.hasMore)
+  t.deepEqual(fixture.flush(), [
     { link: child, type: 'SNAPSHOT' },
     { link: child, log: [3, 4, 0], ack: true },
   ])
-  t.false(bench.downlink.hasMore)
+  t.false(fixture.downlink.hasMore)
 })
 
 test('a snapshot holds the tables as of its start, and is shared by children that join together', (t) => {
-  const bench = rootWith(2, { limits: { snapshotRows: 1 } })
-  bench.log.dropTo(1)
+  const fixture = rootWith(2, { limits: { snapshotRows: 1 } })
+  fixture.log.dropTo(1)
   const user = (username: string) => ({ username, salt: '', verifier: '', index: 1 })
-  bench.users = [user('u')]
-  bench.join('first', { needsSnapshot: true })
-  bench.users = [user('v')]
-  bench.join('second', { needsSnapshot: true })
+  fixture.users = [user('u')]
+  fixture.join('first', { needsSnapshot: true })
+  fixture.users = [user('v')]
+  fixture.join('second', { needsSnapshot: true })
   const users: string[] = []
-  for (let turn = 0; turn < 10 && (turn === 0 || bench.downlink.hasMore); turn++) {
-    bench.downlink.flush()
-    for (const { message } of effectsOf(bench.take(), 'send'))
+  for (let turn = 0; turn < 10 && (turn === 0 || fixture.downlink.hasMore); turn++) {
+    fixture.downlink.flush()
+    for (const { message } of effectsOf(fixture.take(), 'send'))
       if (message.type === 'SNAPSHOT' || message.type === 'SNAPSHOT_PART')
         users.push(...message.users.map(({ username }) => username))
   }
@@ -285,86 +291,86 @@ test('a snapshot holds the tables as of its start, and is shared by children tha
 })
 
 test('a lost child no longer limits the indexes sent to all children', (t) => {
-  const bench = rootWith(1)
-  const child = bench.join('child')
-  bench.children.drop(bench.children.get(child)!, 'dead')
-  bench.take()
-  t.deepEqual([bench.downlink.sentToAll(), bench.downlink.sentTo(child)], [Infinity, 0])
-  t.true(bench.downlink.committedAtAll(99))
-  t.deepEqual(bench.flush(), [])
+  const fixture = rootWith(1)
+  const child = fixture.join('child')
+  fixture.children.drop(fixture.children.get(child)!, 'dead')
+  fixture.take()
+  t.deepEqual([fixture.downlink.sentToAll(), fixture.downlink.sentTo(child)], [Infinity, 0])
+  t.true(fixture.downlink.committedAtAll(99))
+  t.deepEqual(fixture.flush(), [])
 })
 
 test("a child's batch receipt is piggybacked on a LOG message", (t) => {
-  const bench = rootWith(1)
-  bench.join('child')
-  bench.receipt = 3
-  bench.downlink.flush()
-  const [sent] = effectsOf(bench.take(), 'send')
+  const fixture = rootWith(1)
+  fixture.join('child')
+  fixture.receipt = 3
+  fixture.downlink.flush()
+  const [sent] = effectsOf(fixture.take(), 'send')
   t.like(sent, { message: { type: 'LOG', held: 3 } })
-  bench.downlink.flush()
-  t.deepEqual(bench.take(), [], 'for a receipt alone no LOG is made')
+  fixture.downlink.flush()
+  t.deepEqual(fixture.take(), [], 'for a receipt alone no LOG is made')
 })
 
 test('LOG carries the stable index, and requests prompt reports only while a client waits', (t) => {
-  const bench = rootWith(4)
-  bench.stable.index = 2
-  bench.demand.upTo = 3
-  bench.join('child')
+  const fixture = rootWith(4)
+  fixture.stable.index = 2
+  fixture.demand.upTo = 3
+  fixture.join('child')
   const said = (): (readonly [number | undefined, boolean | undefined])[] => {
-    bench.downlink.flush()
-    return effectsOf(bench.take(), 'send').map(({ message }) =>
+    fixture.downlink.flush()
+    return effectsOf(fixture.take(), 'send').map(({ message }) =>
       message.type === 'LOG' ? [message.everywhere, message.prompt] : [undefined, undefined],
     )
   }
   t.deepEqual(said(), [[2, true]])
-  bench.write(['b'])
+  fixture.write(['b'])
   t.deepEqual(said(), [[2, undefined]], 'no client waits for that entry')
 })
 
 /** A child has got the first 2 of 200 committed entries of 64 KiB, most of which are only on the disk. */
 function catchingUp() {
-  const bench = rootWith(0)
+  const fixture = rootWith(0)
   const append = (count: number): void => {
     for (let k = 0; k < count; k++) {
-      const entry = { ...pending('a', bench.log.last + 1), body: new Uint8Array(65_536) }
-      bench.log.append(LogRun.of({ ...entry, epoch: term(1), timestamp: bench.log.last + 1 }))
+      const entry = { ...pending('a', fixture.log.last + 1), body: new Uint8Array(65_536) }
+      fixture.log.append(LogRun.of({ ...entry, epoch: term(1), timestamp: fixture.log.last + 1 }))
     }
   }
   append(200)
-  bench.commit.index = 200
-  Object.defineProperty(bench.log, 'coldEnd', { value: 190 })
-  bench.flush()
-  const child = bench.join('child')
+  fixture.commit.index = 200
+  Object.defineProperty(fixture.log, 'coldEnd', { value: 190 })
+  fixture.flush()
+  const child = fixture.join('child')
   const sentAfterTurn = (): LogIndex => {
-    bench.flush()
-    bench.downlink.acknowledged(child, bench.downlink.sentTo(child))
-    return bench.downlink.sentTo(child)
+    fixture.flush()
+    fixture.downlink.acknowledged(child, fixture.downlink.sentTo(child))
+    return fixture.downlink.sentTo(child)
   }
   sentAfterTurn()
-  return { bench, append, sentAfterTurn }
+  return { fixture, append, sentAfterTurn }
 }
 const fullTurn = (4 * maxBatchBytes) / 65_536
 
 test('beside light traffic, a child that is far behind gets a small step every 2 ms, up to the end', (t) => {
-  const { bench, sentAfterTurn } = catchingUp()
+  const { fixture, sentAfterTurn } = catchingUp()
   t.is(sentAfterTurn(), 2)
-  t.false(bench.downlink.hasMore)
+  t.false(fixture.downlink.hasMore)
   for (let sent = 4; sent <= 200; sent += 2) {
-    t.is(bench.downlink.nextDeadlineMs(), (bench.time.nowMs += 2))
+    t.is(fixture.downlink.nextDeadlineMs(), (fixture.time.nowMs += 2))
     t.is(sentAfterTurn(), sent)
   }
-  t.is(bench.downlink.nextDeadlineMs(), undefined)
+  t.is(fixture.downlink.nextDeadlineMs(), undefined)
 })
 
 test('catch-up is not paced without traffic, under load, or while uncommitted entries pile up', (t) => {
   const idle = catchingUp()
-  idle.bench.liveTraffic.isRecent = false
+  idle.fixture.liveTraffic.isRecent = false
   t.is(idle.sentAfterTurn(), 2 + fullTurn)
   const loaded = catchingUp()
   loaded.append(1)
-  loaded.bench.commit.index++
+  loaded.fixture.commit.index++
   t.is(loaded.sentAfterTurn(), 2 + fullTurn)
   const waiting = catchingUp()
-  waiting.bench.commit.index--
+  waiting.fixture.commit.index--
   t.is(waiting.sentAfterTurn(), 2 + fullTurn)
 })

@@ -2,37 +2,37 @@
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const ann = { username: 'ann', secret: "ann's" }
 const features = ['resume', 'topics']
 
 async function annAt(t: ExecutionContext, server: RunningServer): Promise<void> {
-  t.like(await new Talker(t, server).ask({ command: 'REGISTER', ...ann }), { command: 'REGISTER_SUCCESS' })
+  t.like(await new RawClient(t, server).ask({ command: 'REGISTER', ...ann }), { command: 'REGISTER_SUCCESS' })
 }
 
-async function logIn(t: ExecutionContext, server: RunningServer, more: object): Promise<[Talker, Line]> {
-  const talker = new Talker(t, server)
-  const answer = await talker.ask({ command: 'LOGIN', features, ...more })
+async function logIn(t: ExecutionContext, server: RunningServer, more: object): Promise<[RawClient, Line]> {
+  const client = new RawClient(t, server)
+  const answer = await client.ask({ command: 'LOGIN', features, ...more })
   t.is(answer['command'], 'LOGIN_SUCCESS')
-  return [talker, answer]
+  return [client, answer]
 }
 
 /** Sends `asked`, and returns the next line with this command, skipping all others. */
-async function answerOf(talker: Talker, asked: object, command: string): Promise<Line> {
-  talker.say(asked)
+async function answerOf(client: RawClient, asked: object, command: string): Promise<Line> {
+  client.send(asked)
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] === command) return line
   }
 }
 
-const subscribe = (talker: Talker, ...filters: string[]): Promise<Line> =>
-  answerOf(talker, { command: 'SUBSCRIBE', filters, durable: true }, 'SUBSCRIBED')
+const subscribe = (client: RawClient, ...filters: string[]): Promise<Line> =>
+  answerOf(client, { command: 'SUBSCRIBE', filters, durable: true }, 'SUBSCRIBED')
 
 test('a durable subscription is restored at the next login, at any server, until the device unsubscribes', async (t) => {
   const root = await serve(t)
-  const below = await serveBelow(t, root)
+  const below = await serveChildOf(t, root)
   await annAt(t, root)
   const phone = { ...ann, device: 'phone' }
   const [first, welcome] = await logIn(t, below, phone)
@@ -42,7 +42,7 @@ test('a durable subscription is restored at the next login, at any server, until
     durable: true,
   })
   t.like(await subscribe(first, 'chat/lobby'), { filters: ['chat/lobby'], durable: true })
-  first.say({ command: 'LOGOUT' })
+  first.send({ command: 'LOGOUT' })
   await first.untilClosed()
   const [second, back] = await logIn(t, root, phone)
   t.deepEqual(back['durable'], ['chat/lobby', 'chat/music'])
@@ -60,7 +60,7 @@ test('an unsubscribe that immediately follows its subscribe wins', async (t) => 
   const server = await serve(t)
   await annAt(t, server)
   const [phone] = await logIn(t, server, { ...ann, device: 'phone' })
-  phone.say({ command: 'SUBSCRIBE', filters: ['a'], durable: true })
+  phone.send({ command: 'SUBSCRIBE', filters: ['a'], durable: true })
   t.like(await answerOf(phone, { command: 'UNSUBSCRIBE', filters: ['a'] }, 'UNSUBSCRIBED'), {
     filters: ['a'],
   })
@@ -104,36 +104,36 @@ async function publisherAt(
   t: ExecutionContext,
   server: RunningServer,
 ): Promise<(text: string, topic?: string, retain?: true) => Promise<void>> {
-  const talker = new Talker(t, server)
-  await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'topics'] })
+  const client = new RawClient(t, server)
+  await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['ack', 'topics'] })
   let id = 0
   return async (text, topic, retain) => {
     const said = { command: 'ACTIVITY_MESSAGE', id: ++id, topic, retain, activity: { text } }
-    await answerOf(talker, said, 'ACTIVITY_ACK')
+    await answerOf(client, said, 'ACTIVITY_ACK')
   }
 }
 
 /** Reads messages up to the text `last`, and returns their texts. */
-async function readUpTo(talker: Talker, last: string, { confirms = true } = {}): Promise<string[]> {
+async function readUpTo(client: RawClient, last: string, { confirms = true } = {}): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== last) {
-    const { command, activity, index, epoch } = await talker.next()
+    const { command, activity, index, epoch } = await client.next()
     if (command !== 'ACTIVITY_BROADCAST') continue
     texts.push((activity as { text: string }).text)
-    if (confirms) talker.say({ command: 'DELIVERED', index, epoch })
+    if (confirms) client.send({ command: 'DELIVERED', index, epoch })
   }
   return texts
 }
 
-async function leave(talker: Talker, server: RunningServer): Promise<void> {
-  talker.say({ command: 'LOGOUT' })
+async function leave(client: RawClient, server: RunningServer): Promise<void> {
+  client.send({ command: 'LOGOUT' })
   await eventually('she is gone', () => server.status().online === 0 || undefined)
 }
 
 for (const offline of ['missed', 'none', 'all'] as const)
   test(`with --offline ${offline}, matching messages published while a device is offline arrive once at its next login`, async (t) => {
     const root = await serve(t, { offline })
-    const below = await serveBelow(t, root, { offline })
+    const below = await serveChildOf(t, root, { offline })
     await annAt(t, root)
     const say = await publisherAt(t, below)
     const phone = { ...ann, device: 'phone' }
@@ -186,22 +186,22 @@ test('malformed cursors are rejected, and one beyond what was sent skips nothing
   await annAt(t, server)
   const phone = { ...ann, device: 'phone', features: [...features, 'cursors'] }
   for (const cursors of ['a', [['a']], [['a', -1]], [['a/#/b', 0]]]) {
-    const [talker] = await logIn(t, server, phone)
-    const { info } = await answerOf(talker, { command: 'DELIVERED', index: 0, cursors }, 'INVALID_MESSAGE')
+    const [client] = await logIn(t, server, phone)
+    const { info } = await answerOf(client, { command: 'DELIVERED', index: 0, cursors }, 'INVALID_MESSAGE')
     t.regex(String(info), /cursors/)
   }
-  const [talker] = await logIn(t, server, phone)
-  const { index, epoch } = await subscribe(talker, 'a')
-  talker.say({ command: 'DELIVERED', index, epoch, cursors: [['a', 1_000_000, epoch]] })
-  talker.say({ command: 'LOGOUT' })
-  await talker.untilClosed()
+  const [client] = await logIn(t, server, phone)
+  const { index, epoch } = await subscribe(client, 'a')
+  client.send({ command: 'DELIVERED', index, epoch, cursors: [['a', 1_000_000, epoch]] })
+  client.send({ command: 'LOGOUT' })
+  await client.untilClosed()
   t.false('cursors' in (await logIn(t, server, phone))[1])
 })
 
 interface HeldBacklog {
   readonly server: RunningServer
   /** A connection without the `cursors` feature, stopped by its receive window after the message "held 1". */
-  readonly phone: Talker
+  readonly phone: RawClient
   readonly welcome: Line
   /** The position of "held 1". */
   readonly position: Line
@@ -229,7 +229,7 @@ async function duringHeldBacklog(t: ExecutionContext, retain?: true): Promise<He
   await say('read 2', 'read')
   await readUpTo(first, 'read 2', { confirms: false })
   const { index, epoch } = await answerOf(first, { command: 'SUBSCRIBE', filters: ['read'] }, 'SUBSCRIBED')
-  first.say({ command: 'DELIVERED', index, epoch, cursors: [['held', start]] })
+  first.send({ command: 'DELIVERED', index, epoch, cursors: [['held', start]] })
   await leave(first, server)
   await say('other', 'other')
   await say('last', 'read')
@@ -246,7 +246,7 @@ async function duringHeldBacklog(t: ExecutionContext, retain?: true): Promise<He
 }
 
 /** Reads the rest of the backlog through a window of one message. */
-async function restOf(phone: Talker): Promise<string[]> {
+async function restOf(phone: RawClient): Promise<string[]> {
   const texts: string[] = []
   while (texts.at(-1) !== 'last') {
     const { activity } = await answerOf(phone, { command: 'RECEIVED', count: 1 }, 'ACTIVITY_BROADCAST')
@@ -256,7 +256,7 @@ async function restOf(phone: Talker): Promise<string[]> {
 }
 
 /** Resumes the session before "held 1", where the window stops it again. */
-async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBacklog): Promise<Talker> {
+async function resumed(t: ExecutionContext, { server, phone, welcome }: HeldBacklog): Promise<RawClient> {
   phone.socket.resetAndDestroy()
   const { session, publisher, lineage } = welcome
   const [next] = await logIn(t, server, { ...annsPhone, window: 1, resume: { session, publisher, lineage } })

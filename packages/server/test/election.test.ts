@@ -100,8 +100,8 @@ const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[]
   ],
 ]
 
-for (const [story, given, expected] of table) {
-  test(`election: ${story}`, (t) => {
+for (const [title, given, expected] of table) {
+  test(`election: ${title}`, (t) => {
     t.is(judgePoll(given).is, expected)
   })
 }

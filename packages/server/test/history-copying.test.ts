@@ -18,7 +18,7 @@ const rangeOf = (from: number, to: number, epoch = ours): Range => ({
   toTimestamp: to,
 })
 
-function createNetwork() {
+function createCluster() {
   const time = { nowMs: 1 }
   const liveTraffic = { isRecent: false }
   const inFlight: { from: number; to: number; message: ServerMessage }[] = []
@@ -99,7 +99,7 @@ function createNetwork() {
 }
 
 test('a server copies from a distant disk rather than from nearby memory, and is then silent', (t) => {
-  const { add, join, run, sent } = createNetwork()
+  const { add, join, run, sent } = createCluster()
   const [disk, memory, fresh] = [add('disk'), add('memory'), add('disk')]
   disk.fill(0, base)
   memory.archive.add(rangeOf(0, base), [])
@@ -117,7 +117,7 @@ test('a server copies from a distant disk rather than from nearby memory, and is
 })
 
 test('copying a history range includes its removal marks but not its purged messages', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh] = [add('memory'), add('memory')]
   source.fill(0, base)
   source.archive.topics.markRemoved('busy', { index: 35, timestamp: 35 })
@@ -134,7 +134,7 @@ test('copying a history range includes its removal marks but not its purged mess
 })
 
 test('a chunk that is damaged at the source is a gap until a server with an intact copy joins', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh, other] = [add('disk'), add('disk'), add('disk')]
   source.fill(0, base)
   other.fill(0, base)
@@ -149,7 +149,7 @@ test('a chunk that is damaged at the source is a gap until a server with an inta
 })
 
 test('a server serves no copy until the write that screens its history has ended', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
   source.archive.isScreening = true
@@ -162,7 +162,7 @@ test('a server serves no copy until the write that screens its history has ended
 })
 
 test("after a merge, the junior side's history ranges are copied once its policies have settled", (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [senior, junior] = [add('disk'), add('disk')]
   for (const server of [senior, junior]) server.fill(0, base)
   junior.fill(60, 90, theirs)
@@ -177,7 +177,7 @@ test("after a merge, the junior side's history ranges are copied once its polici
 })
 
 test('an invalid part is not stored, and blocks no reader', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
   join(0, 1)
@@ -188,7 +188,7 @@ test('an invalid part is not stored, and blocks no reader', (t) => {
 })
 
 test('a chunk that comes twice in a part is refused', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
   join(0, 1)
@@ -201,7 +201,7 @@ test('a chunk that comes twice in a part is refused', (t) => {
 })
 
 test('a range that begins and ends inside batches is copied exactly', (t) => {
-  const { add, join, run } = createNetwork()
+  const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
   fresh.archive.add(rangeOf(0, 13), [])
@@ -220,7 +220,7 @@ test('a range that begins and ends inside batches is copied exactly', (t) => {
 
 test('a copy is slower beside live traffic', (t) => {
   const [alone, besideLive] = [false, true].map((isRecent) => {
-    const { add, join, run, sent, liveTraffic } = createNetwork()
+    const { add, join, run, sent, liveTraffic } = createCluster()
     liveTraffic.isRecent = isRecent
     add('disk').fill(0, base)
     add('disk')
@@ -232,7 +232,7 @@ test('a copy is slower beside live traffic', (t) => {
 })
 
 test('a neighbour below level 3 is sent nothing', (t) => {
-  const { add, join, run, sent } = createNetwork()
+  const { add, join, run, sent } = createCluster()
   const [old, fresh] = [add('disk'), add('disk')]
   old.fill(0, base)
   join(0, 1, 2)

@@ -7,7 +7,7 @@ import { Reader, type ReadRequest } from '#dist/core/broker/history/reading/read
 import { clip, Selection, type Query } from '#dist/core/broker/history/reading/scan.js'
 import { emptyHistory } from './support/empty-history.js'
 import { partial } from './support/partial.js'
-import { bytes, term } from './support/pieces.js'
+import { bytes, term } from './support/component-fixture.js'
 
 const epoch = term(1)
 const client = asClientId(1)

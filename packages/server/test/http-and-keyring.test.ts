@@ -7,12 +7,12 @@ import { asServerName } from '@jwp/protocol'
 import { CannotStart, findSecret, listLocalServers, startServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import { ContactsFile } from '#dist/shell/contacts-file.js'
-import { runtimeFolderOfTest, serve, serveBelow, Talker } from './support/server-under-test.js'
+import { runtimeFolderOfTest, serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 test('HTTP: health, status without secrets, metrics', async (t) => {
   const root = await serve(t, { secret: 'of-the-root' })
-  const child = await serveBelow(t, root, { secret: 'of-the-child' })
-  await new Talker(t, child).loginAnonymously()
+  const child = await serveChildOf(t, root, { secret: 'of-the-child' })
+  await new RawClient(t, child).loginAnonymously()
   const at = (path: string, init?: RequestInit): Promise<Response> =>
     fetch(`http://127.0.0.1:${child.port}${path}`, init)
 
@@ -137,7 +137,7 @@ test('a server that cannot start throws an error with a code', async (t) => {
 
 test('a server exits with an explanation if its parent secret is wrong or its name is taken', async (t) => {
   const root = await serve(t, { secret: 'right' })
-  await serveBelow(t, root, { name: 'bob' })
+  await serveChildOf(t, root, { name: 'bob' })
   const remote = { host: 'localhost', port: root.port }
   const refused = await serve(t, { remote: { ...remote, secret: 'wrong' } })
   t.like(await refused.stopped, {

@@ -3,11 +3,11 @@ import { Agent, request, type IncomingMessage } from 'node:http'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import test, { type ExecutionContext } from 'ava'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 import { basic, json, listen, publish, type Answer, type Event } from './support/http-requests.js'
 
 async function register(t: ExecutionContext, server: RunningServer, username: string): Promise<void> {
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   await client.ask({ command: 'REGISTER', username, secret: 'sesame' })
   client.socket.destroy()
 }
@@ -15,7 +15,7 @@ async function register(t: ExecutionContext, server: RunningServer, username: st
 test('an HTTP publisher acts as its authenticated user, and does not count as online', async (t) => {
   const server = await serve(t)
   await register(t, server, 'ann')
-  const watcher = new Talker(t, server)
+  const watcher = new RawClient(t, server)
   await watcher.ask({ command: 'LOGIN', username: 'anonymous', features: ['presence'] })
   t.is((await publish(server, '{"n":1}', basic('ann', 'sesame'))).code, 200)
   t.deepEqual((await watcher.next())['activity'], { n: 1, authenticated_user: 'ann' })
@@ -37,13 +37,13 @@ test('a user that may not publish is also refused over HTTP', async (t) => {
 const toTopic = (server: RunningServer, topic: string, n: number): Promise<Answer> =>
   publish(server, JSON.stringify({ n }), json, `?topic=${topic}`)
 
-const heardBy = ({ events }: { events: readonly Event[] }) =>
+const receivedBy = ({ events }: { events: readonly Event[] }) =>
   events.map(({ line }) => [line['topic'], (line['activity'] as Line)['n']])
 
 test('an HTTP reader gets the topics that it names, and resumes them at any server', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
-  const witness = new Talker(t, root)
+  const child = await serveChildOf(t, root)
+  const witness = new RawClient(t, root)
   await witness.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], subscribe: ['team/#'] })
   const query = '?subscribe=team/%23&subscribe=lobby'
   const first = listen(t, child, {}, query)
@@ -56,17 +56,17 @@ test('an HTTP reader gets the topics that it names, and resumes them at any serv
   await eventually('both have theirs', () =>
     first.events.length === 2 && plain.events.length === 1 ? true : undefined,
   )
-  t.deepEqual(heardBy(first), [
+  t.deepEqual(receivedBy(first), [
     ['team/red', 1],
     ['lobby', 4],
   ])
-  t.deepEqual(heardBy(plain), [[undefined, 3]])
+  t.deepEqual(receivedBy(plain), [[undefined, 3]])
   t.like(await witness.next(), { command: 'ACTIVITY_BROADCAST', topic: 'team/red' })
   first.stop()
   await toTopic(root, 'team/blue', 5)
   const second = listen(t, root, { 'last-event-id': first.events[0]!.id }, query)
   await eventually('it has the rest', () => (second.events.length === 2 ? true : undefined))
-  t.deepEqual(heardBy(second), [
+  t.deepEqual(receivedBy(second), [
     ['lobby', 4],
     ['team/blue', 5],
   ])
@@ -106,7 +106,7 @@ test('an HTTP reader gets retained messages, a replay on request, and resumes am
   await say('room', 6)
   const again = listen(t, server, { 'last-event-id': now.events[0]!.id }, '?subscribe=%23&last=9')
   await eventually('the rest', () => (again.events.length === 1 ? true : undefined))
-  t.deepEqual([heardBy(again), pastOf(again)], [[['room', 6]], []])
+  t.deepEqual([receivedBy(again), pastOf(again)], [[['room', 6]], []])
 })
 
 test("a reader's position advances while messages are published to other topics", async (t) => {
@@ -154,7 +154,7 @@ test('a request that a rule denies gets 403, and an allowed one succeeds', async
   await toTopic(server, 'team/red', 1)
   await rule('subscribe', 'team/red')
   await eventually('its stream ends', () => (reader.isOver ? true : undefined))
-  t.deepEqual(heardBy(reader), [['team/red', 1]])
+  t.deepEqual(receivedBy(reader), [['team/red', 1]])
 })
 
 const wrongAddresses: readonly (readonly [string, RegExp])[] = [
@@ -185,8 +185,8 @@ test('a URL without a valid topic gets an error', async (t) => {
 
 test('an idempotency key makes a retry safe, at any server', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
-  const witness = await new Talker(t, root).loginAnonymously()
+  const child = await serveChildOf(t, root)
+  const witness = await new RawClient(t, root).loginAnonymously()
   const headers = { ...json, 'idempotency-key': 'a key of my own' }
   const first = await publish(root, '{"n":1}', headers)
   t.is(typeof (JSON.parse(first.text) as Line)['index'], 'number')
@@ -199,7 +199,7 @@ test('an idempotency key makes a retry safe, at any server', async (t) => {
 
 test('an HTTP connection can still publish after one activity is refused', async (t) => {
   const server = await serve(t, { retainedBytes: 1_000 })
-  const witness = await new Talker(t, server).loginAnonymously()
+  const witness = await new RawClient(t, server).loginAnonymously()
   const long = JSON.stringify({ text: 'x'.repeat(2_000) })
   for (const headers of [json, { ...json, 'idempotency-key': 'k1' }]) {
     const { code, text } = await publish(server, long, headers, '?topic=a&retain')
@@ -220,7 +220,7 @@ test('an empty idempotency key is refused', async (t) => {
 
 test('many requests over one connection keep their order', async (t) => {
   const server = await serve(t)
-  const witness = await new Talker(t, server).loginAnonymously()
+  const witness = await new RawClient(t, server).loginAnonymously()
   const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   t.teardown(() => {
     agent.destroy()
@@ -255,7 +255,7 @@ test('many requests over one connection keep their order', async (t) => {
 
 test('a reader resumes from its position, at any server', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
+  const child = await serveChildOf(t, root)
   const first = listen(t, child)
   await eventually('it listens', () => (first.code === 200 ? true : undefined))
   for (const n of [1, 2, 3]) await publish(root, JSON.stringify({ n }))
@@ -279,9 +279,9 @@ test('a reader that does not read costs no memory, and gets everything when it d
   t.teardown(() => sent.destroy())
   const response = await new Promise<IncomingMessage>((resolve) => sent.on('response', resolve))
   response.pause()
-  const busy = await new Talker(t, server).loginAnonymously()
+  const busy = await new RawClient(t, server).loginAnonymously()
   const text = 'x'.repeat(4_000)
-  for (let n = 1; n <= 4_000; n++) busy.say({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
+  for (let n = 1; n <= 4_000; n++) busy.send({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
   await eventually('the other one has all', () => busy.lines.length >= 4_000 || undefined, 60_000)
   const metrics = await (await fetch(`http://localhost:${server.port}/metrics`)).text()
   const unsent = Number(/^jwp_client_unsent_bytes (\d+)/m.exec(metrics)?.[1])
@@ -319,10 +319,10 @@ const refused: readonly (readonly [string, string, Record<string, string>, numbe
   ['deep nesting', `{"a":${'['.repeat(200)}${']'.repeat(200)}}`, json, 400, /nested deeper than 128/],
   ['a foreign origin', '{"a":1}', { ...json, origin: 'http://evil.example' }, 403, /--allow-origin/],
 ]
-for (const [story, body, headers, code, words] of refused) {
-  test(`POST /publish refuses ${story}`, async (t) => {
+for (const [title, body, headers, code, words] of refused) {
+  test(`POST /publish refuses ${title}`, async (t) => {
     const server = await serve(t)
-    const witness = await new Talker(t, server).loginAnonymously()
+    const witness = await new RawClient(t, server).loginAnonymously()
     const answer = await publish(server, body, headers)
     t.is(answer.code, code)
     t.regex(answer.text, words)

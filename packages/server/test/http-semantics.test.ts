@@ -4,11 +4,11 @@ import { PassThrough } from 'node:stream'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { json, publish } from './support/http-requests.js'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 test('credentials that are not understood are 401, never an anonymous login', async (t) => {
   const server = await serve(t)
-  const witness = await new Talker(t, server).loginAnonymously()
+  const witness = await new RawClient(t, server).loginAnonymously()
   for (const authorization of [
     'bearer abc',
     'Bearer abc',
@@ -49,7 +49,7 @@ test('an error names its code in a header', async (t) => {
 
 test('a password may be encoded as UTF-8 or Latin-1, and the scheme in any case', async (t) => {
   const server = await serve(t)
-  await new Talker(t, server).ask({ command: 'REGISTER', username: 'ann', secret: 'süß:1' })
+  await new RawClient(t, server).ask({ command: 'REGISTER', username: 'ann', secret: 'süß:1' })
   for (const encoding of ['utf8', 'latin1'] as const) {
     const authorization = `bAsIc ${Buffer.from('ann:süß:1', encoding).toString('base64')}`
     t.is((await publish(server, '{}', { ...json, authorization })).code, 200, encoding)
@@ -58,7 +58,7 @@ test('a password may be encoded as UTF-8 or Latin-1, and the scheme in any case'
 
 test('an Idempotency-Key that is reused for another message is 422, at any server and after the retention', async (t) => {
   const root = await serve(t, { retentionBytes: 65_536 })
-  const child = await serveBelow(t, root, { retentionBytes: 65_536 })
+  const child = await serveChildOf(t, root, { retentionBytes: 65_536 })
   const headers = { ...json, 'idempotency-key': 'k' }
   const { index } = JSON.parse((await publish(root, '{"n":1}', headers, '?topic=a')).text) as {
     index: number

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream'
 import { ServerCore } from '@jwp/server/core'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
-import { serve, Talker } from './support/server-under-test.js'
+import { serve, RawClient } from './support/server-under-test.js'
 
 const h2c = 'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMAAABk\r\n'
 const head = `POST /publish HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\n${h2c}`
@@ -37,8 +37,8 @@ test('an exception in the core on a line of one client closes only that client',
   let log = ''
   const stream = new PassThrough().on('data', (chunk: Buffer) => (log += chunk.toString()))
   const server = await serve(t, { log: { stream } })
-  const bystander = await new Talker(t, server).loginAnonymously()
-  const sender = await new Talker(t, server).loginAnonymously()
+  const bystander = await new RawClient(t, server).loginAnonymously()
+  const sender = await new RawClient(t, server).loginAnonymously()
   sender.raw('"poison"\n')
   await sender.untilClosed()
   t.like(await bystander.ask({ command: 'ACTIVITY_MESSAGE', username: 'anonymous', activity: { a: 1 } }), {

@@ -1,16 +1,16 @@
 /** When a connection breaks or the server closes it, the last writes are redelivered if they may be unread. */
 import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import { encodeJsonLines, type ServerEffect, type ServerInput } from '@jwp/server/core'
-import { platform } from './support/pieces.js'
+import { platform } from './support/component-fixture.js'
 import test from 'ava'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const clientSilenceMs = 30_000
 
 /** A root whose clock and password hashing answer at once, with the test's clients. */
 class Root {
-  readonly #server = new CoreAtHand({ disk: undefined, timing: { clientSilenceMs } })
-  readonly #heard = new Map<ClientId, string>()
+  readonly #server = new ManualCore({ disk: undefined, timing: { clientSilenceMs } })
+  readonly #received = new Map<ClientId, string>()
   readonly closed = new Set<ClientId>()
   hasStopped = false
   #next = 1
@@ -35,7 +35,7 @@ class Root {
     return client
   }
 
-  say(client: ClientId, value: object): void {
+  send(client: ClientId, value: object): void {
     this.turn({ type: 'client-line', client, value })
   }
 
@@ -51,8 +51,8 @@ class Root {
     }
   }
 
-  heard(client: ClientId): string {
-    return this.#heard.get(client) ?? ''
+  received(client: ClientId): string {
+    return this.#received.get(client) ?? ''
   }
 
   #note(effect: ServerEffect): void {
@@ -62,7 +62,7 @@ class Root {
     const text = encodeJsonLines(effect.events, platform)
       .map((line) => new TextDecoder().decode(line))
       .join('')
-    for (const client of effect.clients) this.#heard.set(client, this.heard(client) + text)
+    for (const client of effect.clients) this.#received.set(client, this.received(client) + text)
   }
 
   #answer(effect: ServerEffect): ServerInput[] {
@@ -78,23 +78,23 @@ class Root {
 test("a client that is closed as idle gets only the last second's messages again", (t) => {
   const root = new Root()
   const bob = root.connect()
-  root.say(bob, { command: 'LOGIN', username: 'anonymous' })
-  root.say(root.connect(), { command: 'REGISTER', ...pair })
+  root.send(bob, { command: 'LOGIN', username: 'anonymous' })
+  root.send(root.connect(), { command: 'REGISTER', ...pair })
   const ann = root.connect()
   // With a feature, the client is subject to the idle timeout. It still confirms no deliveries.
-  root.say(ann, { command: 'LOGIN', ...pair, features: ['presence'] })
-  const publish = (text: string): void => root.say(bob, { command: 'ACTIVITY_MESSAGE', activity: { text } })
+  root.send(ann, { command: 'LOGIN', ...pair, features: ['presence'] })
+  const publish = (text: string): void => root.send(bob, { command: 'ACTIVITY_MESSAGE', activity: { text } })
   const steps = clientSilenceMs / 500
   let said = 0
   while (!root.closed.has(ann) && said < 2 * steps) {
     publish(`number ${++said} of all`)
-    t.true(root.closed.has(ann) || root.heard(ann).includes(`number ${said} of all`))
+    t.true(root.closed.has(ann) || root.received(ann).includes(`number ${said} of all`))
     root.pass(500)
   }
   t.true(root.closed.has(ann))
   const again = root.connect()
-  root.say(again, { command: 'LOGIN', ...pair })
-  const owed = [...root.heard(again).matchAll(/number (\d+) of all/g)].map(([, n]) => Number(n))
+  root.send(again, { command: 'LOGIN', ...pair })
+  const owed = [...root.received(again).matchAll(/number (\d+) of all/g)].map(([, n]) => Number(n))
   t.true(owed.length >= 1 && owed.length <= 3, `owed: ${owed.join(' ')} of ${said}`)
   t.is(owed.at(-1), said)
 })
@@ -102,41 +102,41 @@ test("a client that is closed as idle gets only the last second's messages again
 const pair = { username: 'ann', secret: 'right' }
 
 /** Sets up Ann as a non-confirming client that has just been sent a message. */
-function annHasNews(): { readonly root: Root; readonly ann: ClientId } {
+function afterDeliveryToAnn(): { readonly root: Root; readonly ann: ClientId } {
   const root = new Root()
   const bob = root.connect()
-  root.say(bob, { command: 'LOGIN', username: 'anonymous' })
-  root.say(root.connect(), { command: 'REGISTER', ...pair })
+  root.send(bob, { command: 'LOGIN', username: 'anonymous' })
+  root.send(root.connect(), { command: 'REGISTER', ...pair })
   const ann = root.connect()
-  root.say(ann, { command: 'LOGIN', ...pair })
-  root.say(bob, { command: 'ACTIVITY_MESSAGE', activity: { text: 'news' } })
+  root.send(ann, { command: 'LOGIN', ...pair })
+  root.send(bob, { command: 'ACTIVITY_MESSAGE', activity: { text: 'news' } })
   return { root, ann }
 }
 
 for (const isReset of [true, false])
   test(`a client that the server closes gets the last messages again ${isReset ? 'after a reset' : 'unless it read them'}`, (t) => {
-    const { root, ann } = annHasNews()
-    t.true(root.heard(ann).includes('news'))
+    const { root, ann } = afterDeliveryToAnn()
+    t.true(root.received(ann).includes('news'))
     root.turn({ type: 'client-garbled', client: ann, info: 'JSON parse error' })
     t.true(root.closed.has(ann))
     root.turn({ type: 'client-closed', client: ann, isReset })
     const again = root.connect()
-    root.say(again, { command: 'LOGIN', ...pair })
+    root.send(again, { command: 'LOGIN', ...pair })
     t.false(root.closed.has(again))
-    t.is(root.heard(again).includes('news'), isReset)
+    t.is(root.received(again).includes('news'), isReset)
   })
 
 test('a client that logs out gets nothing again, however its connection ends', (t) => {
-  const { root, ann } = annHasNews()
-  root.say(ann, { command: 'LOGOUT' })
+  const { root, ann } = afterDeliveryToAnn()
+  root.send(ann, { command: 'LOGOUT' })
   root.turn({ type: 'client-closed', client: ann, isReset: true })
   const again = root.connect()
-  root.say(again, { command: 'LOGIN', ...pair })
-  t.false(root.heard(again).includes('news'))
+  root.send(again, { command: 'LOGIN', ...pair })
+  t.false(root.received(again).includes('news'))
 })
 
 test('a server that leaves waits until the delivery positions of its users are logged', (t) => {
-  const { root, ann } = annHasNews()
+  const { root, ann } = afterDeliveryToAnn()
   root.turn({ type: 'leave' })
   t.true(root.closed.has(ann))
   t.false(root.hasStopped)

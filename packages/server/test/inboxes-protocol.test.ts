@@ -1,24 +1,24 @@
 /** Inbox topics as raw protocol clients see them: their own, other users', and malformed ones. */
 import test, { type ExecutionContext } from 'ava'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 async function logIn(
   t: ExecutionContext,
   server: { port: number },
   more: object = {},
-): Promise<[Talker, Line]> {
-  const talker = new Talker(t, server)
+): Promise<[RawClient, Line]> {
+  const client = new RawClient(t, server)
   const login = { command: 'LOGIN', username: 'anonymous', features: ['topics', 'resume'], ...more }
-  const welcome = await talker.ask(login)
+  const welcome = await client.ask(login)
   t.is(welcome['command'], 'LOGIN_SUCCESS')
-  return [talker, welcome]
+  return [client, welcome]
 }
 
 const inboxFrom = ({ publisher }: Line): string => `$session/${String(publisher).slice(0, 32)}`
 
-async function take(talker: Talker, command: string): Promise<Line> {
+async function take(client: RawClient, command: string): Promise<Line> {
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] === command) return line
   }
 }
@@ -30,19 +30,19 @@ test("a request for another user's inbox is refused at every endpoint, and deliv
   const stolen = [`${inbox}/#`, inbox, '$user/ann', '$user/anonymous/#']
   const [early] = await logIn(t, root, { subscribe: ['#', ...stolen] })
   t.deepEqual((await take(early, 'UNSUBSCRIBED'))['filters'], stolen)
-  const [late] = await logIn(t, await serveBelow(t, root))
-  late.say({ command: 'SUBSCRIBE', filters: ['#', ...stolen] })
+  const [late] = await logIn(t, await serveChildOf(t, root))
+  late.send({ command: 'SUBSCRIBE', filters: ['#', ...stolen] })
   t.like(await take(late, 'SUBSCRIBED'), { filters: ['#'], denied: stolen })
-  owner.say({ command: 'SUBSCRIBE', filters: [`${inbox}/#`] })
+  owner.send({ command: 'SUBSCRIBE', filters: [`${inbox}/#`] })
   t.like(await take(owner, 'SUBSCRIBED'), { filters: [`${inbox}/#`] })
   for (const topic of [`${inbox}/a`, '$user/ann', '$user/anonymous', 'end'])
-    early.say({ command: 'ACTIVITY_MESSAGE', topic, activity: {} })
+    early.send({ command: 'ACTIVITY_MESSAGE', topic, activity: {} })
   t.is((await take(owner, 'ACTIVITY_BROADCAST'))['topic'], `${inbox}/a`)
   for (const [k, thief] of [early, late].entries()) {
     t.is((await take(thief, 'ACTIVITY_BROADCAST'))['topic'], 'end')
-    thief.say({ command: 'SUBSCRIBE', filters: stolen, from: { last: 10 } })
+    thief.send({ command: 'SUBSCRIBE', filters: stolen, from: { last: 10 } })
     t.deepEqual((await take(thief, 'SUBSCRIBED'))['denied'], stolen)
-    thief.say({ command: 'ACTIVITY_MESSAGE', topic: `later/${k}`, activity: {} })
+    thief.send({ command: 'ACTIVITY_MESSAGE', topic: `later/${k}`, activity: {} })
     t.is((await take(thief, 'ACTIVITY_BROADCAST'))['topic'], `later/${k}`, 'nothing is replayed to it')
   }
 })
@@ -58,15 +58,15 @@ test('an inbox without an owner is refused, without affecting other clients', as
       filters: [filter],
     })),
   ]) {
-    const [talker] = await logIn(t, server)
-    talker.say(command)
+    const [client] = await logIn(t, server)
+    client.send(command)
     t.regex(
-      String((await take(talker, 'INVALID_MESSAGE'))['info']),
+      String((await take(client, 'INVALID_MESSAGE'))['info']),
       /one owner|reserved/,
       JSON.stringify(command),
     )
-    await talker.untilClosed()
+    await client.untilClosed()
   }
-  other.say({ command: 'ACTIVITY_MESSAGE', topic: 'fine', activity: {} })
+  other.send({ command: 'ACTIVITY_MESSAGE', topic: 'fine', activity: {} })
   t.is((await take(other, 'ACTIVITY_BROADCAST'))['topic'], 'fine')
 })

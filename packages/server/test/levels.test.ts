@@ -4,17 +4,17 @@ import { nothingStored, type ServerEffect } from '@jwp/server/core'
 import test from 'ava'
 import { LevelGuard } from '#dist/core/replication/log/level-guard.js'
 import { authenticate } from './support/authenticate.js'
-import { CoreAtHand, type CoreSettings } from './support/core-at-hand.js'
+import { ManualCore, type CoreSettings } from './support/manual-core.js'
 import { address } from './support/make-core.js'
-import { ancestor, bytes, Ground, platform, term } from './support/pieces.js'
+import { ancestor, bytes, ComponentFixture, platform, term } from './support/component-fixture.js'
 
-function aRoot(): CoreAtHand {
-  const root = new CoreAtHand({ disk: undefined })
+function aRoot(): ManualCore {
+  const root = new ManualCore({ disk: undefined })
   root.turn({ type: 'start' })
   return root
 }
 
-function joins(server: CoreAtHand, link: LinkId, name: string, more: object = {}): readonly ServerEffect[] {
+function joins(server: ManualCore, link: LinkId, name: string, more: object = {}): readonly ServerEffect[] {
   const message = { ...authenticate(address(name)), ...more }
   return server.turn(
     { type: 'link-accepted', link, remoteHost: name },
@@ -23,7 +23,7 @@ function joins(server: CoreAtHand, link: LinkId, name: string, more: object = {}
 }
 
 /** Requests the level, and advances time until the change is logged. The clock server does not answer. */
-function raise(server: CoreAtHand, level: number): ServerEffect[] {
+function raise(server: ManualCore, level: number): ServerEffect[] {
   const effects = [...server.turn({ type: 'raise-level', request: 1, level })]
   // A root that has lost its last child first checks whether it is alone.
   for (let k = 0; k < 100; k++) {
@@ -68,7 +68,7 @@ test('raising the level fails while an older server is attached, and the error n
 })
 
 /** The answer to a ban; with external authentication any name can be banned. */
-function ban(server: CoreAtHand): string | undefined {
+function ban(server: ManualCore): string | undefined {
   const change = { does: 'ban', username: 'ann', by: 'operator' } as const
   const effects = [...server.turn({ type: 'change-account', request: 1, change })]
   for (let k = 0; k < 200; k++) {
@@ -80,8 +80,8 @@ function ban(server: CoreAtHand): string | undefined {
   return answer?.type === 'answer-operator' ? (answer.info ?? 'done') : undefined
 }
 
-function started(settings: CoreSettings = {}): CoreAtHand {
-  const server = new CoreAtHand({ outsideAccounts: true, ...settings })
+function started(settings: CoreSettings = {}): ManualCore {
+  const server = new ManualCore({ outsideAccounts: true, ...settings })
   server.turn({ type: 'start' })
   return server
 }
@@ -90,7 +90,7 @@ const needsOperator = /this needs level 2: upgrade all servers, then run "jwp le
 
 test('a new cluster raises its level on first need, also after a restart', (t) => {
   const first = started()
-  first.rest()
+  first.flushLazyWrites()
   const second = started({ restored: first.onDisk, incarnation: '2' })
   t.is(second.core.status().levels?.log, 1)
   t.is(ban(second), 'done')
@@ -129,7 +129,7 @@ test('an orphan does not raise the level on first need', (t) => {
 })
 
 test('an orphan refuses to raise the level, because it does not know the other servers', (t) => {
-  const orphan = new CoreAtHand({ disk: undefined, remote: address('parent') })
+  const orphan = new ManualCore({ disk: undefined, remote: address('parent') })
   orphan.turn({ type: 'start' })
   const answers = answersIn(orphan.turn({ type: 'raise-level', request: 1, level: 2 }))
   t.regex(JSON.stringify(answers), /is disconnected from its cluster.*nothing was changed/)
@@ -161,11 +161,11 @@ test('a cluster with a raised level refuses older servers, and reports no common
 })
 
 test('a child is disconnected before it would receive an entry that it cannot read', (t) => {
-  const ground = new Ground()
-  const { children, links, clusterLevel, outbox } = ground
+  const components = new ComponentFixture()
+  const { children, links, clusterLevel, outbox } = components
   const guard = new LevelGuard({ children, links, clusterLevel, platform, leaveParent: () => t.fail() })
-  const old = ground.openLink('old', 'child')
-  const other = ground.addChild('new')
+  const old = components.openLink('old', 'child')
+  const other = components.addChild('new')
   children.add({ link: old, ...ancestor('old'), speaks: 1 }, 1)
   const run = (kind: EntryKind): LogRun =>
     LogRun.of({

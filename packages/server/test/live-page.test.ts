@@ -4,7 +4,7 @@ import { connect } from 'node:net'
 import type { TreeChange } from '@jwp/protocol'
 import { findSecret, listLocalServers } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow } from './support/server-under-test.js'
+import { serve, serveChildOf } from './support/server-under-test.js'
 
 type Server = Awaited<ReturnType<typeof serve>>
 
@@ -36,7 +36,7 @@ async function watch(t: ExecutionContext, server: Server, headers = {}): Promise
 
 test('the live page receives the whole tree, then only changes, and never a secret', async (t) => {
   const root = await serve(t, { secret: 'of-the-root' })
-  const child = await serveBelow(t, root, { secret: 'of-the-child' })
+  const child = await serveChildOf(t, root, { secret: 'of-the-child' })
   const changes = await watch(t, child)
   await eventually('the tree comes', () => Promise.resolve(changes[0]))
   t.deepEqual(changes[0]!.servers.map(({ role }) => role).sort(), ['child', 'root'])

@@ -1,26 +1,26 @@
 /** Unit tests of `Liveness`: heartbeats, latency measurement and heartbeat timeouts. */
 import test from 'ava'
 import { Liveness } from '#dist/core/replication/tree/liveness.js'
-import { Ground } from './support/pieces.js'
+import { ComponentFixture } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 type Peer = Parameters<Liveness['beat']>[0]
 
-interface Bench {
+interface Fixture {
   readonly liveness: Liveness
   readonly peer: Peer
   readonly time: { nowMs: number }
 }
 
-function livenessWithOnePeer(): Bench {
-  const ground = new Ground({ timing: { silenceLimitMs: 1_000, heartbeatEveryMs: 250 } })
-  const { time, links } = ground
-  const peer = links.get(ground.openLink('x', 'unknown'))!
+function livenessWithOnePeer(): Fixture {
+  const components = new ComponentFixture({ timing: { silenceLimitMs: 1_000, heartbeatEveryMs: 250 } })
+  const { time, links } = components
+  const peer = links.get(components.openLink('x', 'unknown'))!
   time.nowMs = 100_000
   return {
     liveness: new Liveness(
       partial({
-        ...{ time, links, options: ground.options, outbox: ground.outbox },
+        ...{ time, links, options: components.options, outbox: components.outbox },
         turnChanges: { note: () => undefined },
         appliedFor: () => 7,
       }),
@@ -84,10 +84,10 @@ test('the heartbeat timeout is four round trips plus one interval on a slow link
 
 /** Creates a server with these neighbours, each of which has just been sent a message. */
 function neighbours(...purposes: readonly ('parent' | 'child')[]) {
-  const ground = new Ground({ timing: { silenceLimitMs: 1_000, heartbeatEveryMs: 250 } })
-  const { time, links, outbox, options } = ground
+  const components = new ComponentFixture({ timing: { silenceLimitMs: 1_000, heartbeatEveryMs: 250 } })
+  const { time, links, outbox, options } = components
   time.nowMs = 100_000
-  const peers = purposes.map((purpose, k) => links.get(ground.openLink(`s${k}`, purpose))!)
+  const peers = purposes.map((purpose, k) => links.get(components.openLink(`s${k}`, purpose))!)
   outbox.take()
   const liveness = new Liveness(
     partial({

@@ -3,9 +3,9 @@ import test from 'ava'
 import { asPublisherId, type PresenceRow } from '@jwp/protocol'
 import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
 import { Retention } from '#dist/core/replication/log/retention.js'
-import { ann, CoreAtHand } from './support/core-at-hand.js'
-import { Ground } from './support/pieces.js'
-import { serve, Talker, type Line } from './support/server-under-test.js'
+import { ann, ManualCore } from './support/manual-core.js'
+import { ComponentFixture } from './support/component-fixture.js'
+import { serve, RawClient, type Line } from './support/server-under-test.js'
 import { partial } from './support/partial.js'
 
 const operatorToken = 'of the operator'
@@ -19,16 +19,16 @@ async function ask(port: number, path: string, token = operatorToken): Promise<L
 
 test('the load report counts topics and their readers since the last query, and groups all inboxes together', async (t) => {
   const server = await serve(t, { operatorToken, secret: 'of-the-server' })
-  const talker = new Talker(t, server)
-  await talker.ask({
+  const rawClient = new RawClient(t, server)
+  await rawClient.ask({
     command: 'LOGIN',
     username: 'anonymous',
     features: ['topics'],
     subscribe: ['a', '+', '#'],
   })
-  const plain = await new Talker(t, server).loginAnonymously()
+  const plain = await new RawClient(t, server).loginAnonymously()
   const say = (topic?: string): void =>
-    talker.say({ command: 'ACTIVITY_MESSAGE', topic, activity: { text: 'x' } })
+    rawClient.send({ command: 'ACTIVITY_MESSAGE', topic, activity: { text: 'x' } })
   const heard = async (count: number): Promise<void> => {
     while (count > 0) if ((await plain.next())['command'] === 'ACTIVITY_BROADCAST') count--
   }
@@ -55,33 +55,35 @@ test('the load report counts topics and their readers since the last query, and 
 })
 
 test('a client with a full socket is reported as a slow reader, lagging by the messages published since', (t) => {
-  const hand = new CoreAtHand({ disk: undefined })
-  hand.turn({ type: 'start' })
-  hand.logIn()
+  const manual = new ManualCore({ disk: undefined })
+  manual.turn({ type: 'start' })
+  manual.logIn()
   const publish = (id: number): void => {
-    hand.say({ command: 'ACTIVITY_MESSAGE', id, activity: { text: 'x' } })
-    if (hand.effects.some(({ type }) => type === 'ask-clock')) hand.grant()
+    manual.send({ command: 'ACTIVITY_MESSAGE', id, activity: { text: 'x' } })
+    if (manual.effects.some(({ type }) => type === 'ask-clock')) manual.grant()
   }
   publish(1)
-  t.deepEqual(hand.core.loadReport(0).slowReaders, [])
-  hand.turn({ type: 'client-blocked', client: ann })
+  t.deepEqual(manual.core.loadReport(0).slowReaders, [])
+  manual.turn({ type: 'client-blocked', client: ann })
   publish(2)
   publish(3)
-  const [reader, ...others] = hand.core.loadReport(0).slowReaders
+  const [reader, ...others] = manual.core.loadReport(0).slowReaders
   t.like(reader, { client: ann, username: 'anonymous' })
   t.true(reader!.behind >= 2, `${reader!.behind} behind`)
   t.deepEqual(others, [])
-  hand.turn({ type: 'client-drained', client: ann })
-  t.deepEqual(hand.core.loadReport(0).slowReaders, [])
+  manual.turn({ type: 'client-drained', client: ann })
+  t.deepEqual(manual.core.loadReport(0).slowReaders, [])
 })
 
 test('the load report shows whether a backlog, a lagging server or the retention holds the oldest entry', (t) => {
-  const ground = new Ground({ limits: { retentionMs: 1_000, backlogMs: 100_000, offline: 'all' } })
+  const components = new ComponentFixture({
+    limits: { retentionMs: 1_000, backlogMs: 100_000, offline: 'all' },
+  })
   const stable = { index: 0 }
   const rows = new Map<string, PresenceRow>()
   const retention = new Retention(
     partial({
-      ...{ time: ground.time, options: ground.options, log: ground.log, stable },
+      ...{ time: components.time, options: components.options, log: components.log, stable },
       commit: { applied: 3 },
       downlink: { sentToAll: () => Infinity },
       host: {
@@ -99,7 +101,7 @@ test('the load report shows whether a backlog, a lagging server or the retention
     }),
   )
   t.is(retention.hold, undefined)
-  ground.write(['a', 'a', 'a'])
+  components.write(['a', 'a', 'a'])
   t.deepEqual(retention.hold, { by: 'server' })
   stable.index = 3
   retention.tick()
@@ -107,12 +109,12 @@ test('the load report shows whether a backlog, a lagging server or the retention
   rows.set('bob', { cursor: 2, windows: [], connections: [] })
   rows.set('ann\nphone', { cursor: 0, windows: [], connections: [] })
   rows.set('here', { cursor: 0, windows: [], connections: [[asPublisherId('a'), 1, 0]] })
-  ground.time.nowMs = 5_000
+  components.time.nowMs = 5_000
   retention.tick()
   t.deepEqual(retention.hold, { by: 'reader', recipient: 'ann\nphone' })
   rows.clear()
   retention.tick()
-  ground.time.nowMs = 10_000
+  components.time.nowMs = 10_000
   retention.tick()
   t.is(retention.hold, undefined, 'all of it was dropped')
 })

@@ -7,7 +7,7 @@ import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import { RefusalLog } from '#dist/shell/refusal-log.js'
 import { askServer } from './support/ask-server.js'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const locked = { anonymous: 'deny', registration: 'closed', operatorToken: 'op', httpToken: 'watch' } as const
 const ann = { username: 'ann', secret: 'horse' }
@@ -67,9 +67,9 @@ test('without credentials, no protocol and no command gets in', async (t) => {
     [{ command: 'REGISTER', ...ann }, 'forbidden'],
   ] as const)
     for (const writeUtf of [false, true]) {
-      const talker = new Talker(t, server, { writeUtf })
-      t.like(await talker.ask(command), { code })
-      await talker.untilClosed()
+      const client = new RawClient(t, server, { writeUtf })
+      t.like(await client.ask(command), { code })
+      await client.untilClosed()
     }
   for (const path of paths)
     t.deepEqual([await statusOf(server, path), await statusOf(server, path, 'Bearer watch')], [401, 401])
@@ -85,12 +85,12 @@ for (const [beside, options] of [
 ] as const)
   test(`a user whom an operator adds logs in on every protocol, ${beside}`, async (t) => {
     const root = await serve(t, { ...locked, ...options })
-    const leaf = await serveBelow(t, root, { ...locked, ...options })
+    const leaf = await serveChildOf(t, root, { ...locked, ...options })
     await addUser(t, leaf)
     for (const server of [leaf, root]) {
-      const talker = new Talker(t, server)
-      t.like(await talker.ask({ command: 'LOGIN', ...ann }), { command: 'LOGIN_SUCCESS' })
-      t.like(await talker.ask({ command: 'LOGIN', username: 'anonymous' }), { code: 'not-logged-in' })
+      const client = new RawClient(t, server)
+      t.like(await client.ask({ command: 'LOGIN', ...ann }), { command: 'LOGIN_SUCCESS' })
+      t.like(await client.ask({ command: 'LOGIN', username: 'anonymous' }), { code: 'not-logged-in' })
       t.is(await connack(server, { username: 'ann', password: 'horse' }), 0)
       for (const path of paths) t.is(await statusOf(server, path, `Basic ${btoa('ann:horse')}`), 200)
     }
@@ -100,7 +100,7 @@ test('the HTTP token counts as anonymous on client routes, also beside a provide
   const authCommand = `while read -r line; do echo '{"allowed":false}'; done`
   for (const options of [{}, { authCommand }]) {
     const server = await serve(t, { httpToken: 'watch', ...options })
-    const reader = await new Talker(t, server).loginAnonymously()
+    const reader = await new RawClient(t, server).loginAnonymously()
     for (const path of paths)
       t.deepEqual(
         [await statusOf(server, path, 'Bearer watch'), await statusOf(server, path, 'Bearer x')],
@@ -117,15 +117,15 @@ test('a provider gets the client id, also in a renewal, and its answer is cached
   const login = { username: 'ann', password: 'horse' }
   t.is(await connack(server, { ...login, clientId: 'good' }), 0)
   t.is(await connack(server, { ...login, clientId: 'other' }), 4)
-  const talker = new Talker(t, server)
-  const answer = await talker.ask({
+  const client = new RawClient(t, server)
+  const answer = await client.ask({
     command: 'LOGIN',
     ...ann,
     device: 'good',
     features: ['topics', 'renewal'],
   })
   t.like(answer, { command: 'LOGIN_SUCCESS' })
-  t.like(await talker.ask({ command: 'RENEW', ...ann }), { command: 'RENEW_SUCCESS' })
+  t.like(await client.ask({ command: 'RENEW', ...ann }), { command: 'RENEW_SUCCESS' })
 })
 
 test('devices with an old password do not lock out the new one, with or without client ids', async (t) => {
@@ -146,7 +146,7 @@ test('devices with an old password do not lock out the new one, with or without 
 test('failed logins are logged and counted, without their passwords', async (t) => {
   const { server, lines, logged, metrics } = await serveWithLog(t, locked)
   await addUser(t, server)
-  await new Talker(t, server).ask({
+  await new RawClient(t, server).ask({
     command: 'LOGIN',
     ...ann,
     secret: 'hunter2',
@@ -227,10 +227,10 @@ test('protocol errors are logged and counted, and a clean end is not', async (t)
   const { server, logged, metrics } = await serveWithLog(t, {})
   t.is(await connack(server, {}), 0)
   for (const bytes of ['{"secret":"hunter2"\n', 'GET / HTTP/1.1\r\nno header\r\n\r\n']) {
-    const talker = new Talker(t, server)
-    talker.socket.removeAllListeners('data').resume()
-    talker.raw(bytes)
-    await talker.untilClosed()
+    const client = new RawClient(t, server)
+    client.socket.removeAllListeners('data').resume()
+    client.raw(bytes)
+    await client.untilClosed()
   }
   const device = connect({ host: '127.0.0.1', port: server.port, clientId: 'lamp', reconnectPeriod: 0 })
   t.teardown(() => void device.end(true))

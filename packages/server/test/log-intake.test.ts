@@ -2,12 +2,20 @@
 import test from 'ava'
 import { asPublisherId, LogRun, logRuns, EntryRun, type LogEntry, type ServerMessageOf } from '@jwp/protocol'
 import { LogIntake } from '#dist/core/replication/log/log-intake.js'
-import { bytes, effectsOf, Ground, namesIn, pending, pendingRun, term } from './support/pieces.js'
+import {
+  bytes,
+  effectsOf,
+  ComponentFixture,
+  namesIn,
+  pending,
+  pendingRun,
+  term,
+} from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   readonly learned: number[] = []
-  readonly cuts: number[] = []
+  readonly truncations: number[] = []
   readonly again: string[] = []
   /** Stable indexes reported by the parent. `demanded` has the indexes that clients are waiting to become stable. */
   readonly stable: number[] = []
@@ -27,7 +35,7 @@ class Bench extends Ground {
       commit: { learned: (index) => this.learned.push(index) },
       truncation: {
         truncateTo: (end): EntryRun[] => {
-          this.cuts.push(end)
+          this.truncations.push(end)
           return this.log.truncateTo(end)
         },
         replaced: (_waiting, by) => (this.isReplaced ? by.count : 0),
@@ -79,119 +87,119 @@ class Bench extends Ground {
 }
 
 test('entries from the parent are appended to the log and removed from the outbound queue', (t) => {
-  const bench = new Bench()
-  bench.queue.add(pendingRun('a', 2))
-  bench.receive(1, ['a1', 'a2'], { commit: 1 }, 4)
-  t.is(bench.log.last, 2)
-  t.is(bench.queue.size, 0)
-  t.deepEqual(bench.learned, [1])
-  t.is(bench.terms.highest, 4)
+  const fixture = new Fixture()
+  fixture.queue.add(pendingRun('a', 2))
+  fixture.receive(1, ['a1', 'a2'], { commit: 1 }, 4)
+  t.is(fixture.log.last, 2)
+  t.is(fixture.queue.size, 0)
+  t.deepEqual(fixture.learned, [1])
+  t.is(fixture.terms.highest, 4)
 })
 
 test('a LOG that leaves a gap, or begins before index 1, is rejected', (t) => {
-  const bench = new Bench()
-  t.throws(() => bench.receive(2, ['a1']), { instanceOf: RangeError })
-  t.throws(() => bench.receive(0, ['a1']), { instanceOf: RangeError })
-  t.is(bench.log.last, 0)
+  const fixture = new Fixture()
+  t.throws(() => fixture.receive(2, ['a1']), { instanceOf: RangeError })
+  t.throws(() => fixture.receive(0, ['a1']), { instanceOf: RangeError })
+  t.is(fixture.log.last, 0)
 })
 
 test('entries that the log already has are skipped', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2'])
-  bench.receive(1, ['a1', 'a2', 'a3'])
-  t.is(bench.log.last, 3)
-  t.deepEqual(bench.cuts, [])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2'])
+  fixture.receive(1, ['a1', 'a2', 'a3'])
+  t.is(fixture.log.last, 3)
+  t.deepEqual(fixture.truncations, [])
 })
 
 test('a conflicting entry of another term truncates the log, and the removed entries are requeued', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2', 'a3'])
-  bench.receive(2, ['b1'], {}, 2)
-  t.deepEqual(bench.cuts, [1])
-  t.deepEqual(bench.again, ['a2', 'a3'])
-  t.deepEqual([bench.log.last, bench.log.lastNumber(asPublisherId('b'))], [2, 1])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2', 'a3'])
+  fixture.receive(2, ['b1'], {}, 2)
+  t.deepEqual(fixture.truncations, [1])
+  t.deepEqual(fixture.again, ['a2', 'a3'])
+  t.deepEqual([fixture.log.last, fixture.log.lastNumber(asPublisherId('b'))], [2, 1])
 })
 
 test('in an idle cluster, an empty LOG truncates a stale tail', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2'])
-  bench.receive(2, [], { cut: true })
-  t.deepEqual([bench.cuts, bench.again, bench.log.last], [[1], ['a2'], 1])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2'])
+  fixture.receive(2, [], { cut: true })
+  t.deepEqual([fixture.truncations, fixture.again, fixture.log.last], [[1], ['a2'], 1])
 })
 
 test('a LOG that would replace already dropped entries is rejected', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2'])
-  bench.log.dropTo(2)
-  t.throws(() => bench.receive(2, ['b1'], {}, 2), { message: /all servers had applied/ })
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2'])
+  fixture.log.dropTo(2)
+  t.throws(() => fixture.receive(2, ['b1'], {}, 2), { message: /all servers had applied/ })
 })
 
 test('a LOG is rejected while a snapshot is expected', (t) => {
-  const bench = new Bench()
-  bench.isSnapshotDue = true
-  t.throws(() => bench.receive(1, ['a1']), { instanceOf: RangeError })
-  t.is(bench.log.last, 0)
+  const fixture = new Fixture()
+  fixture.isSnapshotDue = true
+  t.throws(() => fixture.receive(1, ['a1']), { instanceOf: RangeError })
+  t.is(fixture.log.last, 0)
 })
 
 test('an acknowledgement is sent once per turn, after its entries are on disk', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1'], { ack: true })
-  bench.receive(2, ['a2'], { ack: true })
-  bench.intake.acknowledge()
-  t.deepEqual(bench.acks(), [])
-  bench.store()
-  t.deepEqual(bench.acks(), [2])
-  bench.intake.acknowledge()
-  bench.store()
-  t.deepEqual(bench.acks(), [], 'once')
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1'], { ack: true })
+  fixture.receive(2, ['a2'], { ack: true })
+  fixture.intake.acknowledge()
+  t.deepEqual(fixture.acks(), [])
+  fixture.store()
+  t.deepEqual(fixture.acks(), [2])
+  fixture.intake.acknowledge()
+  fixture.store()
+  t.deepEqual(fixture.acks(), [], 'once')
 })
 
 test('entries truncated while they wait for the disk are not acknowledged', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2'], { ack: true })
-  bench.intake.acknowledge()
-  bench.intake.truncateTo(1)
-  bench.store()
-  t.deepEqual(bench.acks(), [1])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2'], { ack: true })
+  fixture.intake.acknowledge()
+  fixture.intake.truncateTo(1)
+  fixture.store()
+  t.deepEqual(fixture.acks(), [1])
 })
 
 test('an acknowledgement pending for the previous parent is not sent to the new parent', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1'], { ack: true })
-  bench.intake.acknowledge()
-  bench.intake.parentLost()
-  bench.role.search()
-  bench.becomeChild('other')
-  bench.store()
-  t.deepEqual(bench.acks(), [])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1'], { ack: true })
+  fixture.intake.acknowledge()
+  fixture.intake.parentLost()
+  fixture.role.search()
+  fixture.becomeChild('other')
+  fixture.store()
+  t.deepEqual(fixture.acks(), [])
 })
 
 test('queued messages are reported as replaced if different messages were logged under their numbers', (t) => {
-  const bench = new Bench()
-  bench.isReplaced = true
+  const fixture = new Fixture()
+  fixture.isReplaced = true
   for (const n of [1, 2])
-    bench.queue.add(EntryRun.cut(LogRun.of({ ...pending('a', n), epoch: term(1), timestamp: n })))
-  bench.receive(1, ['a1', 'a2'])
+    fixture.queue.add(EntryRun.cut(LogRun.of({ ...pending('a', n), epoch: term(1), timestamp: n })))
+  fixture.receive(1, ['a1', 'a2'])
   t.deepEqual(
-    effectsOf(bench.take(), 'report').map(({ event }) => event),
+    effectsOf(fixture.take(), 'report').map(({ event }) => event),
     [{ event: 'messages-replaced', count: 2 }],
   )
 })
 
 test('entries covered by a skip entry are removed from the outbound queue', (t) => {
-  const bench = new Bench()
-  bench.queue.add(pendingRun('b', 2))
-  bench.queue.add(pendingRun('b', 3))
-  bench.queue.add(pendingRun('b', 4))
+  const fixture = new Fixture()
+  fixture.queue.add(pendingRun('b', 2))
+  fixture.queue.add(pendingRun('b', 3))
+  fixture.queue.add(pendingRun('b', 4))
   const skip = { ...pending('s', 1), kind: 'skip' as const, body: bytes(JSON.stringify([['b', 3]])) }
   const run = LogRun.of({ ...skip, epoch: term(1), timestamp: 1 })
-  bench.intake.received({ type: 'LOG', from: 1, runs: [run], commit: 0, ack: false })
-  t.deepEqual(namesIn(bench.queue.all()), ['b4'])
+  fixture.intake.received({ type: 'LOG', from: 1, runs: [run], commit: 0, ack: false })
+  t.deepEqual(namesIn(fixture.queue.all()), ['b4'])
 })
 
 test('the stable index, prompt flag and batch receipt in a LOG are passed to their consumers', (t) => {
-  const bench = new Bench()
-  bench.receive(1, ['a1', 'a2'], { everywhere: 1, prompt: true, held: 4 })
-  t.deepEqual(bench.held, [4])
-  t.deepEqual([bench.stable, bench.demanded], [[1], [2]])
+  const fixture = new Fixture()
+  fixture.receive(1, ['a1', 'a2'], { everywhere: 1, prompt: true, held: 4 })
+  t.deepEqual(fixture.held, [4])
+  t.deepEqual([fixture.stable, fixture.demanded], [[1], [2]])
 })

@@ -2,242 +2,242 @@
 import test from 'ava'
 import { asClientId, asLinkId, type LinkId, type RegisterBody, type ServerMessage } from '@jwp/protocol'
 import { defaultTiming } from '@jwp/server/core'
-import { Hop, verifierOf } from './support/hop-in-a-tree.js'
+import { InnerNode, verifierOf } from './support/inner-node.js'
 
 const salt = 'c0ffee'
 const ann: RegisterBody = { username: 'ann', salt, verifier: verifierOf('right', salt) }
-const nobody = { type: 'LOGIN_DENIED', salts: [], busy: false } as const
+const denial = { type: 'LOGIN_DENIED', salts: [], busy: false } as const
 
 /** A server with a parent and two children. */
-function hop(): { hop: Hop; parent: LinkId; left: LinkId; right: LinkId } {
-  const server = new Hop()
+function node(): { node: InnerNode; parent: LinkId; left: LinkId; right: LinkId } {
+  const server = new InnerNode()
   const [left, right] = [server.addChild(), server.addChild()]
   server.forgetSent()
-  return { hop: server, parent: server.parent, left, right }
+  return { node: server, parent: server.parent, left, right }
 }
 
 /** The nonce of the LOGIN_REQUEST that the server sent on this link. */
-function nonceAt(server: Hop, link: LinkId): number {
+function nonceAt(server: InnerNode, link: LinkId): number {
   const [request] = server.floodTo(link)
   if (request?.type !== 'LOGIN_REQUEST') throw new Error(`not asked: ${JSON.stringify(request)}`)
   return request.nonce
 }
 
-const infos = (server: Hop): string[] =>
+const infos = (server: InnerNode): string[] =>
   server.answers.map((answer) => String((answer as { info?: string }).info ?? answer.command))
 
 test('a request is forwarded to all branches but its origin, and is denied when all have denied', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 77, username: 'ann' })
+  const { node: server, parent, left, right } = node()
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 77, username: 'ann' })
   t.deepEqual(server.floodTo(left), [])
   const [up, down] = [nonceAt(server, parent), nonceAt(server, right)]
-  server.hears(parent, { ...nobody, nonce: up })
+  server.receive(parent, { ...denial, nonce: up })
   t.deepEqual(server.floodTo(left), [], 'one branch has not answered yet')
-  server.hears(right, { ...nobody, nonce: down })
-  t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 77 }])
+  server.receive(right, { ...denial, nonce: down })
+  t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 77 }])
 })
 
 test('a server that knows the name sends its salt, allows the right secret and denies any other', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.learns(ann)
+  const { node: server, parent, left, right } = node()
+  server.commitFromParent(ann)
   server.forgetSent()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 2, ...ann })
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 3, ...ann, verifier: verifierOf('wrong', salt) })
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 4, ...ann, salt: 'beef' })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 2, ...ann })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 3, ...ann, verifier: verifierOf('wrong', salt) })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 4, ...ann, salt: 'beef' })
   t.deepEqual(server.floodTo(left), [
-    { ...nobody, nonce: 1, salts: [salt] },
+    { ...denial, nonce: 1, salts: [salt] },
     { type: 'LOGIN_ALLOWED', nonce: 2, ...ann },
-    { ...nobody, nonce: 3, salts: [salt] },
-    { ...nobody, nonce: 4, salts: [salt] },
+    { ...denial, nonce: 3, salts: [salt] },
+    { ...denial, nonce: 4, salts: [salt] },
   ])
   t.deepEqual([...server.floodTo(parent), ...server.floodTo(right)], [], 'the request is not forwarded')
 })
 
 test('an account that no server could have created is not offered, since the reply would be invalid', (t) => {
-  const { hop: server, left, parent } = hop()
-  server.learns({ username: 'ann', salt: 'not hex', verifier: 'neither' })
+  const { node: server, left, parent } = node()
+  server.commitFromParent({ username: 'ann', salt: 'not hex', verifier: 'neither' })
   server.forgetSent()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
   t.deepEqual(server.floodTo(left), [])
   t.is(server.floodTo(parent)[0]?.type, 'LOGIN_REQUEST')
 })
 
 test('LOGIN_ALLOWED goes back at once, and is stored on the way', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
+  const { node: server, parent, left, right } = node()
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   const nonce = nonceAt(server, parent)
   server.floodTo(right)
-  server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann })
+  server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann })
   t.deepEqual(
     server.floodTo(left),
     [{ type: 'LOGIN_ALLOWED', nonce: 5, ...ann }],
     'the other branch is not waited for',
   )
-  server.hears(right, { type: 'LOGIN_REQUEST', nonce: 6, ...ann })
+  server.receive(right, { type: 'LOGIN_REQUEST', nonce: 6, ...ann })
   t.deepEqual(server.floodTo(right), [{ type: 'LOGIN_ALLOWED', nonce: 6, ...ann }])
   t.deepEqual(server.floodTo(parent), [], 'this server knows it by now')
 })
 
 test('a provisional account denies no login, and the log overrides it', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
-  server.hears(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
+  const { node: server, parent, left, right } = node()
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
+  server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
   server.forgetSent()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 6, ...ann, verifier: 'dead' })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 6, ...ann, verifier: 'dead' })
   t.deepEqual(server.floodTo(left), [], 'others are asked')
   t.is(server.floodTo(parent).length + server.floodTo(right).length, 2)
   server.logIn('ann', 'right')
   t.is(server.answers.at(-1)?.command, 'LOGIN_SUCCESS')
 
-  server.learns({ username: 'ann', salt: 'beef', verifier: verifierOf('theirs', 'beef') })
+  server.commitFromParent({ username: 'ann', salt: 'beef', verifier: verifierOf('theirs', 'beef') })
   t.deepEqual(server.answers.at(-1), {
     command: 'REGISTER_FAILED',
     info: 'ann is already registered with the system',
     code: 'name-taken',
   })
   server.forgetSent()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 7, ...ann })
-  t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 7, salts: ['beef'] }])
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 7, ...ann })
+  t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 7, salts: ['beef'] }])
 })
 
 test('a branch that dies is not waited for, and one that joins is not asked', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 8, username: 'ann' })
+  const { node: server, parent, left, right } = node()
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 8, username: 'ann' })
   const nonce = nonceAt(server, parent)
-  server.hears(parent, { ...nobody, nonce })
+  server.receive(parent, { ...denial, nonce })
   const late = server.addChild()
   t.deepEqual(server.floodTo(late), [])
   t.deepEqual(server.floodTo(left), [])
-  server.loses(right)
-  t.deepEqual(server.floodTo(left), [{ ...nobody, nonce: 8 }])
+  server.loseLink(right)
+  t.deepEqual(server.floodTo(left), [{ ...denial, nonce: 8 }])
 })
 
 test('the request of a disconnected neighbour is forgotten and not answered', (t) => {
-  const { hop: server, parent, left } = hop()
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 9, username: 'ann' })
+  const { node: server, parent, left } = node()
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 9, username: 'ann' })
   const nonce = nonceAt(server, parent)
-  server.loses(left)
-  t.notThrows(() => server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann }))
+  server.loseLink(left)
+  t.notThrows(() => server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann }))
   server.logIn('ann', 'right')
   t.is(server.floodTo(parent)[0]?.type, 'LOGIN_REQUEST', 'nothing was stored: we do not know ann')
 })
 
-const forged: readonly (readonly [string, (server: ReturnType<typeof hop>, nonce: number) => void])[] = [
+const forged: readonly (readonly [string, (server: ReturnType<typeof node>, nonce: number) => void])[] = [
   [
     'a nonce that was never used',
-    ({ hop: server, parent }, nonce) =>
-      server.hears(parent, { type: 'LOGIN_ALLOWED', nonce: nonce + 1, ...ann }),
+    ({ node: server, parent }, nonce) =>
+      server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonce + 1, ...ann }),
   ],
   [
     'another user',
-    ({ hop: server, parent }, nonce) =>
-      server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, username: 'ben' }),
+    ({ node: server, parent }, nonce) =>
+      server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, username: 'ben' }),
   ],
   [
     'another verifier',
-    ({ hop: server, parent }, nonce) =>
-      server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, verifier: 'dead' }),
+    ({ node: server, parent }, nonce) =>
+      server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, verifier: 'dead' }),
   ],
   [
     'another salt',
-    ({ hop: server, parent }, nonce) =>
-      server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, salt: 'dead' }),
+    ({ node: server, parent }, nonce) =>
+      server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann, salt: 'dead' }),
   ],
   [
     'the branch that asked',
-    ({ hop: server, left }, nonce) => server.hears(left, { type: 'LOGIN_ALLOWED', nonce, ...ann }),
+    ({ node: server, left }, nonce) => server.receive(left, { type: 'LOGIN_ALLOWED', nonce, ...ann }),
   ],
   [
     'a branch that has denied',
-    ({ hop: server, right }, nonce) => {
-      server.hears(right, { ...nobody, nonce })
-      server.hears(right, { type: 'LOGIN_ALLOWED', nonce, ...ann })
+    ({ node: server, right }, nonce) => {
+      server.receive(right, { ...denial, nonce })
+      server.receive(right, { type: 'LOGIN_ALLOWED', nonce, ...ann })
     },
   ],
 ]
 
-for (const [story, forge] of forged)
-  test(`a LOGIN_ALLOWED is ignored if it comes with ${story}`, (t) => {
-    const tree = hop()
-    const { hop: server, parent, left, right } = tree
-    server.hears(left, { type: 'LOGIN_REQUEST', nonce: 10, ...ann })
+for (const [title, forge] of forged)
+  test(`a LOGIN_ALLOWED is ignored if it comes with ${title}`, (t) => {
+    const tree = node()
+    const { node: server, parent, left, right } = tree
+    server.receive(left, { type: 'LOGIN_REQUEST', nonce: 10, ...ann })
     const nonce = nonceAt(server, parent)
     server.floodTo(right)
     forge(tree, nonce)
     t.deepEqual(server.floodTo(left), [])
-    server.hears(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann })
+    server.receive(parent, { type: 'LOGIN_ALLOWED', nonce, ...ann })
     t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the genuine answer still counts')
   })
 
 test('a LOGIN_ALLOWED in the first round, which checks no secret, admits no client', (t) => {
-  const { hop: server, parent } = hop()
+  const { node: server, parent } = node()
   server.logIn('ann', 'right')
-  server.hears(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
+  server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
   t.deepEqual(server.answers, [])
 })
 
 test('a replayed LOGIN_ALLOWED admits no client', (t) => {
-  const { hop: server, parent, left, right } = hop()
+  const { node: server, parent, left, right } = node()
   server.logIn('ann', 'wrong')
   const first = nonceAt(server, parent)
-  server.hears(parent, { ...nobody, nonce: first, salts: [salt] })
+  server.receive(parent, { ...denial, nonce: first, salts: [salt] })
   const [second] = server.floodTo(parent)
   t.like(second, { type: 'LOGIN_REQUEST', username: 'ann', salt, verifier: verifierOf('wrong', salt) })
   for (const nonce of [first, (second as { nonce: number }).nonce])
-    for (const link of [parent, left, right]) server.hears(link, { type: 'LOGIN_ALLOWED', nonce, ...ann })
+    for (const link of [parent, left, right]) server.receive(link, { type: 'LOGIN_ALLOWED', nonce, ...ann })
   t.deepEqual(server.answers, [])
   const { nonce } = second as { nonce: number }
-  for (const link of [parent, left, right]) server.hears(link, { ...nobody, nonce, salts: [salt] })
+  for (const link of [parent, left, right]) server.receive(link, { ...denial, nonce, salts: [salt] })
   t.deepEqual(infos(server), ['wrong secret for ann'])
 })
 
 test('a request from a server that is not a neighbour in the tree is refused', (t) => {
-  const server = new Hop()
+  const server = new InnerNode()
   const unauthenticated = asLinkId(100)
   server.turn({ type: 'link-accepted', link: unauthenticated, remoteHost: 'x' })
-  server.learns(ann)
-  server.hears(unauthenticated, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
+  server.commitFromParent(ann)
+  server.receive(unauthenticated, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
   t.is(server.sentTo(unauthenticated, 'AUTHENTICATION_FAIL').length, 1)
   t.true(server.hasClosed(unauthenticated))
   t.deepEqual(server.floodTo(unauthenticated), [])
 
   const lost = server.addChild()
-  server.loses(lost)
-  server.hears(lost, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
+  server.loseLink(lost)
+  server.receive(lost, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
   t.deepEqual(server.floodTo(lost), [])
 })
 
 test('a flood of requests from one branch is refused, and those of other branches are not', (t) => {
-  const { hop: server, left, right, parent } = hop()
+  const { node: server, left, right, parent } = node()
   for (let nonce = 0; nonce < 2_000; nonce++)
-    server.hears(left, { type: 'LOGIN_REQUEST', nonce, username: `u${nonce}` })
+    server.receive(left, { type: 'LOGIN_REQUEST', nonce, username: `u${nonce}` })
   const denied = server.floodTo(left)
   t.is(denied.length, 2_000 - 256)
   t.true(denied.every((message) => message.type === 'LOGIN_DENIED' && message.busy))
   server.floodTo(parent)
-  server.hears(right, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
+  server.receive(right, { type: 'LOGIN_REQUEST', nonce: 1, username: 'ann' })
   t.is(server.floodTo(parent).length, 1)
   server.pass(defaultTiming.decideWithinMs)
   server.floodTo(left)
-  server.hears(left, { type: 'LOGIN_REQUEST', nonce: 9_999, username: 'ben' })
+  server.receive(left, { type: 'LOGIN_REQUEST', nonce: 9_999, username: 'ben' })
   t.deepEqual(server.floodTo(left), [], 'timed-out requests free their slots')
 })
 
 /** Answers every pending LOGIN_REQUEST on this link. */
 function answer(
-  server: Hop,
+  server: InnerNode,
   link: LinkId,
   how: (request: Extract<ServerMessage, { type: 'LOGIN_REQUEST' }>) => ServerMessage,
 ): void {
   for (const request of server.floodTo(link))
-    if (request.type === 'LOGIN_REQUEST') server.hears(link, how(request))
+    if (request.type === 'LOGIN_REQUEST') server.receive(link, how(request))
 }
 
 test('the first branch that knows the credentials admits a client, whatever the state of the log', (t) => {
-  const { hop: server, right } = hop()
+  const { node: server, right } = node()
   server.logIn('ann', 'right')
-  answer(server, right, ({ nonce }) => ({ ...nobody, nonce, salts: [salt] }))
+  answer(server, right, ({ nonce }) => ({ ...denial, nonce, salts: [salt] }))
   t.deepEqual(server.answers, [])
   answer(server, right, ({ nonce, username, salt: asked = '', verifier = '' }) => {
     t.deepEqual({ username, salt: asked, verifier }, ann, 'no secret travels')
@@ -247,14 +247,14 @@ test('the first branch that knows the credentials admits a client, whatever the 
 })
 
 test('an orphan admits a user that its child knows, and denies no user before the log has decided', (t) => {
-  const { hop: server, parent, left, right } = hop()
-  server.loses(parent)
+  const { node: server, parent, left, right } = node()
+  server.loseLink(parent)
   server.forgetSent()
   server.logIn('ann', 'right')
   server.logIn('ben', 'right')
   for (const link of [left, right])
     answer(server, link, ({ nonce, username }) => ({
-      ...nobody,
+      ...denial,
       nonce,
       salts: username === 'ann' ? [salt] : [],
     }))
@@ -266,65 +266,65 @@ test('an orphan admits a user that its child knows, and denies no user before th
 
 test('"not registered" needs the agreement of the log and of every branch', (t) => {
   for (const order of ['log first', 'branches first'] as const) {
-    const { hop: server, parent, left, right } = hop()
+    const { node: server, parent, left, right } = node()
     server.logIn('ann', 'right')
     const requests = new Map([parent, left, right].map((link) => [link, server.floodTo(link)]))
     t.true([...requests.values()].every((list) => list.length === 1))
     const deny = (): void => {
       for (const [link, [request]] of requests) {
         t.deepEqual(server.answers, [])
-        if (request?.type === 'LOGIN_REQUEST') server.hears(link, { ...nobody, nonce: request.nonce })
+        if (request?.type === 'LOGIN_REQUEST') server.receive(link, { ...denial, nonce: request.nonce })
       }
     }
     if (order === 'branches first') deny()
     t.deepEqual(server.answers, [])
-    server.logsWhatWentUp()
+    server.commitForwarded()
     if (order === 'log first') deny()
     t.deepEqual(infos(server), ['ann is not registered'], order)
   }
 })
 
 test('a busy branch does not count as a denial', (t) => {
-  const { hop: server, parent, left, right } = hop()
+  const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
-  for (const link of [parent, left]) answer(server, link, ({ nonce }) => ({ ...nobody, nonce }))
-  answer(server, right, ({ nonce }) => ({ ...nobody, nonce, busy: true }))
-  server.logsWhatWentUp()
+  for (const link of [parent, left]) answer(server, link, ({ nonce }) => ({ ...denial, nonce }))
+  answer(server, right, ({ nonce }) => ({ ...denial, nonce, busy: true }))
+  server.commitForwarded()
   t.deepEqual(infos(server), ['not decided: too many logins at once, try again'])
 })
 
 test('a name that two trees have registered: the secret is tried with every salt that is offered', (t) => {
-  const { hop: server, parent, left, right } = hop()
+  const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
   server.floodTo(parent)
   server.floodTo(right)
-  answer(server, left, ({ nonce }) => ({ ...nobody, nonce, salts: ['beef'] }))
+  answer(server, left, ({ nonce }) => ({ ...denial, nonce, salts: ['beef'] }))
   t.deepEqual(server.answers, [])
-  answer(server, left, ({ nonce }) => ({ ...nobody, nonce, salts: ['beef'] }))
-  answer(server, parent, ({ nonce }) => ({ ...nobody, nonce, salts: [salt] }))
-  answer(server, right, ({ nonce }) => ({ ...nobody, nonce }))
+  answer(server, left, ({ nonce }) => ({ ...denial, nonce, salts: ['beef'] }))
+  answer(server, parent, ({ nonce }) => ({ ...denial, nonce, salts: [salt] }))
+  answer(server, right, ({ nonce }) => ({ ...denial, nonce }))
   t.deepEqual(server.answers, [], 'a third round')
   answer(server, parent, ({ nonce }) => ({ type: 'LOGIN_ALLOWED', nonce, ...ann }))
   t.deepEqual(infos(server), ['logged in as user ann'])
 })
 
 test('a registration that is truncated between the rounds is not reported as a wrong secret', (t) => {
-  const { hop: server, parent, left, right } = hop()
+  const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
   server.floodTo(parent)
   server.floodTo(right)
-  answer(server, left, ({ nonce }) => ({ ...nobody, nonce, salts: [salt] }))
-  for (const link of [left, parent, right]) answer(server, link, ({ nonce }) => ({ ...nobody, nonce }))
+  answer(server, left, ({ nonce }) => ({ ...denial, nonce, salts: [salt] }))
+  for (const link of [left, parent, right]) answer(server, link, ({ nonce }) => ({ ...denial, nonce }))
   t.deepEqual(server.answers, [])
-  server.logsWhatWentUp()
+  server.commitForwarded()
   t.deepEqual(infos(server), ['not decided: the cluster is recovering from a failure, try again'])
 })
 
 test('a hash that completes after the client has left, or the log has decided, is ignored', (t) => {
-  const { hop: server, parent, left } = hop()
+  const { node: server, parent, left } = node()
   server.hashes = 'wait'
   server.logIn('ann', 'right')
-  answer(server, left, ({ nonce }) => ({ ...nobody, nonce, salts: [salt] }))
+  answer(server, left, ({ nonce }) => ({ ...denial, nonce, salts: [salt] }))
   server.turn({ type: 'client-closed', client: asClientId(1) })
   server.floodTo(parent)
   server.turn({ type: 'secret-hashed', job: 1, salt, verifier: ann.verifier })

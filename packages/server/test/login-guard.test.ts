@@ -3,15 +3,15 @@ import { asClientId, asSessionToken, type ClientId } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
 import { addressGroup } from '@jwp/transport'
 import test from 'ava'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
-const home = '192.0.2.1'
-const elsewhere = '192.0.2.2'
-const school = '192.0.2.3'
+const host = '192.0.2.1'
+const otherHost = '192.0.2.2'
+const trustedHost = '192.0.2.3'
 
 /** A root at which `ann` is registered. The test supplies the results of password hashing. */
 class Guarded {
-  readonly server = new CoreAtHand({ limits: { failedLoginsPerMinute: 10, decidingPerAddress: 3 } })
+  readonly server = new ManualCore({ limits: { failedLoginsPerMinute: 10, decidingPerAddress: 3 } })
   #next = 100
 
   constructor() {
@@ -20,8 +20,8 @@ class Guarded {
   }
 
   register(username: string): void {
-    const client = this.connect(home)
-    const [job] = this.#jobs(this.say(client, { command: 'REGISTER', username, secret: 'right' }))
+    const client = this.connect(host)
+    const [job] = this.#jobs(this.send(client, { command: 'REGISTER', username, secret: 'right' }))
     this.server.turn({ type: 'secret-hashed', job: job!, salt: '00', verifier: '11' })
     this.#logged()
     this.server.turn({ type: 'client-closed', client })
@@ -36,20 +36,20 @@ class Guarded {
       freshToken,
       remoteHost,
       addressGroup: addressGroup(remoteHost),
-      isTrusted: remoteHost === school,
+      isTrusted: remoteHost === trustedHost,
       dialect: 'lines',
     })
     return client
   }
 
-  say(client: ClientId, value: object): ServerEffect[] {
+  send(client: ClientId, value: object): ServerEffect[] {
     return this.server.turn({ type: 'client-line', client, value })
   }
 
   /** Starts a login on a new connection, and returns its hashing job, if any. */
   begin(remoteHost: string, username = 'ann', secret = `guess ${this.#next}`): number | undefined {
     const client = this.connect(remoteHost)
-    return this.#jobs(this.say(client, { command: 'LOGIN', username, secret }))[0]
+    return this.#jobs(this.send(client, { command: 'LOGIN', username, secret }))[0]
   }
 
   /** Performs one login, and returns the text of the reply. */
@@ -83,26 +83,26 @@ class Guarded {
 
 test('after too many failures an address waits, and is told how long; others do not', (t) => {
   const guarded = new Guarded()
-  for (let i = 0; i < 10; i++) t.is(guarded.logIn(home, false), 'wrong secret for ann')
+  for (let i = 0; i < 10; i++) t.is(guarded.logIn(host, false), 'wrong secret for ann')
   t.regex(
-    guarded.logIn(home, true),
+    guarded.logIn(host, true),
     /^not decided: too many failed logins as ann from 192\.0\.2\.1 \(10 a minute at most\), try again in 6 s$/,
   )
-  t.is(guarded.begin(home), undefined, 'it costs no hash')
-  t.is(guarded.logIn(elsewhere, true), 'logged in as user ann')
+  t.is(guarded.begin(host), undefined, 'it costs no hash')
+  t.is(guarded.logIn(otherHost, true), 'logged in as user ann')
   guarded.server.pass(6_100)
-  t.is(guarded.logIn(home, false), 'wrong secret for ann', 'one attempt per refill of the bucket')
-  t.regex(guarded.logIn(home, true), /too many failed/)
+  t.is(guarded.logIn(host, false), 'wrong secret for ann', 'one attempt per refill of the bucket')
+  t.regex(guarded.logIn(host, true), /too many failed/)
   guarded.server.pass(60_000)
-  for (let i = 0; i < 10; i++) t.is(guarded.logIn(home, false), 'wrong secret for ann')
+  for (let i = 0; i < 10; i++) t.is(guarded.logIn(host, false), 'wrong secret for ann')
 })
 
 test('failed logins throttle only logins with the same username', (t) => {
   const guarded = new Guarded()
   guarded.register('bob')
-  for (let i = 0; i < 10; i++) guarded.logIn(home, false)
-  t.regex(guarded.logIn(home, true), /too many failed logins as ann/)
-  t.is(guarded.logIn(home, true, 'bob'), 'logged in as user bob')
+  for (let i = 0; i < 10; i++) guarded.logIn(host, false)
+  t.regex(guarded.logIn(host, true), /too many failed logins as ann/)
+  t.is(guarded.logIn(host, true, 'bob'), 'logged in as user bob')
 })
 
 test('an address with failures under many usernames can still log in with correct credentials', (t) => {
@@ -110,36 +110,36 @@ test('an address with failures under many usernames can still log in with correc
   const names = Array.from({ length: 11 }, (_, i) => `guest${i}`)
   const others = Array.from({ length: 5 }, (_, i) => `other${i}`)
   for (const name of [...names, ...others, 'bob']) guarded.register(name)
-  for (const name of names) for (let i = 0; i < 9; i++) guarded.logIn(home, false, name)
-  t.is(guarded.logIn(home, false), 'wrong secret for ann', 'the hundredth')
+  for (const name of names) for (let i = 0; i < 9; i++) guarded.logIn(host, false, name)
+  t.is(guarded.logIn(host, false), 'wrong secret for ann', 'the hundredth')
   t.regex(
-    guarded.logIn(home, true),
+    guarded.logIn(host, true),
     /^not decided: too many failed logins from 192\.0\.2\.1 \(100 a minute at most\), try again in 1 s$/,
     'a username that has failed before',
   )
-  t.is(guarded.logIn(home, true, 'bob'), 'logged in as user bob')
+  t.is(guarded.logIn(host, true, 'bob'), 'logged in as user bob')
   // Failures under further usernames are still counted.
-  for (const name of others) t.is(guarded.logIn(home, false, name), `wrong secret for ${name}`)
+  for (const name of others) t.is(guarded.logIn(host, false, name), `wrong secret for ${name}`)
   // While a login from this address is pending, unknown usernames are refused without a lookup.
-  t.not(guarded.begin(home, 'bob'), undefined)
-  t.is(guarded.begin(home, 'nobody'), undefined)
+  t.not(guarded.begin(host, 'bob'), undefined)
+  t.is(guarded.begin(host, 'nobody'), undefined)
   t.regex(guarded.answer, /^not decided: too many failed logins from 192\.0\.2\.1 /)
-  t.not(guarded.begin(home, 'bob'), undefined, 'known usernames are still checked')
-  t.is(guarded.logIn(elsewhere, true), 'logged in as user ann')
+  t.not(guarded.begin(host, 'bob'), undefined, 'known usernames are still checked')
+  t.is(guarded.logIn(otherHost, true), 'logged in as user ann')
 })
 
 test('at a trusted address each name has its own limit, and the address has none', (t) => {
   const guarded = new Guarded()
   const names = Array.from({ length: 11 }, (_, i) => `guest${i}`)
   for (const name of [...names, 'bob']) guarded.register(name)
-  for (const name of names) for (let i = 0; i < 10; i++) guarded.logIn(school, false, name)
-  t.regex(guarded.logIn(school, true, 'guest0'), /too many failed logins as guest0 from 192\.0\.2\.3/)
-  t.is(guarded.logIn(school, true, 'bob'), 'logged in as user bob')
-  for (let i = 0; i < 5; i++) t.not(guarded.begin(school, 'bob'), undefined, 'more than 3 at once')
+  for (const name of names) for (let i = 0; i < 10; i++) guarded.logIn(trustedHost, false, name)
+  t.regex(guarded.logIn(trustedHost, true, 'guest0'), /too many failed logins as guest0 from 192\.0\.2\.3/)
+  t.is(guarded.logIn(trustedHost, true, 'bob'), 'logged in as user bob')
+  for (let i = 0; i < 5; i++) t.not(guarded.begin(trustedHost, 'bob'), undefined, 'more than 3 at once')
 })
 
 test('devices that retry old passwords are throttled, and do not lock out the current one', (t) => {
-  for (const address of [home, school]) {
+  for (const address of [host, trustedHost]) {
     const guarded = new Guarded()
     const retries = Array.from({ length: 200 }, (_, i) =>
       guarded.logIn(address, false, 'ann', `old ${i % 5}`),
@@ -153,32 +153,32 @@ test('devices that retry old passwords are throttled, and do not lock out the cu
 
 test('a password that has failed and becomes right is not throttled with the wrong ones', (t) => {
   const guarded = new Guarded()
-  guarded.logIn(home, false, 'ann', 'next')
-  t.is(guarded.logIn(home, true, 'ann', 'next'), 'logged in as user ann')
-  for (let i = 0; i < 20; i++) guarded.logIn(home, false, 'ann', 'old')
-  t.is(guarded.logIn(home, true, 'ann', 'next'), 'logged in as user ann')
+  guarded.logIn(host, false, 'ann', 'next')
+  t.is(guarded.logIn(host, true, 'ann', 'next'), 'logged in as user ann')
+  for (let i = 0; i < 20; i++) guarded.logIn(host, false, 'ann', 'old')
+  t.is(guarded.logIn(host, true, 'ann', 'next'), 'logged in as user ann')
 })
 
 test('successful logins do not count towards the throttle', (t) => {
   const guarded = new Guarded()
-  for (let i = 0; i < 50; i++) t.is(guarded.logIn(home, true), 'logged in as user ann')
+  for (let i = 0; i < 50; i++) t.is(guarded.logIn(host, true), 'logged in as user ann')
 })
 
 test('the number of concurrent pending logins per address is limited', (t) => {
   const guarded = new Guarded()
-  const jobs = [1, 2, 3].map(() => guarded.begin(home))
+  const jobs = [1, 2, 3].map(() => guarded.begin(host))
   t.true(jobs.every((job) => job !== undefined))
-  t.is(guarded.begin(home), undefined)
+  t.is(guarded.begin(host), undefined)
   t.is(guarded.answer, 'not decided: too many logins from 192.0.2.1 at once (3 at most), try again')
-  const client = guarded.connect(home)
-  guarded.say(client, { command: 'REGISTER', username: 'bob', secret: 'x' })
+  const client = guarded.connect(host)
+  guarded.send(client, { command: 'REGISTER', username: 'bob', secret: 'x' })
   t.is(
     guarded.answer,
     'bob was not registered: too many logins from 192.0.2.1 at once (3 at most), try again',
   )
-  t.not(guarded.begin(elsewhere), undefined)
+  t.not(guarded.begin(otherHost), undefined)
   guarded.server.turn({ type: 'secret-checked', job: jobs[0]!, ok: false })
-  t.not(guarded.begin(home), undefined, 'a slot is free again')
+  t.not(guarded.begin(host), undefined, 'a slot is free again')
 })
 
 test('IPv6 addresses in the same /64 are throttled together', (t) => {

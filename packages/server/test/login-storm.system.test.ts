@@ -1,7 +1,7 @@
 /** A storm of wrong passwords: hashing is queued, deliveries are not delayed, and every login gets a reply. */
 import test from 'ava'
 import { eventually } from '@jwp/transport'
-import { serve, Talker } from './support/server-under-test.js'
+import { serve, RawClient } from './support/server-under-test.js'
 
 /** More logins than the hashing queue admits, in total or from one address. */
 const stormSize = 400
@@ -9,16 +9,16 @@ const stormSize = 400
 test('during a storm of wrong passwords, messages are delivered and every login gets a reply', async (t) => {
   const server = await serve(t, { maxFailedLogins: 100_000 })
   const ann = { username: 'ann', secret: 'right' }
-  await new Talker(t, server).ask({ command: 'REGISTER', ...ann })
-  const [speaker, listener] = [new Talker(t, server), new Talker(t, server)]
+  await new RawClient(t, server).ask({ command: 'REGISTER', ...ann })
+  const [speaker, listener] = [new RawClient(t, server), new RawClient(t, server)]
   await speaker.loginAnonymously()
   await listener.loginAnonymously()
 
-  const storm = Array.from({ length: stormSize }, () => new Talker(t, server))
-  for (const client of storm) client.say({ command: 'LOGIN', username: 'ann', secret: 'guess' })
-  const late = new Talker(t, server)
-  late.say({ command: 'LOGIN', ...ann })
-  for (let k = 1; k <= 20; k++) speaker.say({ command: 'ACTIVITY_MESSAGE', activity: { k } })
+  const storm = Array.from({ length: stormSize }, () => new RawClient(t, server))
+  for (const client of storm) client.send({ command: 'LOGIN', username: 'ann', secret: 'guess' })
+  const late = new RawClient(t, server)
+  late.send({ command: 'LOGIN', ...ann })
+  for (let k = 1; k <= 20; k++) speaker.send({ command: 'ACTIVITY_MESSAGE', activity: { k } })
   await eventually('everything is delivered', () => (listener.lines.length >= 20 ? true : undefined))
   const waiting = storm.filter(({ lines }) => lines.length === 0).length
   t.true(waiting > 0, 'some are still to be hashed')

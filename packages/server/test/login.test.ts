@@ -22,11 +22,11 @@ import {
   address,
   clientState,
   effectsOf,
-  Ground,
+  ComponentFixture,
   platform,
   term,
-  type GroundOptions,
-} from './support/pieces.js'
+  type FixtureOptions,
+} from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 /** A session id must differ between users without revealing the user, so these tests use a real hash. */
@@ -34,22 +34,22 @@ const hashing = { sha256Hex: (text: string): string => createHash('sha256').upda
 
 const unlimited = { whyNot: () => undefined }
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   /** Calls to the mocked collaborators, in order. */
-  readonly told: string[] = []
+  readonly calls: string[] = []
   readonly commit = { applied: 0 }
   readonly fullQueue = { size: 0 }
   isBlocked = false
-  guardSays: string | undefined
+  guardError: string | undefined
   owner: RegisterBody | undefined
-  heard: RegisterBody | undefined
+  provisionalAccount: RegisterBody | undefined
   /** Pending requests to the mocks, which the test answers. */
   credentials: Credentials | undefined
   place: PlaceRequest | undefined
   whenLogged: ((backlog: Backlog) => void) | undefined
   caughtUp: (() => void) | undefined
   waitsFor: Lineage | undefined
-  hasPlace = true
+  hasSlot = true
   hasRoomForDevice = true
   /** The local client that holds the requested session. */
   holder: ClientState | undefined
@@ -66,13 +66,13 @@ class Bench extends Ground {
       platform: hashing,
       sessions: {
         appliedNumber: (publisher) => this.numbers.get(publisher) ?? 4,
-        bind: () => this.told.push('bind the session'),
+        bind: () => this.calls.push('bind the session'),
         holderOf: () => this.holder,
       },
       log: { has: () => true },
       expiredPublishers: { lastNumberOf: () => 0, mayLackAfter: () => false },
-      takeovers: { end: ({ id }) => this.told.push(`end ${id}`), resumed: () => 9 },
-      acknowledgements: { begin: (_, expect) => this.told.push(`expect ${expect}`) },
+      takeovers: { end: ({ id }) => this.calls.push(`end ${id}`), resumed: () => 9 },
+      acknowledgements: { begin: (_, expect) => this.calls.push(`expect ${expect}`) },
     }),
   )
   readonly directory = {
@@ -97,8 +97,8 @@ class Bench extends Ground {
       cursors: { of: (publisher) => this.cursors.get(publisher) },
       presence: { at: 0, online: function* () {}, row: () => undefined },
       acknowledgements: { positionsOf: () => [] },
-      tracker: { begins: (_, at) => this.told.push(`begins at ${at}`) },
-      subscribing: { begin: (_, filters) => this.told.push(`subscribe to ${filters.join(' ')}`) },
+      tracker: { begins: (_, at) => this.calls.push(`begins at ${at}`) },
+      subscribing: { begin: (_, filters) => this.calls.push(`subscribe to ${filters.join(' ')}`) },
       durableSubscriptions: { of: () => [] },
       forgottenDevices: { missedBy: () => 0 },
       clientWindows: { begin: () => undefined },
@@ -108,10 +108,10 @@ class Bench extends Ground {
       loginEnds: { begin: () => undefined, expiryOf: () => ({}) },
       streams: {
         position: () => undefined,
-        join: (_, { after, format }) => this.told.push(`deliver ${format} after ${after}`),
+        join: (_, { after, format }) => this.calls.push(`deliver ${format} after ${after}`),
       },
       serverList: { current: () => [] },
-      balance: { arrived: (_, { goesOn }) => this.told.push(goesOn ? 'goes on' : 'is new') },
+      balance: { arrived: (_, { goesOn }) => this.calls.push(goesOn ? 'goes on' : 'is new') },
     }),
   )
   readonly login = new Login(
@@ -120,10 +120,10 @@ class Bench extends Ground {
       ...{ numbered: this.numbered, welcome: this.welcome, log: this.log, outbox: this.outbox },
       streams: { isBlocked: () => this.isBlocked },
       loginGuard: {
-        whyNot: () => this.guardSays,
+        whyNot: () => this.guardError,
         succeeded: () => undefined,
         failed: (_, username, isThere) =>
-          this.told.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
+          this.calls.push(`failed at ${isThere ? 'a known' : 'an unknown'} name, ${username}`),
       },
       authentication: {
         whyNot: () => undefined,
@@ -139,15 +139,15 @@ class Bench extends Ground {
       capacity: {
         ask: (request) => {
           this.place = request
-          if (this.hasPlace) request.admit()
+          if (this.hasSlot) request.admit()
         },
       },
       sessions: Object.assign(new Sessions({ outbox: this.outbox, platform, listeners: [] }), {
-        close: ({ id }: ClientState) => this.told.push(`close ${id}`),
+        close: ({ id }: ClientState) => this.calls.push(`close ${id}`),
       }),
       tracker: {
         arrive: (_, username, { again, whenLogged } = {}) => {
-          this.told.push(`${username} comes${again === true ? ' again' : ''}`)
+          this.calls.push(`${username} comes${again === true ? ' again' : ''}`)
           this.whenLogged = whenLogged
         },
         leave: () => undefined,
@@ -158,13 +158,13 @@ class Bench extends Ground {
           this.caughtUp = go
         },
       },
-      registration: { enterAgain: ({ username }) => this.told.push(`enter ${username} again`) },
+      registration: { enterAgain: ({ username }) => this.calls.push(`enter ${username} again`) },
       directory: this.directory,
       memberRights: new MemberRights({
         directory: this.directory,
         amendments: { rowOf: () => undefined },
       }),
-      provisional: { find: () => this.heard },
+      provisional: { find: () => this.provisionalAccount },
     }),
   )
 
@@ -185,103 +185,103 @@ const ann = { username: 'ann', secret: 'pw' }
 const proof = { verifier: 'v', account: '00' }
 
 test('an anonymous login succeeds at once, without a secret check', (t) => {
-  const bench = new Bench()
-  bench.commit.applied = 7
-  const client = bench.begin({ username: 'anonymous', secret: 'whatever' })
-  bench.caughtUp!()
-  t.is(bench.credentials, undefined)
-  t.like(bench.answers()[0], { command: 'LOGIN_SUCCESS', info: 'logged in as user anonymous' })
+  const fixture = new Fixture()
+  fixture.commit.applied = 7
+  const client = fixture.begin({ username: 'anonymous', secret: 'whatever' })
+  fixture.caughtUp!()
+  t.is(fixture.credentials, undefined)
+  t.like(fixture.answers()[0], { command: 'LOGIN_SUCCESS', info: 'logged in as user anonymous' })
   t.is(client.member?.secret, undefined)
-  t.deepEqual(bench.told, ['deliver plain after 7', 'begins at 7', 'is new'])
+  t.deepEqual(fixture.calls, ['deliver plain after 7', 'begins at 7', 'is new'])
 })
 
 test('a named login succeeds only once its secret is verified, it is admitted and its entry is in the log', (t) => {
-  const bench = new Bench()
-  bench.hasPlace = false
-  const client = bench.begin(ann)
-  t.is(bench.place, undefined, 'no slot is requested before the secret is verified')
-  bench.owner = account('v')
-  bench.credentials!.right(proof)
-  t.deepEqual(bench.told, [], 'the login waits for a slot')
-  bench.place!.admit()
-  t.deepEqual(bench.told.splice(0), ['ann comes'])
-  t.deepEqual([bench.answers(), client.member], [[], undefined], 'the login entry must be logged first')
-  bench.whenLogged!({ after: 3, skippedRanges: [] })
-  t.like(bench.answers()[0], { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
+  const fixture = new Fixture()
+  fixture.hasSlot = false
+  const client = fixture.begin(ann)
+  t.is(fixture.place, undefined, 'no slot is requested before the secret is verified')
+  fixture.owner = account('v')
+  fixture.credentials!.right(proof)
+  t.deepEqual(fixture.calls, [], 'the login waits for a slot')
+  fixture.place!.admit()
+  t.deepEqual(fixture.calls.splice(0), ['ann comes'])
+  t.deepEqual([fixture.answers(), client.member], [[], undefined], 'the login entry must be logged first')
+  fixture.whenLogged!({ after: 3, skippedRanges: [] })
+  t.like(fixture.answers()[0], { command: 'LOGIN_SUCCESS', info: 'logged in as user ann' })
   t.deepEqual(client.member, { username: 'ann', secret: 'pw', ...proof })
-  t.deepEqual(bench.told, ['deliver plain after 3', 'begins at 3', 'is new'])
-  t.is(bench.decisions.of(client), undefined, 'later commands are no longer held back')
+  t.deepEqual(fixture.calls, ['deliver plain after 3', 'begins at 3', 'is new'])
+  t.is(fixture.decisions.of(client), undefined, 'later commands are no longer held back')
 })
 
 test('a wrong secret gets an error, counts as a failed attempt and closes the connection', (t) => {
-  const bench = new Bench()
-  const client = bench.begin(ann)
-  bench.credentials!.failed(true)
-  bench.credentials!.refused({ code: 'bad-credentials', info: 'wrong secret' })
-  t.deepEqual(bench.answers(), [{ command: 'LOGIN_FAILED', info: 'wrong secret', code: 'bad-credentials' }])
-  t.deepEqual(bench.told, ['failed at a known name, ann', 'close 1'])
+  const fixture = new Fixture()
+  const client = fixture.begin(ann)
+  fixture.credentials!.failed(true)
+  fixture.credentials!.refused({ code: 'bad-credentials', info: 'wrong secret' })
+  t.deepEqual(fixture.answers(), [{ command: 'LOGIN_FAILED', info: 'wrong secret', code: 'bad-credentials' }])
+  t.deepEqual(fixture.calls, ['failed at a known name, ann', 'close 1'])
   t.is(client.member, undefined)
 })
 
 test('an undecidable login gets an error and does not count as a failed attempt', (t) => {
-  const bench = new Bench()
-  bench.begin(ann)
-  bench.credentials!.undecided('the cluster is recovering from a failure')
-  t.deepEqual(bench.answers(), [
+  const fixture = new Fixture()
+  fixture.begin(ann)
+  fixture.credentials!.undecided('the cluster is recovering from a failure')
+  t.deepEqual(fixture.answers(), [
     {
       command: 'LOGIN_FAILED',
       info: 'not decided: the cluster is recovering from a failure, try again',
       code: 'unavailable',
     },
   ])
-  t.deepEqual(bench.told, ['close 1'])
+  t.deepEqual(fixture.calls, ['close 1'])
 })
 
 test('a login that the cluster does not decide in time fails, and a late answer is ignored', (t) => {
-  const bench = new Bench({ timing: { decideWithinMs: 10_000 } })
-  const client = bench.begin(ann)
-  t.true(bench.credentials!.isAlive())
-  bench.time.nowMs = 10_000
-  bench.decisions.tick()
-  const [answer] = bench.answers()
+  const fixture = new Fixture({ timing: { decideWithinMs: 10_000 } })
+  const client = fixture.begin(ann)
+  t.true(fixture.credentials!.isAlive())
+  fixture.time.nowMs = 10_000
+  fixture.decisions.tick()
+  const [answer] = fixture.answers()
   t.deepEqual(answer, {
     command: 'LOGIN_FAILED',
     info: 'not decided: the cluster did not answer within 10000 ms, try again',
     code: 'unavailable',
   })
   // Closing the connection cancels its pending login.
-  bench.decisions.clientLeft(client)
-  t.false(bench.credentials!.isAlive())
+  fixture.decisions.clientLeft(client)
+  t.false(fixture.credentials!.isAlive())
 })
 
 test('a login without a secret, or for a throttled name, causes no secret check', (t) => {
-  const bench = new Bench()
-  bench.begin({ username: 'ann' })
-  bench.guardSays = 'too many failed logins'
-  bench.begin(ann)
-  t.is(bench.credentials, undefined)
-  t.deepEqual(bench.answers(), [
+  const fixture = new Fixture()
+  fixture.begin({ username: 'ann' })
+  fixture.guardError = 'too many failed logins'
+  fixture.begin(ann)
+  t.is(fixture.credentials, undefined)
+  t.deepEqual(fixture.answers(), [
     { command: 'LOGIN_FAILED', info: 'ann needs a secret to log in', code: 'bad-credentials' },
     { command: 'LOGIN_FAILED', info: 'not decided: too many failed logins', code: 'unavailable' },
   ])
 })
 
 test('a malformed login causes no secret check', (t) => {
-  const bench = new Bench()
+  const fixture = new Fixture()
   for (const wrong of [{ resume: 7 }, { ackLevel: 'soon' }, { features: 'resume' }])
-    t.throws(() => bench.begin({ ...ann, ...wrong }), { instanceOf: InvalidCommand })
-  bench.isBlocked = true
-  t.throws(() => bench.begin(ann), { message: 'too many pending requests: read the responses first' })
-  t.is(bench.credentials, undefined)
+    t.throws(() => fixture.begin({ ...ann, ...wrong }), { instanceOf: InvalidCommand })
+  fixture.isBlocked = true
+  t.throws(() => fixture.begin(ann), { message: 'too many pending requests: read the responses first' })
+  t.is(fixture.credentials, undefined)
 })
 
 test('a login fails if no server has capacity', (t) => {
-  const bench = new Bench()
-  bench.hasPlace = false
-  const client = bench.begin(ann)
-  bench.credentials!.right(proof)
-  bench.place!.refuse('all servers are full')
-  t.deepEqual(bench.answers(), [
+  const fixture = new Fixture()
+  fixture.hasSlot = false
+  const client = fixture.begin(ann)
+  fixture.credentials!.right(proof)
+  fixture.place!.refuse('all servers are full')
+  t.deepEqual(fixture.answers(), [
     { command: 'LOGIN_FAILED', info: 'not decided: all servers are full', code: 'unavailable' },
   ])
   t.is(client.member, undefined)
@@ -292,23 +292,23 @@ test('a redirected plain client first gets a login success; a client that asked 
     [{}, ['LOGIN_SUCCESS']],
     [{ features: ['resume'] }, []],
   ] as const) {
-    const bench = new Bench()
-    bench.hasPlace = false
-    bench.begin({ username: 'anonymous', ...fields })
-    bench.place!.sendOn()
+    const fixture = new Fixture()
+    fixture.hasSlot = false
+    fixture.begin({ username: 'anonymous', ...fields })
+    fixture.place!.sendOn()
     t.deepEqual(
-      bench.answers().map(({ command }) => command),
+      fixture.answers().map(({ command }) => command),
       told,
     )
   }
 })
 
 test('a cluster that is too slow admits no client', (t) => {
-  const bench = new Bench()
-  bench.fullQueue.size = queueLimitEntries
-  bench.begin(ann)
-  bench.credentials!.right(proof)
-  t.deepEqual(bench.answers(), [
+  const fixture = new Fixture()
+  fixture.fullQueue.size = queueLimitEntries
+  fixture.begin(ann)
+  fixture.credentials!.right(proof)
+  t.deepEqual(fixture.answers(), [
     {
       command: 'LOGIN_FAILED',
       info: 'not decided: the cluster is overloaded, try again',
@@ -318,12 +318,12 @@ test('a cluster that is too slow admits no client', (t) => {
 })
 
 test('a login is refused if the log gives its name to another account before ordering it', (t) => {
-  const bench = new Bench()
-  bench.begin(ann)
-  bench.credentials!.right(proof)
-  bench.owner = account('of another')
-  bench.whenLogged!({ after: 3, skippedRanges: [] })
-  t.deepEqual(bench.answers(), [
+  const fixture = new Fixture()
+  fixture.begin(ann)
+  fixture.credentials!.right(proof)
+  fixture.owner = account('of another')
+  fixture.whenLogged!({ after: 3, skippedRanges: [] })
+  t.deepEqual(fixture.answers(), [
     {
       command: 'LOGIN_FAILED',
       info: 'not decided: the account ann has just changed, try again',
@@ -333,41 +333,41 @@ test('a login is refused if the log gives its name to another account before ord
 })
 
 test('an account that other servers verified but the log lacks is appended again', (t) => {
-  const bench = new Bench()
-  bench.heard = account('v')
-  bench.begin(ann)
-  bench.credentials!.right(proof)
-  bench.told.splice(0)
-  bench.whenLogged!({ after: 0, skippedRanges: [] })
-  t.is(bench.told[0], 'enter ann again')
+  const fixture = new Fixture()
+  fixture.provisionalAccount = account('v')
+  fixture.begin(ann)
+  fixture.credentials!.right(proof)
+  fixture.calls.splice(0)
+  fixture.whenLogged!({ after: 0, skippedRanges: [] })
+  t.is(fixture.calls[0], 'enter ann again')
 })
 
 test('a client that asks for a session gets one, with the next expected message id', (t) => {
-  const bench = new Bench()
-  const client = bench.begin({ ...ann, features: ['ack', 'resume'], ackLevel: 'logged' })
-  bench.owner = account('v')
-  bench.credentials!.right(proof)
-  bench.whenLogged!({ after: 0, skippedRanges: [] })
-  t.like(bench.answers()[0], {
+  const fixture = new Fixture()
+  const client = fixture.begin({ ...ann, features: ['ack', 'resume'], ackLevel: 'logged' })
+  fixture.owner = account('v')
+  fixture.credentials!.right(proof)
+  fixture.whenLogged!({ after: 0, skippedRanges: [] })
+  t.like(fixture.answers()[0], {
     ...{ command: 'LOGIN_SUCCESS', session: client.freshToken, expect: 5, features: ['ack', 'resume'] },
   })
   t.is(client.session?.ackLevel, 'logged')
-  t.true(bench.told.includes('bind the session') && bench.told.includes('expect 5'))
+  t.true(fixture.calls.includes('bind the session') && fixture.calls.includes('expect 5'))
 })
 
 test('backlog messages that the retention dropped are counted and reported at login', (t) => {
-  const bench = new Bench()
-  bench.write(['a', 'a', 'a', 'a', 'a'])
-  bench.log.dropTo(4)
-  bench.begin(ann)
-  bench.owner = account('v')
-  bench.credentials!.right(proof)
-  bench.whenLogged!({ after: 1, skippedRanges: [] })
-  t.like(bench.answers()[0], {
+  const fixture = new Fixture()
+  fixture.write(['a', 'a', 'a', 'a', 'a'])
+  fixture.log.dropTo(4)
+  fixture.begin(ann)
+  fixture.owner = account('v')
+  fixture.credentials!.right(proof)
+  fixture.whenLogged!({ after: 1, skippedRanges: [] })
+  t.like(fixture.answers()[0], {
     info: 'logged in as user ann, missed 3 activities that are past retention',
     missed: 3,
   })
-  t.true(bench.told.includes('deliver plain after 4'))
+  t.true(fixture.calls.includes('deliver plain after 4'))
 })
 
 const token = asSessionToken('ab'.repeat(16))
@@ -379,30 +379,30 @@ const resume = (username: string, lineage?: Lineage) => ({
 })
 
 /** A cluster whose log is `a a a`, applied up to the second entry. */
-function withLog(options: GroundOptions = {}): Bench {
-  const bench = new Bench(options)
-  bench.write(['a', 'a', 'a'])
-  bench.commit.applied = 2
-  bench.owner = account('v')
-  return bench
+function withLog(options: FixtureOptions = {}): Fixture {
+  const fixture = new Fixture(options)
+  fixture.write(['a', 'a', 'a'])
+  fixture.commit.applied = 2
+  fixture.owner = account('v')
+  return fixture
 }
 
 test('a client that presents a position resumes after it, once this server has reached it', (t) => {
-  const bench = withLog()
+  const fixture = withLog()
   const seen = resume('ann', [[term(1), 1]])
-  bench.numbers.set(seen.publisher, 6)
-  const client = bench.begin({ ...ann, features: ['ack', 'resume'], resume: seen })
-  bench.credentials!.right(proof)
-  t.deepEqual(bench.waitsFor, [[term(1), 1]])
-  t.deepEqual(bench.answers(), [], 'perhaps this server knows less of the log than the client')
-  bench.caughtUp!()
-  t.like(bench.answers()[0], {
+  fixture.numbers.set(seen.publisher, 6)
+  const client = fixture.begin({ ...ann, features: ['ack', 'resume'], resume: seen })
+  fixture.credentials!.right(proof)
+  t.deepEqual(fixture.waitsFor, [[term(1), 1]])
+  t.deepEqual(fixture.answers(), [], 'perhaps this server knows less of the log than the client')
+  fixture.caughtUp!()
+  t.like(fixture.answers()[0], {
     ...{ command: 'LOGIN_SUCCESS', session: token, publisher: seen.publisher, expect: 7, at: 1 },
     lineage: [[term(1), 1]],
   })
   t.is(client.session?.stamp, 9, 'the resume stamp decides between two holders')
   // The client states its own position, so no backlog is started for it.
-  t.deepEqual(bench.told, [
+  t.deepEqual(fixture.calls, [
     'ann comes again',
     'bind the session',
     'expect 7',
@@ -412,30 +412,30 @@ test('a client that presents a position resumes after it, once this server has r
 })
 
 test('a client whose history diverges from the log resumes at the point of divergence', (t) => {
-  const bench = withLog()
-  bench.write(['a'], 2)
-  bench.commit.applied = 4
+  const fixture = withLog()
+  fixture.write(['a'], 2)
+  fixture.commit.applied = 4
   const seen: Lineage = [
     [term(1), 2],
     [term(2, 'other'), 9],
   ]
-  bench.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', seen) })
-  bench.caughtUp!()
-  t.like(bench.answers()[0], { at: 2, lineage: [[term(1), 2]] })
-  t.true(bench.told.includes('deliver positioned after 2'))
+  fixture.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', seen) })
+  fixture.caughtUp!()
+  t.like(fixture.answers()[0], { at: 2, lineage: [[term(1), 2]] })
+  t.true(fixture.calls.includes('deliver positioned after 2'))
 })
 
 test('a client with a session but no position resumes after its last confirmation here', (t) => {
-  const bench = withLog()
+  const fixture = withLog()
   const seen = resume('ann')
-  bench.cursors.set(seen.publisher, 2)
-  bench.begin({ ...ann, features: ['ack', 'resume'], resume: seen })
-  bench.credentials!.right(proof)
-  t.is(bench.caughtUp, undefined, 'the client is announced as a new login')
-  bench.told.splice(0)
-  bench.whenLogged!({ after: 1, skippedRanges: [] })
-  t.like(bench.answers()[0], { session: token, at: 2 })
-  t.deepEqual(bench.told, [
+  fixture.cursors.set(seen.publisher, 2)
+  fixture.begin({ ...ann, features: ['ack', 'resume'], resume: seen })
+  fixture.credentials!.right(proof)
+  t.is(fixture.caughtUp, undefined, 'the client is announced as a new login')
+  fixture.calls.splice(0)
+  fixture.whenLogged!({ after: 1, skippedRanges: [] })
+  t.like(fixture.answers()[0], { session: token, at: 2 })
+  t.deepEqual(fixture.calls, [
     'bind the session',
     'expect 5',
     'deliver positioned after 2',
@@ -445,55 +445,59 @@ test('a client with a session but no position resumes after its last confirmatio
 })
 
 test('a confirmation is capped at the index that this server has applied', (t) => {
-  const bench = withLog()
+  const fixture = withLog()
   const seen = resume('anonymous')
-  bench.cursors.set(seen.publisher, 3)
-  bench.begin({ username: 'anonymous', features: ['resume'], resume: seen })
-  bench.caughtUp!()
-  t.like(bench.answers()[0], { at: 2 })
+  fixture.cursors.set(seen.publisher, 3)
+  fixture.begin({ username: 'anonymous', features: ['resume'], resume: seen })
+  fixture.caughtUp!()
+  t.like(fixture.answers()[0], { at: 2 })
 })
 
 test('a session that was given to another user is refused', (t) => {
   for (const publisher of [resume('bob').publisher, asPublisherId('somebody')]) {
-    const bench = withLog()
-    const client = bench.begin({ ...ann, features: ['resume'], resume: { ...resume('ann'), publisher } })
-    bench.credentials!.right(proof)
-    t.deepEqual(bench.answers(), [
+    const fixture = withLog()
+    const client = fixture.begin({ ...ann, features: ['resume'], resume: { ...resume('ann'), publisher } })
+    fixture.credentials!.right(proof)
+    t.deepEqual(fixture.answers(), [
       { command: 'LOGIN_FAILED', info: 'that session belongs to another client', code: 'bad-session' },
     ])
-    t.deepEqual(bench.told, ['close 1'], 'the login is not announced')
+    t.deepEqual(fixture.calls, ['close 1'], 'the login is not announced')
     t.deepEqual([client.member, client.session], [undefined, undefined])
   }
 })
 
 test('a session is taken from another local connection before the new client is announced', (t) => {
-  const bench = withLog()
-  bench.holder = clientState(7)
-  bench.hasPlace = false
-  bench.begin({ ...ann, features: ['ack'], resume: resume('ann') })
-  bench.credentials!.right(proof)
-  t.is(bench.place!.replaces, bench.holder, 'the client reuses the slot of the connection that it replaces')
-  bench.told.splice(0)
-  bench.place!.admit()
-  t.deepEqual(bench.told, ['end 7', 'ann comes'])
+  const fixture = withLog()
+  fixture.holder = clientState(7)
+  fixture.hasSlot = false
+  fixture.begin({ ...ann, features: ['ack'], resume: resume('ann') })
+  fixture.credentials!.right(proof)
+  t.is(
+    fixture.place!.replaces,
+    fixture.holder,
+    'the client reuses the slot of the connection that it replaces',
+  )
+  fixture.calls.splice(0)
+  fixture.place!.admit()
+  t.deepEqual(fixture.calls, ['end 7', 'ann comes'])
 })
 
 test('a connection that takes the session while the login waits for the log is closed too', (t) => {
-  const bench = withLog()
-  bench.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', [[term(1), 1]]) })
-  t.deepEqual(bench.told, [])
-  bench.holder = clientState(7)
-  bench.caughtUp!()
-  t.deepEqual(bench.told.slice(0, 2), ['end 7', 'bind the session'])
+  const fixture = withLog()
+  fixture.begin({ username: 'anonymous', features: ['resume'], resume: resume('anonymous', [[term(1), 1]]) })
+  t.deepEqual(fixture.calls, [])
+  fixture.holder = clientState(7)
+  fixture.caughtUp!()
+  t.deepEqual(fixture.calls.slice(0, 2), ['end 7', 'bind the session'])
 })
 
 test('a session held at another server is resumed with its message ids while that holder still publishes', (t) => {
-  const bench = withLog()
+  const fixture = withLog()
   const seen = resume('ann', [[term(1), 2]])
-  const client = bench.begin({ ...ann, features: ['ack', 'resume'], resume: seen, holder: 'laptop' })
-  bench.credentials!.right(proof)
-  bench.caughtUp!()
-  const [answer] = bench.answers()
+  const client = fixture.begin({ ...ann, features: ['ack', 'resume'], resume: seen, holder: 'laptop' })
+  fixture.credentials!.right(proof)
+  fixture.caughtUp!()
+  const [answer] = fixture.answers()
   const { session } = client
   t.is(session?.token, token)
   // A named holder gets its own publisher id, so the other holder's messages are never mistaken for its own.
@@ -504,10 +508,10 @@ test('a session held at another server is resumed with its message ids while tha
 })
 
 test('a client with a session cannot become another user', (t) => {
-  const bench = withLog()
-  const client = bench.begin({ username: 'anonymous', features: ['ack'] })
-  bench.caughtUp!()
-  t.throws(() => bench.begin(ann, client), {
+  const fixture = withLog()
+  const client = fixture.begin({ username: 'anonymous', features: ['ack'] })
+  fixture.caughtUp!()
+  t.throws(() => fixture.begin(ann, client), {
     instanceOf: InvalidCommand,
     message: 'a session with message ids belongs to one user: log out first',
   })
@@ -515,25 +519,25 @@ test('a client with a session cannot become another user', (t) => {
 })
 
 test('a repeated login as the same user keeps its position and is not announced', (t) => {
-  const bench = withLog()
-  const client = bench.begin({ username: 'anonymous', features: ['ack'] })
-  bench.caughtUp!()
-  bench.told.splice(0)
-  bench.take()
-  bench.begin({ username: 'anonymous' }, client)
-  t.like(bench.answers()[0], { command: 'LOGIN_SUCCESS', features: ['ack'], expect: 5 })
-  t.deepEqual(bench.told, [])
+  const fixture = withLog()
+  const client = fixture.begin({ username: 'anonymous', features: ['ack'] })
+  fixture.caughtUp!()
+  fixture.calls.splice(0)
+  fixture.take()
+  fixture.begin({ username: 'anonymous' }, client)
+  t.like(fixture.answers()[0], { command: 'LOGIN_SUCCESS', features: ['ack'], expect: 5 })
+  t.deepEqual(fixture.calls, [])
 })
 
 test('a client from another machine makes a server with a loopback name warn, once', (t) => {
   const fromElsewhere = (id: number): ClientState => ({ ...clientState(id), reachedAt: 'jwp.lan' })
   const warnings = (host: string, ...clients: ClientState[]): string[] => {
-    const bench = new Bench({ self: { ...address('me'), host } })
+    const fixture = new Fixture({ self: { ...address('me'), host } })
     for (const client of clients) {
-      bench.begin({ username: 'anonymous' }, client)
-      bench.caughtUp!()
+      fixture.begin({ username: 'anonymous' }, client)
+      fixture.caughtUp!()
     }
-    return effectsOf(bench.take(), 'report')
+    return effectsOf(fixture.take(), 'report')
       .map(({ event }) => event.event)
       .filter((name) => name !== 'login')
   }

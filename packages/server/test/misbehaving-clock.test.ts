@@ -1,7 +1,7 @@
 /** A faulty clock server degrades timestamps, but never the cluster's ordering or availability. */
 import test from 'ava'
 import { reserveMs } from '#dist/core/replication/log/timestamp-reserve.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
 
@@ -11,22 +11,22 @@ interface Asked {
   readonly atLeast: number
 }
 
-function askedBy(server: CoreAtHand): Asked | undefined {
+function askedBy(server: ManualCore): Asked | undefined {
   return server.effects.find((effect) => effect.type === 'ask-clock')
 }
 
 /** A root that has just asked for the timestamps of three messages; one is in the log already. */
-function askingRoot(): { server: CoreAtHand; asked: Asked } {
-  const server = new CoreAtHand()
+function askingRoot(): { server: ManualCore; asked: Asked } {
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   server.grant()
-  server.say(message(2), message(3), message(4))
+  server.send(message(2), message(3), message(4))
   return { server, asked: askedBy(server)! }
 }
 
-const timestampsOf = (server: CoreAtHand): number[] => {
+const timestampsOf = (server: ManualCore): number[] => {
   const { entryAt, lastIndex } = server.core.inspect()
   return Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)!.timestamp)
 }
@@ -66,7 +66,7 @@ test('the root returns to the clock once its grants are valid again', (t) => {
   server.grant(server.now + 60_000)
   t.is(server.core.status().clock.mode, 'clock')
   server.pass(reserveMs)
-  server.say(message(5))
+  server.send(message(5))
   server.grant(server.now + 60_000)
   t.is(server.core.inspect().lastIndex, 6)
 })

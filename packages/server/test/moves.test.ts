@@ -2,50 +2,50 @@
 import test from 'ava'
 import { asPublisherId, type EntryKind, type GoneBody, type PublisherId } from '@jwp/protocol'
 import { Moves } from '#dist/core/broker/presence/moves.js'
-import { Ground } from './support/pieces.js'
+import { ComponentFixture } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const x: PublisherId = asPublisherId('x')
 const y: PublisherId = asPublisherId('y')
 
-class Bench {
+class Fixture {
   readonly time = { nowMs: 0 }
-  readonly place = { isRoot: true }
-  said: GoneBody[] = []
+  readonly role = { isRoot: true }
+  published: GoneBody[] = []
   readonly moves: Moves
 
   constructor() {
-    const { options } = new Ground({ timing: { movedWithinMs: 1_000 } })
-    const ownEntries = { publishJson: (_: EntryKind, body: GoneBody) => this.said.push(body) }
-    this.moves = new Moves(partial({ time: this.time, role: this.place, options, ownEntries }))
+    const { options } = new ComponentFixture({ timing: { movedWithinMs: 1_000 } })
+    const ownEntries = { publishJson: (_: EntryKind, body: GoneBody) => this.published.push(body) }
+    this.moves = new Moves(partial({ time: this.time, role: this.role, options, ownEntries }))
   }
 
   at(nowMs: number): GoneBody[] {
     this.time.nowMs = nowMs
-    this.said = []
+    this.published = []
     this.moves.tick()
-    return this.said
+    return this.published
   }
 }
 
 test('a redirected client that arrives in time is not reported', (t) => {
-  const bench = new Bench()
-  bench.moves.now('ann', [x, 1])
-  t.is(bench.moves.nextDeadlineMs(), 1_000)
-  t.deepEqual(bench.at(999), [])
-  bench.moves.now('ann', undefined)
-  t.is(bench.moves.nextDeadlineMs(), undefined)
-  t.deepEqual(bench.at(5_000), [])
+  const fixture = new Fixture()
+  fixture.moves.now('ann', [x, 1])
+  t.is(fixture.moves.nextDeadlineMs(), 1_000)
+  t.deepEqual(fixture.at(999), [])
+  fixture.moves.now('ann', undefined)
+  t.is(fixture.moves.nextDeadlineMs(), undefined)
+  t.deepEqual(fixture.at(5_000), [])
 })
 
 test('overdue clients are reported, grouped by the server that redirected them', (t) => {
-  const bench = new Bench()
-  bench.moves.now('ann', [x, 1])
-  bench.moves.now('bob', [y, 7])
-  bench.moves.now('cid', [x, 2])
-  bench.at(500)
-  bench.moves.now('dan', [x, 3])
-  t.deepEqual(bench.at(1_000), [
+  const fixture = new Fixture()
+  fixture.moves.now('ann', [x, 1])
+  fixture.moves.now('bob', [y, 7])
+  fixture.moves.now('cid', [x, 2])
+  fixture.at(500)
+  fixture.moves.now('dan', [x, 3])
+  t.deepEqual(fixture.at(1_000), [
     {
       server: x,
       connections: [
@@ -55,42 +55,42 @@ test('overdue clients are reported, grouped by the server that redirected them',
     },
     { server: y, connections: [[7, 'bob']] },
   ])
-  t.is(bench.moves.nextDeadlineMs(), 1_500)
+  t.is(fixture.moves.nextDeadlineMs(), 1_500)
 })
 
 test('one entry lists a bounded number of connections', (t) => {
-  const bench = new Bench()
-  for (let number = 0; number < 2_500; number++) bench.moves.now(`user${number}`, [x, number])
+  const fixture = new Fixture()
+  for (let number = 0; number < 2_500; number++) fixture.moves.now(`user${number}`, [x, number])
   t.deepEqual(
-    bench.at(1_000).map(({ connections }) => connections?.length),
+    fixture.at(1_000).map(({ connections }) => connections?.length),
     [1_000, 1_000, 500],
   )
 })
 
 test('a report that is lost is repeated', (t) => {
-  const bench = new Bench()
-  bench.moves.now('ann', [x, 1])
-  t.is(bench.at(1_000).length, 1)
-  t.is(bench.at(1_999).length, 0)
-  t.is(bench.at(2_000).length, 1)
+  const fixture = new Fixture()
+  fixture.moves.now('ann', [x, 1])
+  t.is(fixture.at(1_000).length, 1)
+  t.is(fixture.at(1_999).length, 0)
+  t.is(fixture.at(2_000).length, 1)
 })
 
 test('a second redirect restarts the deadline, and a duplicate of the first does not', (t) => {
-  const bench = new Bench()
-  bench.moves.now('ann', [x, 1])
-  bench.at(800)
-  bench.moves.now('ann', [x, 1])
-  t.is(bench.moves.nextDeadlineMs(), 1_000)
-  bench.moves.now('ann', [y, 1])
-  t.is(bench.moves.nextDeadlineMs(), 1_800)
+  const fixture = new Fixture()
+  fixture.moves.now('ann', [x, 1])
+  fixture.at(800)
+  fixture.moves.now('ann', [x, 1])
+  t.is(fixture.moves.nextDeadlineMs(), 1_000)
+  fixture.moves.now('ann', [y, 1])
+  t.is(fixture.moves.nextDeadlineMs(), 1_800)
 })
 
 test('only the root reports overdue clients, and a new root keeps their deadlines', (t) => {
-  const bench = new Bench()
-  bench.place.isRoot = false
-  bench.moves.now('ann', [x, 1])
-  t.is(bench.moves.nextDeadlineMs(), undefined)
-  t.deepEqual(bench.at(3_000), [])
-  bench.place.isRoot = true
-  t.deepEqual(bench.at(3_001), [{ server: x, connections: [[1, 'ann']] }])
+  const fixture = new Fixture()
+  fixture.role.isRoot = false
+  fixture.moves.now('ann', [x, 1])
+  t.is(fixture.moves.nextDeadlineMs(), undefined)
+  t.deepEqual(fixture.at(3_000), [])
+  fixture.role.isRoot = true
+  t.deepEqual(fixture.at(3_001), [{ server: x, connections: [[1, 'ann']] }])
 })

@@ -10,16 +10,16 @@ import {
   disconnect,
   publish,
   retain,
-  scene,
+  mqttFixture,
   subscribe,
   unsubscribe,
   type Packet,
-} from './support/mqtt-scene.js'
+} from './support/mqtt-fixture.js'
 import { partial } from './support/partial.js'
 
 for (const source of ['log', 'history']) {
   test(`an expired message is resent from the ${source} only if it was in flight`, (t) => {
-    const { s, say, pushOutOfLog } = scene()
+    const { s, say, pushOutOfLog } = mqttFixture()
     const first = connect(s, { receiveMaximum: 1 }, subscribe(1))
     say(publish('sent', 1, { expirySeconds: 5 }), publish('queued', 1, { expirySeconds: 5 }), publish('last'))
     t.deepEqual(first.send(disconnect), ['sent q1'])
@@ -29,7 +29,7 @@ for (const source of ['log', 'history']) {
   })
 
   test(`resubscribing at QoS 0 keeps the backlog in the ${source}, also over another connection`, (t) => {
-    const { s, say, pushOutOfLog } = scene()
+    const { s, say, pushOutOfLog } = mqttFixture()
     connect(s, {}, subscribe(1), disconnect)
     say(publish('a'), publish('b'))
     if (source === 'history') pushOutOfLog()
@@ -43,7 +43,7 @@ for (const source of ['log', 'history']) {
   })
 
   test(`messages in flight at UNSUBSCRIBE are resent from the ${source}, and later ones are not`, (t) => {
-    const { s, say, pushOutOfLog } = scene()
+    const { s, say, pushOutOfLog } = mqttFixture()
     const first = connect(s, {}, subscribe(2, { identifier: 7 }))
     say(publish('a'), publish('b', 2))
     first.send(unsubscribe())
@@ -58,7 +58,7 @@ for (const source of ['log', 'history']) {
 }
 
 test('a session ends if a message that was in flight at its UNSUBSCRIBE is evicted', (t) => {
-  const { s, say } = scene({ historyBytes: 20_000 })
+  const { s, say } = mqttFixture({ historyBytes: 20_000 })
   const first = connect(s, {}, subscribe(1))
   say(publish('a'.padEnd(30_000)))
   first.close(unsubscribe())
@@ -71,7 +71,7 @@ for (const topic of ['t', 'u'])
   for (const change of ['UNSUBSCRIBE', 'QoS 0', 'No Local'])
     for (const isOverflowing of [false, true])
       test(`with a message in flight on ${topic}, messages excluded by ${change} use no backlog quota (overflow: ${isOverflowing})`, (t) => {
-        const { s, say } = scene({ backlogBytes: 20_000 })
+        const { s, say } = mqttFixture({ backlogBytes: 20_000 })
         const isOwn = change === 'No Local'
         const first = connect(s, {}, subscribe(1, { noLocal: isOwn }), subscribe(1, { filter: 'u' }))
         const flood = (send: typeof say, topic: string): void => {
@@ -104,7 +104,7 @@ for (const topic of ['t', 'u'])
       })
 
 test('Message Expiry 0 costs an offline session nothing', (t) => {
-  const { s, say } = scene({ backlogBytes: 20_000 })
+  const { s, say } = mqttFixture({ backlogBytes: 20_000 })
   connect(s, {}, subscribe(1)).close()
   say(publish('a'))
   for (let k = 0; k < 20; k++) {
@@ -120,7 +120,7 @@ for (const [end, waitMs] of [
   [[], 1_500],
 ] as const)
   test(`a shared subscription's message is redelivered within ${waitMs} ms, however often its member has left`, (t) => {
-    const { s, say } = scene()
+    const { s, say } = mqttFixture()
     connect(s, {}, subscribe(1, { filter: '$share/g/t' })).close()
     say(publish('a'))
     for (let k = 0; k < 12; k++) {
@@ -149,7 +149,7 @@ test('a client that the rate limit pauses does not time out, and gets no unreque
 })
 
 test('an unsubscribed topic leaves the session once its last message in flight is acknowledged', (t) => {
-  const { s, say } = scene({ backlogBytes: 20_000 })
+  const { s, say } = mqttFixture({ backlogBytes: 20_000 })
   const first = connect(s, {}, subscribe(1))
   say(publish('a'))
   first.send(unsubscribe())
@@ -161,14 +161,14 @@ test('an unsubscribed topic leaves the session once its last message in flight i
 })
 
 test('new subscription options do not apply to the existing backlog', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   connect(s, {}, subscribe(0), subscribe(1, { filter: 'u', identifier: 1 }), disconnect)
   say(publish('a', 2), publish('b', 2, { topic: 'u' }))
   t.deepEqual(connect(s, {}, subscribe(2), subscribe(2, { filter: 'u', identifier: 2 })).send(), ['b q1 #1'])
 })
 
 test('a filter keeps 64 former subscriptions, and then refuses to lower its QoS', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   for (const identifier of range(1, 70)) {
     say(publish('not acknowledged'))
@@ -182,7 +182,7 @@ test('a filter keeps 64 former subscriptions, and then refuses to lower its QoS'
 })
 
 test('a QoS 2 resend that the retained store has no room for leaves a newer value in place', (t) => {
-  const { s, say } = scene({ retainedBytes: 10_000 })
+  const { s, say } = mqttFixture({ retainedBytes: 10_000 })
   const message = publish('old'.padEnd(5_000), 2, retain)
   connect(s, {}, message).close()
   say(publish('new', 1, retain))
@@ -193,7 +193,7 @@ test('a QoS 2 resend that the retained store has no room for leaves a newer valu
 })
 
 test('a QoS 2 message that is too large to retain is delivered once, although its PUBREC is lost', (t) => {
-  const { s } = scene({ retainedBytes: 1_000 })
+  const { s } = mqttFixture({ retainedBytes: 1_000 })
   const reader = connect(s, { clientId: 'reader' }, subscribe(2))
   const message = publish('large'.padEnd(5_000), 2, retain)
   connect(s, {}, message).close()
@@ -219,7 +219,7 @@ test('a $SYS subscriber with a full socket gets only the latest values afterward
 })
 
 test('retained messages resume in their order, whether replaced, in flight or unsent', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   say(publish('x', 2, { topic: 'r/x', ...retain }), publish('y', 1, { topic: 'r/y', ...retain }))
   const first = connect(s, { receiveMaximum: 2 }, subscribe(1))
   say(publish('a'))
@@ -230,7 +230,7 @@ test('retained messages resume in their order, whether replaced, in flight or un
 })
 
 test('a message that has expired in flight is resent, and one that was never sent is not', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const first = connect(s, { receiveMaximum: 1 }, subscribe(2))
   say(publish('a', 2, { expirySeconds: 1 }), publish('b', 2, { expirySeconds: 1 }))
   first.close()
@@ -239,7 +239,7 @@ test('a message that has expired in flight is resent, and one that was never sen
 })
 
 test('a message that was too large for one connection does not reach the next', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const first = connect(s, { maximumPacketSize: 100 }, subscribe(1))
   say(publish('a'), publish('large'.padEnd(200)), publish('b'))
   first.close()
@@ -247,7 +247,7 @@ test('a message that was too large for one connection does not reach the next', 
 })
 
 test('a message with Message Expiry 0 reaches only connected subscribers', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const json = s.lone.connect()
   json({ command: 'SUBSCRIBE', filters: ['t'] })
   const filters = ['t', '$share/g/t']
@@ -262,14 +262,14 @@ test('a message with Message Expiry 0 reaches only connected subscribers', (t) =
 })
 
 test('a shared subscription keeps no QoS 0 while all its sessions are offline', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   connect(s, {}, subscribe(1, { filter: '$share/g/t' })).close()
   say(publish('a', 0), publish('b'))
   t.deepEqual(connect(s).send(), ['b q1'])
 })
 
 test('a new shared subscription gets no messages of one that has ended, whenever timers fire', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const shared = subscribe(1, { filter: '$share/g/t' })
   connect(s, {}, shared).close()
   say(publish('old'))
@@ -282,7 +282,7 @@ test('a new shared subscription gets no messages of one that has ended, whenever
 })
 
 test('the packets of one write take effect in their order', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   say(publish('old', 1, retain))
   const packets = [
     publish('new', 1, retain),
@@ -298,7 +298,7 @@ test('the packets of one write take effect in their order', (t) => {
 })
 
 test('messages are published although their socket closes before CONNACK, or behind a waiting SUBSCRIBE', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   const reader = connect(s, { clientId: 'reader' }, subscribe(1))
   const will = { topic: 't', payload: Buffer.from('will'), qos: 0, retain: false, delaySeconds: 0 } as const
   s.openMqtt().close(connectPacket({ will }), publish('a', 0), disconnect)
@@ -308,7 +308,7 @@ test('messages are published although their socket closes before CONNACK, or beh
 })
 
 test('QoS 2 is not repeated when its session is resumed without an expiry', (t) => {
-  const { s } = scene()
+  const { s } = mqttFixture()
   const reader = connect(s, { clientId: 'reader' }, subscribe(1))
   const message = publish('once', 2)
   connect(s, {}, message).close()
@@ -317,7 +317,7 @@ test('QoS 2 is not repeated when its session is resumed without an expiry', (t) 
 })
 
 test('a shared subscription is granted only if it can be stored', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const [longest, tooLong] = [512, 513].map((length) =>
     subscribe(1, { filter: '$share/g/'.padEnd(length, 'x') }),
   )

@@ -6,11 +6,11 @@ import {
   disconnect,
   publish,
   retain,
-  scene,
+  mqttFixture,
   subscribe,
   unsubscribe,
   type Packet,
-} from './support/mqtt-scene.js'
+} from './support/mqtt-fixture.js'
 
 type Client = ReturnType<typeof connect>
 
@@ -51,7 +51,7 @@ for (const [withheld, qos, resent] of [
 ] as const)
   for (const end of ['clean session', 'reconnection', 'crash'])
     test(`5,000 messages after one that lacks its ${withheld} are delivered once and use no backlog quota: ${end}`, (t) => {
-      const { s, say } = scene({ backlogBytes: 200_000 })
+      const { s, say } = mqttFixture({ backlogBytes: 200_000 })
       const first = connect(s, end === 'clean session' ? { sessionExpirySeconds: 0 } : {}, subscribe(qos))
       publishAll(say, ['stuck'], qos)
       if (withheld === 'PUBCOMP') first.send({ type: 'pubrec', id: (first.all.at(-1) as { id: number }).id })
@@ -72,7 +72,7 @@ for (const [withheld, qos, resent] of [
     })
 
 test('subscriptions that change behind an unacknowledged message do not accumulate', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   say(publish('stuck'))
   for (const identifier of range(1, 100)) {
@@ -90,7 +90,7 @@ const shared = '$share/g/t'
 
 for (const filter of ['t', shared])
   test(`a subscriber of ${filter} whose window stays full is logged once per stall`, (t) => {
-    const { s, say } = scene()
+    const { s, say } = mqttFixture()
     const device = connect(s, { receiveMaximum: 2 }, subscribe(1, { filter }))
     say(publish('a'))
     s.lone.pass(100_000)
@@ -112,7 +112,7 @@ for (const qos of [1, 2] as const)
   for (const end of ['reconnection', 'crash'])
     for (const acknowledged of qos === 1 ? [0, 100] : [0])
       test(`2,500 retained messages at QoS ${qos} resume after ${acknowledged} and a ${end}`, (t) => {
-        const { s, say } = scene()
+        const { s, say } = mqttFixture()
         publishAll(say, numbers(0, 2_500), qos, true)
         const first = connect(s, { receiveMaximum: 100 }, subscribe(qos, { filter: 'r/#' }))
         if (acknowledged > 0) first.acknowledge()
@@ -127,7 +127,7 @@ for (const qos of [1, 2] as const)
 
 /** The worker has `a` in flight. `b` is assigned to it, but waits behind its window. */
 function workers() {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const worker = connect(
     s,
     { receiveMaximum: 2 },

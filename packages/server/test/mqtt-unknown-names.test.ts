@@ -1,7 +1,7 @@
 /** A client that was admitted as anonymous, since its name was not known. */
 import test from 'ava'
 import { connectAsync } from 'mqtt'
-import { serve, Talker } from './support/server-under-test.js'
+import { serve, RawClient } from './support/server-under-test.js'
 
 test('an anonymous MQTT client must log in again once its name is registered', async (t) => {
   const server = await serve(t, { mqttUnknownAsAnonymous: true })
@@ -12,7 +12,11 @@ test('an anonymous MQTT client must log in again once its name is registered', a
   t.teardown(() => client.endAsync(true))
   const told = new Promise((resolve) => client.once('disconnect', ({ reasonCode }) => resolve(reasonCode)))
   await client.publishAsync('a', 'before', { qos: 1 })
-  const answer = await new Talker(t, server).ask({ command: 'REGISTER', username: 'bob', secret: 'of bob' })
+  const answer = await new RawClient(t, server).ask({
+    command: 'REGISTER',
+    username: 'bob',
+    secret: 'of bob',
+  })
   t.like(answer, { command: 'REGISTER_SUCCESS' })
   client.publish('a', 'after')
   t.is(await told, 0x87)

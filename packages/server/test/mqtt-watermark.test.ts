@@ -1,13 +1,13 @@
 /** One watermark per server stands for the progress of its up-to-date MQTT sessions. */
 import test from 'ava'
 import { range, type HistoryCore } from './support/history-core.js'
-import { connect, publish, scene, subscribe } from './support/mqtt-scene.js'
+import { connect, publish, mqttFixture, subscribe } from './support/mqtt-fixture.js'
 
 const filterOf = (k: number) => ({ filter: `dev/${k}` })
 const command = (k: number, text: string) => publish(text, 1, { topic: `dev/${k}` })
 
-function fleet(count: number, limits: Parameters<typeof scene>[0] = {}) {
-  const { s, say } = scene({ retentionBytes: 10_000_000, ...limits })
+function fleet(count: number, limits: Parameters<typeof mqttFixture>[0] = {}) {
+  const { s, say } = mqttFixture({ retentionBytes: 10_000_000, ...limits })
   const devices = range(0, count).map((k) => connect(s, { clientId: `d${k}` }, subscribe(1, filterOf(k))))
   s.lone.pass(1_000)
   return { s, say, devices }

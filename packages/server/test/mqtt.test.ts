@@ -4,7 +4,7 @@ import test, { type ExecutionContext } from 'ava'
 import { connect, type IClientOptions, type IPublishPacket } from 'mqtt'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 async function client(t: ExecutionContext, server: RunningServer, options: IClientOptions = {}) {
   const mqtt = connect({ host: '127.0.0.1', port: server.port, reconnectPeriod: 0, ...options })
@@ -24,7 +24,7 @@ for (const protocolVersion of [4, 5] as const)
   for (const protocol of ['mqtt', 'ws'] as const)
     test(`version ${protocolVersion} over ${protocol}: payloads arrive byte for byte at each QoS`, async (t) => {
       const a = await serve(t)
-      const b = await serveBelow(t, a)
+      const b = await serveChildOf(t, a)
       const subscriber = await client(t, a, { protocolVersion, protocol })
       const publisher = await client(t, b, { protocolVersion, protocol })
       const payloads = [
@@ -55,7 +55,7 @@ for (const protocolVersion of [4, 5] as const)
 
 test('a persistent session resumes at another server with what it has missed', async (t) => {
   const a = await serve(t)
-  const b = await serveBelow(t, a)
+  const b = await serveChildOf(t, a)
   const session = { clientId: 'lamp', clean: false }
   const first = await client(t, b, session)
   t.false(first.sessionPresent)
@@ -76,20 +76,20 @@ test('a persistent session resumes at another server with what it has missed', a
 
 test('JSON clients and MQTT clients share topics and retained messages', async (t) => {
   const server = await serve(t)
-  const page = new Talker(t, server)
+  const page = new RawClient(t, server)
   await page.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], subscribe: ['sensor'] })
   const device = await client(t, server)
   await device.mqtt.publishAsync('sensor', '21.5', { qos: 1, retain: true })
   t.deepEqual((await page.next())['activity'], { text: '21.5', authenticated_user: 'anonymous' })
   await device.mqtt.subscribeAsync(['sensor', 'lamp'])
   t.like((await device.take(1))[0], { topic: 'sensor', retain: true })
-  page.say({ command: 'ACTIVITY_MESSAGE', topic: 'lamp', activity: { on: true } })
+  page.send({ command: 'ACTIVITY_MESSAGE', topic: 'lamp', activity: { on: true } })
   t.deepEqual(await device.texts(1), ['{"on":true}'])
 })
 
 test('a will is published after a broken connection and after its server has died, but not after DISCONNECT', async (t) => {
   const a = await serve(t, { willGraceMs: 200 })
-  const b = await serveBelow(t, a)
+  const b = await serveChildOf(t, a)
   const watcher = await client(t, a)
   await watcher.mqtt.subscribeAsync('status')
   const withWill = (text: string) =>
@@ -142,7 +142,7 @@ test('version 5 forwards properties, and honours subscription options and topic 
 
 test('a shared subscription gives each message to one of its sessions', async (t) => {
   const a = await serve(t)
-  const b = await serveBelow(t, a)
+  const b = await serveChildOf(t, a)
   const members = [await client(t, a, { protocolVersion: 5 }), await client(t, b)]
   const other = await client(t, b)
   const got = members.map(() => [] as string[])
@@ -164,7 +164,7 @@ test('a shared subscription gives each message to one of its sessions', async (t
 
 test('a shared subscription moves unacknowledged messages, and ends with its last session', async (t) => {
   const a = await serve(t)
-  const b = await serveBelow(t, a)
+  const b = await serveChildOf(t, a)
   const [shared, session] = ['$share/g/jobs', { clientId: 'worker', clean: false }]
   const publisher = await client(t, a)
   const publish = (text: string) => publisher.mqtt.publishAsync('jobs', text, { qos: 1 })

@@ -13,25 +13,25 @@ import {
   type ServerMessage,
 } from '@jwp/protocol'
 import type { ServerEffect } from '@jwp/server/core'
-import { CoreAtHand, type CoreSettings } from './support/core-at-hand.js'
+import { ManualCore, type CoreSettings } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const link = asLinkId(2)
 const epoch = asEpoch('1.parent#1')
 
-class Asked extends CoreAtHand {
+class OfferTarget extends ManualCore {
   constructor(settings: CoreSettings = {}) {
     super(settings)
     this.turn({ type: 'start' })
     this.turn({ type: 'link-accepted', link, remoteHost: 'elsewhere' })
   }
 
-  hear(message: ServerMessage): ServerEffect[] {
+  receive(message: ServerMessage): ServerEffect[] {
     return this.turn({ type: 'link-message', link, message })
   }
 
   offer(clients: number, count: number, secret = 'me'): unknown {
-    return answerIn(this.hear({ type: 'OFFER', secret, clients, count }))
+    return answerIn(this.receive({ type: 'OFFER', secret, clients, count }))
   }
 
   join(number: number, more: object = {}): ServerEffect[] {
@@ -46,7 +46,7 @@ class Asked extends CoreAtHand {
   }
 
   /** Logs in a client that resumes a session from another server. */
-  goOn(number: number): ServerEffect[] {
+  resumeSession(number: number): ServerEffect[] {
     const session = String(number % 10).repeat(32)
     // The test platform's hash function returns its input.
     const publisher = `jwp session ${session} anonymous`.slice(0, 32)
@@ -61,14 +61,14 @@ function answerIn(effects: readonly ServerEffect[]): ServerMessage | undefined {
 }
 
 test('a server accepts offers for half the load difference, counting the clients already promised', (t) => {
-  const server = new Asked()
+  const server = new OfferTarget()
   t.deepEqual(server.offer(10, 3), { type: 'OFFER_RESULT', count: 3, clients: 3 })
   t.deepEqual(server.offer(10, 100), { type: 'OFFER_RESULT', count: 3, clients: 6 })
   t.deepEqual(server.offer(7, 1), { type: 'OFFER_RESULT', count: 0, clients: 6 })
 })
 
 test('a promised client is counted once when it arrives, and forgotten if it never does', (t) => {
-  const server = new Asked()
+  const server = new OfferTarget()
   server.offer(10, 4)
   server.join(1)
   t.is(server.core.inspect().loads().totals.clients, 4)
@@ -78,35 +78,35 @@ test('a promised client is counted once when it arrives, and forgotten if it nev
 })
 
 test('the number of promised slots is bounded, whatever load an offer claims', (t) => {
-  const server = new Asked()
+  const server = new OfferTarget()
   for (let i = 0; i < 50; i++) server.offer(Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)
   t.is(server.core.inspect().loads().totals.clients, 1_000)
 })
 
 test('an orphan, or a server with balancing disabled, accepts no offered clients', (t) => {
   const remote = { name: 'r', host: 'r', port: 1, secret: 'r' } as CoreSettings['remote'] & object
-  t.like(new Asked({ remote }).offer(10, 3), { count: 0 })
-  t.like(new Asked({ balance: false }).offer(10, 3), { count: 0 })
+  t.like(new OfferTarget({ remote }).offer(10, 3), { count: 0 })
+  t.like(new OfferTarget({ balance: false }).offer(10, 3), { count: 0 })
 })
 
 test('an offer with a wrong secret gets only an authentication failure', (t) => {
-  const server = new Asked()
+  const server = new OfferTarget()
   t.deepEqual(server.offer(10, 3, 'guess'), { type: 'AUTHENTICATION_FAIL', info: 'wrong secret' })
   t.is(server.core.inspect().loads().totals.clients, 0)
 })
 
 test('an unsolicited OFFER_RESULT closes the link and moves no client', (t) => {
-  const server = new Asked()
+  const server = new OfferTarget()
   for (let i = 1; i <= 5; i++) server.join(i)
   server.pass(5_000)
-  const effects = server.hear({ type: 'OFFER_RESULT', count: 5, clients: 0 })
+  const effects = server.receive({ type: 'OFFER_RESULT', count: 5, clients: 0 })
   t.like(answerIn(effects), { type: 'AUTHENTICATION_FAIL' })
   t.true(effects.some(({ type }) => type === 'close'))
   t.false(effects.some((effect) => effect.type === 'send-to-client'))
 })
 
 /** A server that has just joined a running tree, whose log ends at index 2. */
-class Joined extends Asked {
+class Joined extends OfferTarget {
   readonly #parent = asLinkId(1)
 
   constructor() {
@@ -114,8 +114,8 @@ class Joined extends Asked {
     super({ remote })
     const id = asServerId('parent#1')
     this.turn({ type: 'link-opened', link: this.#parent })
-    this.told({ type: 'REFUSE', why: 'rooted' })
-    this.told({
+    this.fromParent({ type: 'REFUSE', why: 'rooted' })
+    this.fromParent({
       type: 'AUTHENTICATION_SUCCESS',
       id,
       path: [{ id, address: remote }],
@@ -129,7 +129,7 @@ class Joined extends Asked {
     })
   }
 
-  told(message: ServerMessage): ServerEffect[] {
+  fromParent(message: ServerMessage): ServerEffect[] {
     return this.turn({ type: 'link-message', link: this.#parent, message })
   }
 
@@ -142,21 +142,21 @@ class Joined extends Asked {
       kind: 'marker',
       body: new Uint8Array(0),
     }
-    this.told({ type: 'LOG', from, runs: [LogRun.of(marker)], commit: from, ack: true })
+    this.fromParent({ type: 'LOG', from, runs: [LogRun.of(marker)], commit: from, ack: true })
   }
 
   /** Advances time, with heartbeats from the parent. */
   stay(ms: number): void {
     for (let passedMs = 0; passedMs < ms; passedMs += 500) {
       this.pass(500)
-      this.told({ type: 'HEARTBEAT', sentMs: this.now, echoMs: undefined })
+      this.fromParent({ type: 'HEARTBEAT', sentMs: this.now, echoMs: undefined })
       this.turn({ type: 'tick' })
     }
   }
 
   /** Delivers a LOADS message with another server's load and the cluster's total number of clients. */
-  hearsOf(other: ServerLoad, clients: number): ServerEffect[] {
-    return this.told({ type: 'LOADS', servers: 2, clients, least: [other] })
+  receiveLoads(other: ServerLoad, clients: number): ServerEffect[] {
+    return this.fromParent({ type: 'LOADS', servers: 2, clients, least: [other] })
   }
 }
 
@@ -189,7 +189,7 @@ for (const [had, moved] of [
     const server = caughtUp()
     for (let i = 1; i <= 3; i++) server.join(i)
     server.stay(2_000)
-    const dial = server.hearsOf(idle, 3).find(isDial)
+    const dial = server.receiveLoads(idle, 3).find(isDial)
     if (dial?.type !== 'dial') return t.fail('nobody was asked')
     const { link } = dial
     const asked = server.turn({ type: 'link-opened', link })
@@ -205,16 +205,16 @@ test('a redirected client that resumes its session is not moved again, even if a
   const server = caughtUp()
   server.offer(10, 1)
   server.join(1)
-  server.hearsOf(idle, 1)
-  t.false(server.goOn(2).some(isDial))
-  t.true(server.goOn(3).some(isDial), 'only one client was redirected here')
+  server.receiveLoads(idle, 1)
+  t.false(server.resumeSession(2).some(isDial))
+  t.true(server.resumeSession(3).some(isDial), 'only one client was redirected here')
 })
 
 test('a slot promised to a redirected client expires', (t) => {
   const server = caughtUp()
   server.offer(10, 1)
   server.join(1)
-  server.hearsOf(idle, 1)
+  server.receiveLoads(idle, 1)
   server.stay(3_000)
-  t.true(server.goOn(2).some(isDial))
+  t.true(server.resumeSession(2).some(isDial))
 })

@@ -3,9 +3,9 @@ import test from 'ava'
 import { asPublisherId, Random, type LogEntry } from '@jwp/protocol'
 import { Log } from '#dist/core/replication/log/log.js'
 import { OwnEntries } from '#dist/core/replication/log/own-entries.js'
-import { bytes, Ground, platform, term } from './support/pieces.js'
+import { bytes, ComponentFixture, platform, term } from './support/component-fixture.js'
 
-const { self: me, options } = new Ground()
+const { self: me, options } = new ComponentFixture()
 const self = me.publisher
 
 const entry = (publisher: string, n: number, kind: LogEntry['kind'], body = ''): LogEntry => ({
@@ -13,7 +13,7 @@ const entry = (publisher: string, n: number, kind: LogEntry['kind'], body = ''):
   ...{ epoch: term(1), timestamp: 1 },
 })
 
-class Bench {
+class Fixture {
   /** Sequence numbers that the mock refuses as already logged. */
   readonly used = new Set<number>()
   readonly applied: string[] = []
@@ -29,7 +29,7 @@ class Bench {
     })
   }
 
-  say(name: string): number {
+  publishNamed(name: string): number {
     return this.own.publish('barrier', new Uint8Array(0), (index) => this.applied.push(`${name} at ${index}`))
   }
 
@@ -43,29 +43,29 @@ class Bench {
 }
 
 test('each callback runs once, when its own entry is applied', (t) => {
-  const bench = new Bench()
-  bench.used.add(2)
-  t.deepEqual([bench.say('a'), bench.say('b')], [1, 3])
-  bench.apply('somebody', 1, 7)
-  bench.apply(self, 3, 8)
-  bench.apply(self, 3, 9)
-  t.deepEqual(bench.applied, ['b at 8'])
+  const fixture = new Fixture()
+  fixture.used.add(2)
+  t.deepEqual([fixture.publishNamed('a'), fixture.publishNamed('b')], [1, 3])
+  fixture.apply('somebody', 1, 7)
+  fixture.apply(self, 3, 8)
+  fixture.apply(self, 3, 9)
+  t.deepEqual(fixture.applied, ['b at 8'])
 })
 
 test('a skip entry counts as applying the own entries that it covers, and makes the server announce its users again', (t) => {
-  const bench = new Bench()
-  for (const name of ['a', 'b', 'c']) bench.say(name)
-  bench.applySkip([['somebody', 9]], 4)
-  t.deepEqual([bench.applied, bench.wasForgotten], [[], 0])
-  bench.applySkip(
+  const fixture = new Fixture()
+  for (const name of ['a', 'b', 'c']) fixture.publishNamed(name)
+  fixture.applySkip([['somebody', 9]], 4)
+  t.deepEqual([fixture.applied, fixture.wasForgotten], [[], 0])
+  fixture.applySkip(
     [
       ['somebody', 10],
       [self, 2],
     ],
     5,
   )
-  t.deepEqual(bench.applied, ['a at 5', 'b at 5'])
-  t.is(bench.wasForgotten, 1)
-  bench.apply(self, 3, 6)
-  t.deepEqual(bench.applied, ['a at 5', 'b at 5', 'c at 6'])
+  t.deepEqual(fixture.applied, ['a at 5', 'b at 5'])
+  t.is(fixture.wasForgotten, 1)
+  fixture.apply(self, 3, 6)
+  t.deepEqual(fixture.applied, ['a at 5', 'b at 5', 'c at 6'])
 })

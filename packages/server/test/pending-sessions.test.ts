@@ -9,7 +9,7 @@ import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.a')
 
-function bench() {
+function fixture() {
   const needs = { platform, time: { nowMs: 0 }, onConnected: () => undefined }
   const table = new PersistentSessions(partial({ ...needs, log: { lastOf: (_epoch, within) => within } }))
   const filters = new PendingFilters()
@@ -33,7 +33,7 @@ function bench() {
 test('the incrementally listed filters equal those from a full scan of the sessions', (t) => {
   let listed = 0
   for (let seed = 1; seed <= 30; seed++) {
-    const { table, filters, sessions, log, connect, last } = bench()
+    const { table, filters, sessions, log, connect, last } = fixture()
     let [random, upTo] = [seed, 0]
     const below = (bound: number) => (random = (random * 48_271) % 2_147_483_647) % bound
     for (let step = 0; step < 300; step++) {
@@ -67,7 +67,7 @@ test('the incrementally listed filters equal those from a full scan of the sessi
 })
 
 test('offline sessions are visited once, and not in later steps', (t) => {
-  const { table, filters, sessions, log, connect, last } = bench()
+  const { table, filters, sessions, log, connect, last } = fixture()
   for (let k = 0; k < 100; k++) {
     connect(0, `k${k}`)
     log(0, { key: `k${k}`, stamp: last() - 1, does: 'end', expiryMs: 9_000, keepsWill: false })

@@ -5,50 +5,50 @@ import { runInNewContext } from 'node:vm'
 import test from 'ava'
 import { asServerName, countOf, LogRun, pendingIn, type ServerMessage } from '@jwp/protocol'
 import { applyChange, nothingStored, type ServerEffect } from '@jwp/server/core'
-import { ann, CoreAtHand } from './support/core-at-hand.js'
+import { ann, ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
-const told = (effects: readonly ServerEffect[]): string[] =>
+const clientCommands = (effects: readonly ServerEffect[]): string[] =>
   effects.flatMap((effect) => (effect.type === 'send-to-client' ? [effect.command.command] : []))
 const sent = (effects: readonly ServerEffect[]): ServerMessage['type'][] =>
   effects.flatMap((effect) => (effect.type === 'send' ? [effect.message.type] : []))
 
 test('a lone root acknowledges and delivers a message only after it is on disk', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.stored()
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   const afterGrant = server.grant()
   t.is(server.core.inspect().lastIndex, 2)
-  t.deepEqual(told(afterGrant), [])
+  t.deepEqual(clientCommands(afterGrant), [])
   t.is(server.core.inspect().commit, 1)
   const afterStored = server.stored()
-  t.deepEqual(told(afterStored), ['ACTIVITY_ACK'])
+  t.deepEqual(clientCommands(afterStored), ['ACTIVITY_ACK'])
   t.is(afterStored.filter((effect) => effect.type === 'deliver').length, 1)
 })
 
 test('the changes that a core stores add up to its log, queue and cursors', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()
   for (let id = 1; id <= 5; id++) {
-    server.say(message(id))
+    server.send(message(id))
     const asked = server.effects
-    server.rest()
+    server.flushLazyWrites()
     server.effects = asked
     server.grant()
     server.stored()
   }
-  server.say({ command: 'DELIVERED', index: 4 })
-  server.rest()
-  server.say(message(6), message(7))
-  server.rest()
+  server.send({ command: 'DELIVERED', index: 4 })
+  server.flushLazyWrites()
+  server.send(message(6), message(7))
+  server.flushLazyWrites()
   t.true(server.changes.length > 10)
   for (let count = 0; count <= server.changes.length; count++) {
     const state = server.changes.slice(0, count).reduce(applyChange, nothingStored)
-    const again = new CoreAtHand({ restored: state, incarnation: '2' })
+    const again = new ManualCore({ restored: state, incarnation: '2' })
     const { lastIndex, commit, pendingCount, entryAt } = again.core.inspect()
     t.is(lastIndex, countOf(state.runs))
     t.is(commit, state.commit)
@@ -69,11 +69,11 @@ test('the changes that a core stores add up to its log, queue and cursors', (t) 
 })
 
 test('an entry that is ordered before the next write is never written to the stored queue', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.stored()
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   const { length } = server.changes
   server.grant()
   t.deepEqual(
@@ -85,12 +85,12 @@ test('an entry that is ordered before the next write is never written to the sto
 })
 
 test('queued entries are ordered exactly once after a restart', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()
-  server.say(message(1), message(2))
-  server.rest()
-  const again = new CoreAtHand({ restored: server.onDisk, incarnation: '2' })
+  server.send(message(1), message(2))
+  server.flushLazyWrites()
+  const again = new ManualCore({ restored: server.onDisk, incarnation: '2' })
   again.turn({ type: 'start' })
   again.grant()
   t.is(again.core.inspect().role, 'root')
@@ -102,9 +102,9 @@ test('queued entries are ordered exactly once after a restart', (t) => {
 })
 
 test('a server with a stored log looks for its cluster before founding a new one', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
-  const again = new CoreAtHand({ restored: server.onDisk, contacts: [address('friend')], incarnation: '2' })
+  const again = new ManualCore({ restored: server.onDisk, contacts: [address('friend')], incarnation: '2' })
   const dialled = again.turn({ type: 'start' }).filter((effect) => effect.type === 'dial')
   t.deepEqual(
     dialled.map((effect) => effect.address.name),
@@ -114,14 +114,14 @@ test('a server with a stored log looks for its cluster before founding a new one
 })
 
 test('a full disk stops the server with exit code 1', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.stored()
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   server.grant()
   const end = server.turn({ type: 'store-failed', info: 'no space left' })
-  t.deepEqual(told(end), [])
+  t.deepEqual(clientCommands(end), [])
   const stop = end.find((effect) => effect.type === 'stop')
   t.is(stop?.type === 'stop' && stop.exitCode, 1)
   t.regex(stop?.type === 'stop' ? stop.info : '', /no space left/)
@@ -129,13 +129,13 @@ test('a full disk stops the server with exit code 1', (t) => {
 
 /** A child of the root, and the input that brings it the first entry. */
 function attachedChild() {
-  const server = new CoreAtHand({ remote: address('parent') })
+  const server = new ManualCore({ remote: address('parent') })
   const link = dialledLink(server.turn({ type: 'start' }))
   const hear = (...messages: ServerMessage[]): ServerEffect[] =>
     server.turn(...messages.map((heard) => ({ type: 'link-message', link, message: heard }) as const))
   server.turn({ type: 'link-opened', link })
   hear({ type: 'REFUSE', why: 'rooted' })
-  const root = new CoreAtHand({ incarnation: '0' })
+  const root = new ManualCore({ incarnation: '0' })
   root.turn({ type: 'start' })
   const { lineage, entryAt } = root.core.inspect()
   const id = root.core.status().id
@@ -181,28 +181,28 @@ function dialledLink(effects: readonly ServerEffect[]): Extract<ServerEffect, { 
 
 test('a session that has only read is forgotten after its lifetime, on the disk, too', (t) => {
   const sessionLifetimeMs = 60_000
-  const server = new CoreAtHand({ limits: { sessionLifetimeMs } })
+  const server = new ManualCore({ limits: { sessionLifetimeMs } })
   server.turn({ type: 'start' })
   server.stored()
   server.logIn()
-  server.say({ command: 'DELIVERED', index: 1 })
-  server.rest()
+  server.send({ command: 'DELIVERED', index: 1 })
+  server.flushLazyWrites()
   t.is(server.onDisk.cursors.length, 1)
   const live = (ms: number): void => {
     server.pass(ms)
-    server.rest()
-    server.rest()
+    server.flushLazyWrites()
+    server.flushLazyWrites()
   }
   live(20_000)
-  server.say({ command: 'PONG' })
+  server.send({ command: 'PONG' })
   live(20_000)
-  server.say({ command: 'PONG' })
+  server.send({ command: 'PONG' })
   live(25_000)
   t.is(server.onDisk.cursors.length, 1, 'as long as its client is connected, it may be needed')
   server.turn({ type: 'client-closed', client: ann })
-  const again = new CoreAtHand({ limits: { sessionLifetimeMs }, restored: server.onDisk, incarnation: '2' })
+  const again = new ManualCore({ limits: { sessionLifetimeMs }, restored: server.onDisk, incarnation: '2' })
   again.turn({ type: 'start' })
-  again.rest()
+  again.flushLazyWrites()
   t.deepEqual(
     again.changes.flatMap(({ cursors = [] }) => cursors),
     [],
@@ -213,11 +213,11 @@ test('a session that has only read is forgotten after its lifetime, on the disk,
 })
 
 test('the restored state is garbage-collected after start-up', async (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
-  const begin = (): { again: CoreAtHand; state: WeakRef<object> } => {
+  const begin = (): { again: ManualCore; state: WeakRef<object> } => {
     const restored = server.onDisk
-    return { again: new CoreAtHand({ restored, incarnation: '2' }), state: new WeakRef(restored) }
+    return { again: new ManualCore({ restored, incarnation: '2' }), state: new WeakRef(restored) }
   }
   const { again, state } = begin()
   await setImmediate()

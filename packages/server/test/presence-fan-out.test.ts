@@ -13,7 +13,7 @@ import { Streams } from '#dist/core/broker/delivery/streams.js'
 import { ClientWindows } from '#dist/core/broker/delivery/client-windows.js'
 import { encodeJsonLines, type ServerEffectOf } from '@jwp/server/core'
 import { emptyHistory } from './support/empty-history.js'
-import { bytes, Ground, parsed, platform, term } from './support/pieces.js'
+import { bytes, ComponentFixture, parsed, platform, term } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const client = asClientId(1)
@@ -23,7 +23,7 @@ const login: LogEntry = {
 }
 
 /** A short description of a command. */
-interface Told {
+interface CommandSummary {
   readonly command: string
   readonly username?: string
   readonly online?: unknown
@@ -32,33 +32,33 @@ interface Told {
 }
 
 /** Delivery streams over a log in which entry N is the login of userN. */
-class Bench {
+class Fixture {
   applied = 0
   base = 0
   online: string[] = []
-  readonly told: string[] = []
+  readonly sent: string[] = []
   readonly streams: Streams
   readonly cuts: StreamTruncation
   readonly #fanOut: FanOut
 
   constructor() {
-    const bench = (): Bench => this
-    const tell = ({ command, username, online, index, to }: Told): void => {
+    const fixture = (): Fixture => this
+    const tell = ({ command, username, online, index, to }: CommandSummary): void => {
       const named = Array.isArray(online) ? online : []
       const what = command === 'PRESENCE' ? [username, index] : command === 'ONLINE' ? named : [to ?? index]
-      this.told.push(`${command} ${what.join(' ')}`)
+      this.sent.push(`${command} ${what.join(' ')}`)
     }
-    const { options } = new Ground({ timing: { deliverEveryMs: 0 } })
+    const { options } = new ComponentFixture({ timing: { deliverEveryMs: 0 } })
     const time = { nowMs: 0 }
     const clientWindows = new ClientWindows()
     const commit = {
       get applied() {
-        return bench().applied
+        return fixture().applied
       },
     }
     const log = {
       get base() {
-        return bench().base
+        return fixture().base
       },
       mixedRunFrom: () => LogRun.of(login),
       epochAt: () => epoch,
@@ -69,10 +69,10 @@ class Bench {
     const presence = {
       changesAt: (index: number) => [{ username: `user${index}`, online: true }],
       online: function* () {
-        yield* bench().online
+        yield* fixture().online
       },
       get at() {
-        return bench().applied
+        return fixture().applied
       },
     }
     const json = new JsonOutput()
@@ -108,64 +108,64 @@ class Bench {
 
   take(): string[] {
     this.#fanOut.flush()
-    return this.told.splice(0)
+    return this.sent.splice(0)
   }
 }
 
-function joined({ after, applied }: { after: number; applied: number }): Bench {
-  const bench = new Bench()
-  bench.applied = applied
-  bench.streams.join(client, { format: 'positioned', presenceAfter: applied, after })
-  return bench
+function joined({ after, applied }: { after: number; applied: number }): Fixture {
+  const fixture = new Fixture()
+  fixture.applied = applied
+  fixture.streams.join(client, { format: 'positioned', presenceAfter: applied, after })
+  return fixture
 }
 
 test('changes from before the presence list are not sent again, wherever delivery starts', (t) => {
-  const bench = joined({ after: 2, applied: 5 })
-  t.deepEqual(bench.take(), [])
-  bench.applied = 7
-  t.deepEqual(bench.take(), ['PRESENCE user6 6', 'PRESENCE user7 7'])
+  const fixture = joined({ after: 2, applied: 5 })
+  t.deepEqual(fixture.take(), [])
+  fixture.applied = 7
+  t.deepEqual(fixture.take(), ['PRESENCE user6 6', 'PRESENCE user7 7'])
 })
 
 test('slow and fast readers get the same presence events', (t) => {
-  const bench = joined({ after: 0, applied: 3 })
-  bench.streams.blocked(client)
-  bench.applied = 5
-  t.deepEqual(bench.take(), [])
-  bench.streams.drained(client)
-  t.deepEqual(bench.take(), ['PRESENCE user4 4', 'PRESENCE user5 5'])
+  const fixture = joined({ after: 0, applied: 3 })
+  fixture.streams.blocked(client)
+  fixture.applied = 5
+  t.deepEqual(fixture.take(), [])
+  fixture.streams.drained(client)
+  t.deepEqual(fixture.take(), ['PRESENCE user4 4', 'PRESENCE user5 5'])
 })
 
 test('the presence list is sent again after a gap', (t) => {
-  const bench = joined({ after: 3, applied: 3 })
-  bench.streams.blocked(client)
-  bench.applied = 9
-  bench.base = 6
-  bench.online = ['ann', 'bob']
-  bench.streams.drained(client)
-  t.deepEqual(bench.take(), ['GAP 6', 'ONLINE ann bob'])
-  bench.applied = 10
-  t.deepEqual(bench.take(), ['PRESENCE user10 10'])
+  const fixture = joined({ after: 3, applied: 3 })
+  fixture.streams.blocked(client)
+  fixture.applied = 9
+  fixture.base = 6
+  fixture.online = ['ann', 'bob']
+  fixture.streams.drained(client)
+  t.deepEqual(fixture.take(), ['GAP 6', 'ONLINE ann bob'])
+  fixture.applied = 10
+  t.deepEqual(fixture.take(), ['PRESENCE user10 10'])
 })
 
 test('a truncation resends the presence list, also to slow readers, only if it undid a presence change', (t) => {
   for (const wasTold of [true, false]) {
-    const bench = joined({ after: 5, applied: 5 })
-    bench.streams.blocked(client)
-    bench.applied = 3
-    bench.online = ['ann']
-    if (wasTold) bench.cuts.presenceTruncated()
-    bench.cuts.truncateTo(3, [])
-    t.deepEqual(bench.take(), ['EPOCH 3'])
-    bench.applied = 4
-    bench.streams.drained(client)
-    t.deepEqual(bench.take(), [wasTold ? 'ONLINE ann' : 'PRESENCE user4 4'])
+    const fixture = joined({ after: 5, applied: 5 })
+    fixture.streams.blocked(client)
+    fixture.applied = 3
+    fixture.online = ['ann']
+    if (wasTold) fixture.cuts.presenceTruncated()
+    fixture.cuts.truncateTo(3, [])
+    t.deepEqual(fixture.take(), ['EPOCH 3'])
+    fixture.applied = 4
+    fixture.streams.drained(client)
+    t.deepEqual(fixture.take(), [wasTold ? 'ONLINE ann' : 'PRESENCE user4 4'])
   }
 })
 
 test('a client without presence gets no list', (t) => {
-  const bench = new Bench()
-  bench.streams.join(client, { format: 'positioned', after: 0 })
-  bench.cuts.presenceTruncated()
-  bench.applied = 3
-  t.deepEqual(bench.take(), [])
+  const fixture = new Fixture()
+  fixture.streams.join(client, { format: 'positioned', after: 0 })
+  fixture.cuts.presenceTruncated()
+  fixture.applied = 3
+  t.deepEqual(fixture.take(), [])
 })

@@ -2,36 +2,36 @@
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const ann = { username: 'ann', secret: "ann's" }
 const features = ['ack', 'resume', 'presence']
 
 async function register(t: ExecutionContext, server: RunningServer, username: string): Promise<void> {
-  const talker = new Talker(t, server)
-  t.like(await talker.ask({ command: 'REGISTER', username, secret: `${username}'s` }), {
+  const client = new RawClient(t, server)
+  t.like(await client.ask({ command: 'REGISTER', username, secret: `${username}'s` }), {
     command: 'REGISTER_SUCCESS',
   })
 }
 
-async function logIn(t: ExecutionContext, server: RunningServer, more: object): Promise<[Talker, Line]> {
-  const talker = new Talker(t, server)
-  return [talker, await talker.ask({ command: 'LOGIN', ...more })]
+async function logIn(t: ExecutionContext, server: RunningServer, more: object): Promise<[RawClient, Line]> {
+  const client = new RawClient(t, server)
+  return [client, await client.ask({ command: 'LOGIN', ...more })]
 }
 
 /** Returns the next line with this command, skipping all others. */
-async function take(talker: Talker, command: string): Promise<Line> {
+async function take(client: RawClient, command: string): Promise<Line> {
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] === command) return line
   }
 }
 
 const textOf = (line: Line): unknown => (line['activity'] as Line)['text']
 
-async function say(talker: Talker, id: number, text: string): Promise<void> {
-  talker.say({ command: 'ACTIVITY_MESSAGE', id, activity: { text } })
-  await take(talker, 'ACTIVITY_ACK')
+async function publish(client: RawClient, id: number, text: string): Promise<void> {
+  client.send({ command: 'ACTIVITY_MESSAGE', id, activity: { text } })
+  await take(client, 'ACTIVITY_ACK')
 }
 
 test('a confirmation of an index that was never sent is refused, without affecting other clients', async (t) => {
@@ -40,14 +40,14 @@ test('a confirmation of an index that was never sent is refused, without affecti
   const [other] = await logIn(t, server, { username: 'anonymous', features })
   for (const index of [1_000_000, -1, 1.5, '7', null, undefined]) {
     const [liar] = await logIn(t, server, { ...ann, features })
-    liar.say({ command: 'DELIVERED', index })
+    liar.send({ command: 'DELIVERED', index })
     t.is((await take(liar, 'INVALID_MESSAGE'))['info'], 'the confirmation names an index that was never sent')
     await eventually('the server closes', () => liar.closed || undefined)
   }
-  await say(other, 1, 'hello')
+  await publish(other, 1, 'hello')
   const [next, welcome] = await logIn(t, server, { ...ann, features })
   t.is(welcome['missed'], undefined)
-  await say(other, 2, 'again')
+  await publish(other, 2, 'again')
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'again', 'nothing was sent while she was connected')
 })
 
@@ -56,10 +56,10 @@ test('a confirmation whose term does not match the log is ignored', async (t) =>
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
   const [first] = await logIn(t, server, { ...ann, features })
-  await say(publisher, 1, 'unhandled')
+  await publish(publisher, 1, 'unhandled')
   const { index } = await take(first, 'ACTIVITY_BROADCAST')
-  first.say({ command: 'DELIVERED', index, epoch: '99.nobody#1' })
-  first.say({ command: 'LOGOUT' })
+  first.send({ command: 'DELIVERED', index, epoch: '99.nobody#1' })
+  first.send({ command: 'LOGOUT' })
   await eventually('she is gone', () => server.status().online === 0 || undefined)
   const [next] = await logIn(t, server, { ...ann, features })
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'unhandled')
@@ -69,7 +69,7 @@ test('a position from the future, or from another cluster, decides only where de
   const server = await serve(t)
   await register(t, server, 'ann')
   const [publisher, { lineage }] = await logIn(t, server, { username: 'anonymous', features })
-  await say(publisher, 1, 'one')
+  await publish(publisher, 1, 'one')
   const [first, { session, publisher: id }] = await logIn(t, server, { ...ann, features })
   first.socket.destroy()
   const [[epoch]] = lineage as [string, number][] as [[string, number]]
@@ -78,7 +78,7 @@ test('a position from the future, or from another cluster, decides only where de
   const [atEnd, answer] = await logIn(t, server, { ...ann, features, resume: future })
   t.is(answer['command'], 'LOGIN_SUCCESS')
   t.true((answer['at'] as number) < 1_000)
-  await say(publisher, 2, 'two')
+  await publish(publisher, 2, 'two')
   t.is(textOf(await take(atEnd, 'ACTIVITY_BROADCAST')), 'two')
 
   const elsewhere = { session, publisher: id, lineage: [['3.elsewhere#1', 50]] }
@@ -97,21 +97,21 @@ test('a position from the future, or from another cluster, decides only where de
 
 test('two clients of one name are both served, and the user is online until the last has gone', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
+  const child = await serveChildOf(t, root)
   await register(t, root, 'ann')
   const [observer] = await logIn(t, root, { username: 'anonymous', features })
   const [one] = await logIn(t, root, ann)
   t.like(await take(observer, 'PRESENCE'), { username: 'ann', online: true })
   const [two] = await logIn(t, child, ann)
   const [three] = await logIn(t, child, ann)
-  await say(observer, 1, 'to all of you')
-  for (const talker of [one, two, three])
-    t.is(textOf(await take(talker, 'ACTIVITY_BROADCAST')), 'to all of you')
-  two.say({ command: 'LOGOUT' })
-  one.say({ command: 'LOGOUT' })
-  await say(observer, 2, 'to who is left')
+  await publish(observer, 1, 'to all of you')
+  for (const client of [one, two, three])
+    t.is(textOf(await take(client, 'ACTIVITY_BROADCAST')), 'to all of you')
+  two.send({ command: 'LOGOUT' })
+  one.send({ command: 'LOGOUT' })
+  await publish(observer, 2, 'to who is left')
   t.is(textOf(await take(three, 'ACTIVITY_BROADCAST')), 'to who is left')
-  three.say({ command: 'LOGOUT' })
+  three.send({ command: 'LOGOUT' })
   const { index, epoch, timestamp } = await take(observer, 'PRESENCE')
   t.true(Number.isInteger(index) && Number.isInteger(timestamp) && typeof epoch === 'string')
   t.is(root.status().online, 0)
@@ -124,9 +124,9 @@ test('presence is sent only on request, and clients cannot forge it', async (t) 
   t.is(welcome['online'], undefined)
   const [, listed] = await logIn(t, server, { ...ann, features: ['presence'] })
   t.deepEqual(listed['online'], ['ann'])
-  plain.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' } })
+  plain.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' } })
   t.is((await plain.next())['command'], 'ACTIVITY_BROADCAST', 'the first line that it gets')
-  plain.say({ command: 'PRESENCE', username: 'bob', online: true })
+  plain.send({ command: 'PRESENCE', username: 'bob', online: true })
   t.like(await plain.next(), {
     command: 'INVALID_MESSAGE',
     info: 'unknown command "PRESENCE"',
@@ -145,15 +145,15 @@ test('after a connection reset, a plain client gets the most recently written me
     plain.socket.pause()
     const beganMs = performance.now()
     const unread = `unread ${attempt}`
-    await say(publisher, ++id, unread)
+    await publish(publisher, ++id, unread)
     plain.socket.resetAndDestroy()
     await eventually('she is gone', () => server.status().online === 0 || undefined)
     const tookMs = performance.now() - beganMs
     const [next] = await logIn(t, server, ann)
-    await say(publisher, ++id, 'now')
+    await publish(publisher, ++id, 'now')
     const texts: unknown[] = []
     while (texts.at(-1) !== 'now') texts.push(textOf(await take(next, 'ACTIVITY_BROADCAST')))
-    next.say({ command: 'LOGOUT' })
+    next.send({ command: 'LOGOUT' })
     await eventually('she is gone', () => server.status().online === 0 || undefined)
     if (tookMs > 900) continue
     t.deepEqual(texts, [unread, 'now'])
@@ -163,20 +163,20 @@ test('after a connection reset, a plain client gets the most recently written me
 })
 
 for (const [how, end] of [
-  ['LOGOUT', (plain: Talker) => plain.say({ command: 'LOGOUT' })],
-  ['FIN', (plain: Talker) => plain.socket.end()],
+  ['LOGOUT', (plain: RawClient) => plain.send({ command: 'LOGOUT' })],
+  ['FIN', (plain: RawClient) => plain.socket.end()],
 ] as const) {
   test(`messages that a plain client received before its ${how} are not redelivered`, async (t) => {
     const server = await serve(t)
     await register(t, server, 'ann')
     const [publisher] = await logIn(t, server, { username: 'anonymous', features })
     const [plain] = await logIn(t, server, ann)
-    await say(publisher, 1, 'one')
+    await publish(publisher, 1, 'one')
     t.is(textOf(await take(plain, 'ACTIVITY_BROADCAST')), 'one')
     end(plain)
     await eventually('she is gone', () => server.status().online === 0 || undefined)
     const [next] = await logIn(t, server, ann)
-    await say(publisher, 2, 'two')
+    await publish(publisher, 2, 'two')
     t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'two')
   })
 }
@@ -186,7 +186,7 @@ test('messages written long enough ago count as delivered, also if the client wa
   await register(t, server, 'ann')
   const [publisher] = await logIn(t, server, { username: 'anonymous', features })
   const [plain] = await logIn(t, server, ann)
-  await say(publisher, 1, 'one')
+  await publish(publisher, 1, 'one')
   t.is(textOf(await take(plain, 'ACTIVITY_BROADCAST')), 'one')
   const { last } = server.status().log
   // The server logs Ann's delivery position once the write counts as delivered.
@@ -194,6 +194,6 @@ test('messages written long enough ago count as delivered, also if the client wa
   plain.socket.resetAndDestroy()
   await eventually('she is gone', () => server.status().online === 0 || undefined)
   const [next] = await logIn(t, server, ann)
-  await say(publisher, 2, 'two')
+  await publish(publisher, 2, 'two')
   t.is(textOf(await take(next, 'ACTIVITY_BROADCAST')), 'two')
 })

@@ -16,13 +16,13 @@ import {
 import type { Backlog } from '#dist/core/broker/durable/backlog.js'
 import type { WhenApplied } from '#dist/core/replication/log/own-entries.js'
 import { PresenceTracker } from '#dist/core/broker/presence/presence-tracker.js'
-import { clientState, Ground, bytes, parsed, platform, term } from './support/pieces.js'
+import { clientState, ComponentFixture, bytes, parsed, platform, term } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const self: PublisherId = asPublisherId('self')
 
 /** The parsed body of any of the tracker's entries. */
-interface Said {
+interface EntryBody {
   readonly connections?: readonly (readonly [number, string])[]
   readonly again?: boolean
   readonly connection?: number
@@ -32,7 +32,7 @@ interface Said {
 }
 
 /** A `PresenceTracker` over a single-term log that contains only activities. */
-class Bench {
+class Fixture {
   nowMs = 0
   readonly written = new Map<ClientId, number>()
   /** Writes after this log index are too recent to count as delivered. */
@@ -40,13 +40,13 @@ class Bench {
   readonly connected = new Set<number>()
   /** The presence table's rows, by username. */
   readonly rows = new Map<string, PresenceRow>()
-  said: (readonly [kind: EntryKind, body: Said])[] = []
+  published: (readonly [kind: EntryKind, body: EntryBody])[] = []
   #whenApplied: WhenApplied[] = []
   readonly tracker: PresenceTracker
 
   constructor() {
-    const bench = (): Bench => this
-    const { options, deadpool } = new Ground({
+    const fixture = (): Fixture => this
+    const { options, deadpool } = new ComponentFixture({
       timing: { confirmEveryMs: 1_000 },
       limits: { offline: 'missed' },
     })
@@ -55,7 +55,7 @@ class Bench {
         durableCursors: { confirmed: (_client, index) => index, isPending: () => false },
         time: {
           get nowMs() {
-            return bench().nowMs
+            return fixture().nowMs
           },
         },
         ...{ options, deadpool, platform },
@@ -75,7 +75,7 @@ class Bench {
         },
         ownEntries: {
           publishJson: (kind: EntryKind, body: object, whenApplied?: WhenApplied) => {
-            this.said.push([kind, parsed(bytes(JSON.stringify(body)))])
+            this.published.push([kind, parsed(bytes(JSON.stringify(body)))])
             if (whenApplied !== undefined) this.#whenApplied.push(whenApplied)
           },
         },
@@ -84,7 +84,7 @@ class Bench {
   }
 
   /** Connects a user that has been sent the log up to `writtenUpTo`. */
-  come(id: number, writtenUpTo: number, ...features: Feature[]): ClientId {
+  connect(id: number, writtenUpTo: number, ...features: Feature[]): ClientId {
     const client = asClientId(id)
     this.written.set(client, writtenUpTo)
     this.tracker.arrive(clientState(id, ...features), `user${id}`)
@@ -94,151 +94,151 @@ class Bench {
   applyAll(index = 1): void {
     for (const whenApplied of this.#whenApplied.splice(0)) whenApplied(index)
     this.connected.clear()
-    for (const [kind, { connections }] of this.said)
+    for (const [kind, { connections }] of this.published)
       if (kind === 'login') for (const [number] of connections ?? []) this.connected.add(number)
   }
 
-  confirm(): Said | undefined {
-    this.said = []
+  confirm(): EntryBody | undefined {
+    this.published = []
     this.tracker.applyActivities()
     this.nowMs += 1_000
     this.tracker.tick()
-    return this.said.find(([kind]) => kind === 'delivered')?.[1]
+    return this.published.find(([kind]) => kind === 'delivered')?.[1]
   }
 }
 
 const at = (index: number): unknown => [[term(1), index]]
 
 test('one delivery mark covers all connections whose login is in the log, and is not repeated', (t) => {
-  const bench = new Bench()
-  bench.come(1, 40)
-  bench.come(2, 30)
-  bench.applyAll()
-  bench.come(3, 50)
-  t.deepEqual(bench.confirm(), { upTo: 2, at: at(30), behind: [] })
-  t.is(bench.confirm(), undefined)
-  bench.written.set(asClientId(2), 45)
-  t.deepEqual(bench.confirm(), { upTo: 2, at: at(40), behind: [] })
+  const fixture = new Fixture()
+  fixture.connect(1, 40)
+  fixture.connect(2, 30)
+  fixture.applyAll()
+  fixture.connect(3, 50)
+  t.deepEqual(fixture.confirm(), { upTo: 2, at: at(30), behind: [] })
+  t.is(fixture.confirm(), undefined)
+  fixture.written.set(asClientId(2), 45)
+  t.deepEqual(fixture.confirm(), { upTo: 2, at: at(40), behind: [] })
 })
 
 test('a lagging connection is listed separately, and does not hold back the mark', (t) => {
-  const bench = new Bench()
-  bench.come(1, 5_000)
-  bench.come(2, 4_500)
-  bench.come(3, 7)
-  bench.applyAll()
-  t.deepEqual(bench.confirm(), { upTo: 3, at: at(4_500), behind: [[3, at(7)]] })
+  const fixture = new Fixture()
+  fixture.connect(1, 5_000)
+  fixture.connect(2, 4_500)
+  fixture.connect(3, 7)
+  fixture.applyAll()
+  t.deepEqual(fixture.confirm(), { upTo: 3, at: at(4_500), behind: [[3, at(7)]] })
 })
 
 test('an entry lists a bounded number of lagging connections', (t) => {
-  const bench = new Bench()
-  bench.come(1, 500_000)
-  for (let id = 2; id <= maxBehind + 20; id++) bench.come(id, id * 10)
-  bench.applyAll()
-  const { at: mark, behind } = bench.confirm()!
+  const fixture = new Fixture()
+  fixture.connect(1, 500_000)
+  for (let id = 2; id <= maxBehind + 20; id++) fixture.connect(id, id * 10)
+  fixture.applyAll()
+  const { at: mark, behind } = fixture.confirm()!
   t.is(behind?.length, maxBehind)
   t.deepEqual(mark, at((maxBehind + 2) * 10), 'the slowest unlisted connection sets the mark')
 })
 
 test("a confirming client's position is its last confirmation, capped at the last index written to it", (t) => {
-  const bench = new Bench()
-  const client = bench.come(1, 40, 'resume')
-  bench.applyAll()
-  t.is(bench.confirm(), undefined, 'nothing yet')
-  bench.tracker.confirmed(client, 25)
-  t.deepEqual(bench.confirm(), { upTo: 1, at: at(25), behind: [] })
-  bench.tracker.confirmed(client, 90)
-  bench.said = []
-  bench.tracker.leave(client)
-  t.deepEqual(bench.said, [
+  const fixture = new Fixture()
+  const client = fixture.connect(1, 40, 'resume')
+  fixture.applyAll()
+  t.is(fixture.confirm(), undefined, 'nothing yet')
+  fixture.tracker.confirmed(client, 25)
+  t.deepEqual(fixture.confirm(), { upTo: 1, at: at(25), behind: [] })
+  fixture.tracker.confirmed(client, 90)
+  fixture.published = []
+  fixture.tracker.leave(client)
+  t.deepEqual(fixture.published, [
     ['logout', { connection: 1, at: at(40), recipient: 'user1', reason: 'connection-closed' }],
   ])
 })
 
 test('a truncation lowers the confirmed position', (t) => {
-  const bench = new Bench()
-  const client = bench.come(1, 40, 'resume')
-  bench.applyAll()
-  bench.tracker.confirmed(client, 40)
-  t.deepEqual(bench.confirm(), { upTo: 1, at: at(40), behind: [] })
-  bench.tracker.truncateTo(20)
-  bench.tracker.confirmed(client, 30)
-  t.deepEqual(bench.confirm(), { upTo: 1, at: at(30), behind: [] })
+  const fixture = new Fixture()
+  const client = fixture.connect(1, 40, 'resume')
+  fixture.applyAll()
+  fixture.tracker.confirmed(client, 40)
+  t.deepEqual(fixture.confirm(), { upTo: 1, at: at(40), behind: [] })
+  fixture.tracker.truncateTo(20)
+  fixture.tracker.confirmed(client, 30)
+  t.deepEqual(fixture.confirm(), { upTo: 1, at: at(30), behind: [] })
 })
 
 test('a server that is declared gone announces its logged connections again, but not pending ones', (t) => {
-  const bench = new Bench()
-  bench.come(1, 1)
-  bench.come(2, 1)
-  bench.applyAll()
-  bench.come(3, 1)
-  bench.connected.delete(1)
-  bench.said = []
-  bench.tracker.endApply()
-  t.deepEqual(bench.said, [], 'the server has not been declared gone')
-  bench.tracker.wasForgotten()
-  bench.tracker.endApply()
-  t.deepEqual(bench.said, [['login', { connections: [[1, 'user1']], again: true }]])
-  bench.said = []
-  bench.tracker.endApply()
-  t.deepEqual(bench.said, [])
+  const fixture = new Fixture()
+  fixture.connect(1, 1)
+  fixture.connect(2, 1)
+  fixture.applyAll()
+  fixture.connect(3, 1)
+  fixture.connected.delete(1)
+  fixture.published = []
+  fixture.tracker.endApply()
+  t.deepEqual(fixture.published, [], 'the server has not been declared gone')
+  fixture.tracker.wasForgotten()
+  fixture.tracker.endApply()
+  t.deepEqual(fixture.published, [['login', { connections: [[1, 'user1']], again: true }]])
+  fixture.published = []
+  fixture.tracker.endApply()
+  t.deepEqual(fixture.published, [])
 })
 
 test('a logout whose entry was lost is appended again, without a delivery position', (t) => {
-  const bench = new Bench()
-  bench.come(1, 1)
-  const second = bench.come(2, 1)
-  bench.applyAll()
-  bench.tracker.leave(second)
-  bench.said = []
-  bench.tracker.wasForgotten()
-  bench.tracker.endApply()
-  t.deepEqual(bench.said, [['logout', { connection: 2, at: at(0) }]])
+  const fixture = new Fixture()
+  fixture.connect(1, 1)
+  const second = fixture.connect(2, 1)
+  fixture.applyAll()
+  fixture.tracker.leave(second)
+  fixture.published = []
+  fixture.tracker.wasForgotten()
+  fixture.tracker.endApply()
+  t.deepEqual(fixture.published, [['logout', { connection: 2, at: at(0) }]])
 })
 
 test('a resumed session is logged as a continuation', (t) => {
-  const bench = new Bench()
-  bench.tracker.arrive(clientState(1, 'resume'), 'ann', { again: true })
-  t.deepEqual(bench.said, [['login', { connections: [[1, 'ann']], again: true }]])
+  const fixture = new Fixture()
+  fixture.tracker.arrive(clientState(1, 'resume'), 'ann', { again: true })
+  t.deepEqual(fixture.published, [['login', { connections: [[1, 'ann']], again: true }]])
 })
 
 test('for a plain client only settled writes count as delivered, until it closes cleanly', (t) => {
-  const bench = new Bench()
-  const [plain, other] = [bench.come(1, 10), bench.come(2, 10)]
-  bench.come(3, 10, 'resume')
-  bench.applyAll()
-  bench.tracker.confirmed(asClientId(3), 10)
-  bench.settled = 7
-  t.deepEqual(bench.confirm(), { upTo: 3, at: at(7), behind: [] })
+  const fixture = new Fixture()
+  const [plain, other] = [fixture.connect(1, 10), fixture.connect(2, 10)]
+  fixture.connect(3, 10, 'resume')
+  fixture.applyAll()
+  fixture.tracker.confirmed(asClientId(3), 10)
+  fixture.settled = 7
+  t.deepEqual(fixture.confirm(), { upTo: 3, at: at(7), behind: [] })
   // The remaining writes are logged as delivered once they settle, even without new entries.
-  bench.settled = 10
-  bench.said = []
-  bench.nowMs += 1_000
-  bench.tracker.tick()
-  t.like(bench.said[0]?.[1], { at: at(10) })
-  bench.settled = 7
-  bench.said = []
-  bench.tracker.leave(plain, { isReset: true })
-  bench.tracker.leave(other)
+  fixture.settled = 10
+  fixture.published = []
+  fixture.nowMs += 1_000
+  fixture.tracker.tick()
+  t.like(fixture.published[0]?.[1], { at: at(10) })
+  fixture.settled = 7
+  fixture.published = []
+  fixture.tracker.leave(plain, { isReset: true })
+  fixture.tracker.leave(other)
   t.deepEqual(
-    bench.said.map(([, body]) => body.at),
+    fixture.published.map(([, body]) => body.at),
     [at(7), at(10)],
   )
 })
 
 test("a login beside an older connection that seems alive gets that connection's unsettled messages", (t) => {
-  const owedTo = (
+  const backlogOf = (
     written: number,
     settled: number,
     { features = [], hasLeft = false }: { features?: Feature[]; hasLeft?: boolean } = {},
   ): Backlog | undefined => {
-    const bench = new Bench()
-    bench.come(1, written, ...features)
-    bench.applyAll()
-    bench.settled = settled
-    bench.tracker.confirmed(asClientId(1), written)
+    const fixture = new Fixture()
+    fixture.connect(1, written, ...features)
+    fixture.applyAll()
+    fixture.settled = settled
+    fixture.tracker.confirmed(asClientId(1), written)
     let backlog: Backlog | undefined
-    bench.rows.set('user1', {
+    fixture.rows.set('user1', {
       cursor: 2,
       windows: [[2, openEnd]],
       connections: [
@@ -246,38 +246,38 @@ test("a login beside an older connection that seems alive gets that connection's
         [self, 2, 2],
       ],
     })
-    bench.tracker.arrive(clientState(2), 'user1', { whenLogged: (what) => (backlog = what) })
-    if (hasLeft) bench.tracker.leave(asClientId(1), { isReset: true })
-    bench.applyAll(12)
+    fixture.tracker.arrive(clientState(2), 'user1', { whenLogged: (what) => (backlog = what) })
+    if (hasLeft) fixture.tracker.leave(asClientId(1), { isReset: true })
+    fixture.applyAll(12)
     return backlog
   }
-  t.deepEqual(owedTo(10, 7), { after: 7, skippedRanges: [] })
-  t.deepEqual(owedTo(10, 10), { after: 10, skippedRanges: [] })
+  t.deepEqual(backlogOf(10, 7), { after: 7, skippedRanges: [] })
+  t.deepEqual(backlogOf(10, 10), { after: 10, skippedRanges: [] })
   const features: Feature[] = ['resume']
   t.deepEqual(
-    owedTo(10, 7, { features }),
+    backlogOf(10, 7, { features }),
     { after: 10, skippedRanges: [] },
     'the older connection has confirmed its position',
   )
   t.deepEqual(
-    owedTo(10, 7, { features, hasLeft: true })?.after,
+    backlogOf(10, 7, { features, hasLeft: true })?.after,
     10,
     'the older connection has ended, but its logout is not logged yet',
   )
-  t.deepEqual(owedTo(10, 7, { hasLeft: true })?.after, 7)
+  t.deepEqual(backlogOf(10, 7, { hasLeft: true })?.after, 7)
 })
 
 for (const hasLeft of [false, true])
   test(`the confirmations of ${hasLeft ? 'a closed' : 'an open'} connection count, although its server was declared gone`, (t) => {
-    const bench = new Bench()
-    const first = bench.come(1, 10, 'resume')
-    bench.applyAll()
-    bench.tracker.confirmed(first, 10)
-    bench.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
+    const fixture = new Fixture()
+    const first = fixture.connect(1, 10, 'resume')
+    fixture.applyAll()
+    fixture.tracker.confirmed(first, 10)
+    fixture.rows.set('user1', { cursor: 2, windows: [[2, openEnd]], connections: [[self, 2, 2]] })
     t.plan(1)
-    bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 10) })
-    if (hasLeft) bench.tracker.leave(first)
-    bench.applyAll(12)
+    fixture.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 10) })
+    if (hasLeft) fixture.tracker.leave(first)
+    fixture.applyAll(12)
   })
 
 /** A row with the maximum number of connections, not including connection 1. */
@@ -288,34 +288,34 @@ const fullRow: PresenceRow = {
 }
 
 test('a connection gets its backlog although a snapshot has both its login and the removal of its server', (t) => {
-  const bench = new Bench()
-  bench.rows.set('user1', { cursor: 2, windows: [[2, 6]], connections: [] })
+  const fixture = new Fixture()
+  fixture.rows.set('user1', { cursor: 2, windows: [[2, 6]], connections: [] })
   t.plan(1)
-  bench.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
-  bench.applyAll(8)
+  fixture.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  fixture.applyAll(8)
 })
 
 test('a connection over the limit gets no backlog, and leaves it to the next one', (t) => {
-  const bench = new Bench()
-  bench.rows.set('user1', fullRow)
+  const fixture = new Fixture()
+  fixture.rows.set('user1', fullRow)
   t.plan(2)
-  bench.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 8) })
-  bench.applyAll(8)
-  bench.written.set(asClientId(1), 10)
-  bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
-  bench.applyAll(12)
+  fixture.tracker.arrive(clientState(1), 'user1', { whenLogged: ({ after }) => t.is(after, 8) })
+  fixture.applyAll(8)
+  fixture.written.set(asClientId(1), 10)
+  fixture.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  fixture.applyAll(12)
 })
 
 /** Sets up a plain client and a confirming client, both sent up to index 10. Writes have settled up to index 7. */
-function twoThatEnd(): Bench {
-  const bench = new Bench()
-  bench.come(1, 10)
-  bench.come(2, 10, 'resume')
-  bench.applyAll()
-  bench.tracker.confirmed(asClientId(2), 9)
-  bench.settled = 7
-  bench.said = []
-  return bench
+function plainAndConfirming(): Fixture {
+  const fixture = new Fixture()
+  fixture.connect(1, 10)
+  fixture.connect(2, 10, 'resume')
+  fixture.applyAll()
+  fixture.tracker.confirmed(asClientId(2), 9)
+  fixture.settled = 7
+  fixture.published = []
+  return fixture
 }
 
 test('a connection that the server closes is logged out when it ends, at an earlier position if it was reset', (t) => {
@@ -323,91 +323,91 @@ test('a connection that the server closes is logged out when it ends, at an earl
     [true, 7],
     [false, 10],
   ] as const) {
-    const bench = twoThatEnd()
-    bench.tracker.leave(asClientId(1), { isEnding: true, isMoving: true })
+    const fixture = plainAndConfirming()
+    fixture.tracker.leave(asClientId(1), { isEnding: true, isMoving: true })
     // The fan-out forgets a client that it has stopped writing to.
-    bench.written.delete(asClientId(1))
-    t.deepEqual(bench.said, [])
-    t.true(bench.tracker.isAnyEnding)
-    bench.tracker.ended(asClientId(1), isReset)
-    t.deepEqual(bench.said, [
+    fixture.written.delete(asClientId(1))
+    t.deepEqual(fixture.published, [])
+    t.true(fixture.tracker.isAnyEnding)
+    fixture.tracker.ended(asClientId(1), isReset)
+    t.deepEqual(fixture.published, [
       [
         'logout',
         { connection: 1, at: at(position), moving: true, recipient: 'user1', reason: 'connection-closed' },
       ],
     ])
-    t.false(bench.tracker.isAnyEnding)
-    bench.tracker.ended(asClientId(1), isReset)
-    t.is(bench.said.length, 1, 'once')
+    t.false(fixture.tracker.isAnyEnding)
+    fixture.tracker.ended(asClientId(1), isReset)
+    t.is(fixture.published.length, 1, 'once')
   }
 })
 
 test('a closing connection that does not end within a second counts as fully delivered', (t) => {
-  const bench = twoThatEnd()
-  bench.tracker.leave(asClientId(1), { isEnding: true })
-  const dueMs = bench.tracker.nextDeadlineMs()!
-  t.is(dueMs, bench.nowMs + 1_000)
-  bench.nowMs = dueMs - 1
-  bench.tracker.tick()
-  t.deepEqual(bench.said, [])
-  bench.nowMs = dueMs
-  bench.tracker.tick()
-  t.deepEqual(bench.said, [
+  const fixture = plainAndConfirming()
+  fixture.tracker.leave(asClientId(1), { isEnding: true })
+  const dueMs = fixture.tracker.nextDeadlineMs()!
+  t.is(dueMs, fixture.nowMs + 1_000)
+  fixture.nowMs = dueMs - 1
+  fixture.tracker.tick()
+  t.deepEqual(fixture.published, [])
+  fixture.nowMs = dueMs
+  fixture.tracker.tick()
+  t.deepEqual(fixture.published, [
     ['logout', { connection: 1, at: at(10), recipient: 'user1', reason: 'connection-closed' }],
   ])
-  t.is(bench.tracker.nextDeadlineMs(), undefined)
+  t.is(fixture.tracker.nextDeadlineMs(), undefined)
 })
 
 test('a closing connection is logged out at once if its client confirms or has no unsettled writes', (t) => {
-  const bench = twoThatEnd()
-  bench.tracker.leave(asClientId(2), { isEnding: true })
-  t.deepEqual(bench.said, [
+  const fixture = plainAndConfirming()
+  fixture.tracker.leave(asClientId(2), { isEnding: true })
+  t.deepEqual(fixture.published, [
     ['logout', { connection: 2, at: at(9), recipient: 'user2', reason: 'connection-closed' }],
   ])
-  bench.settled = 10
-  bench.said = []
-  bench.tracker.leave(asClientId(1), { isEnding: true })
-  t.deepEqual(bench.said, [
+  fixture.settled = 10
+  fixture.published = []
+  fixture.tracker.leave(asClientId(1), { isEnding: true })
+  t.deepEqual(fixture.published, [
     ['logout', { connection: 1, at: at(10), recipient: 'user1', reason: 'connection-closed' }],
   ])
 })
 
 test('the mark of a closing connection covers only settled writes, and a truncation lowers it', (t) => {
-  const bench = twoThatEnd()
-  bench.tracker.leave(asClientId(1), { isEnding: true })
-  bench.written.delete(asClientId(1))
-  bench.tracker.applyActivities()
-  bench.nowMs += 500
-  bench.tracker.tick()
-  t.deepEqual(bench.said, [['delivered', { upTo: 2, at: at(7), behind: [] }]])
-  bench.said = []
-  bench.tracker.truncateTo(5)
-  bench.tracker.ended(asClientId(1), false)
-  t.deepEqual(bench.said, [
+  const fixture = plainAndConfirming()
+  fixture.tracker.leave(asClientId(1), { isEnding: true })
+  fixture.written.delete(asClientId(1))
+  fixture.tracker.applyActivities()
+  fixture.nowMs += 500
+  fixture.tracker.tick()
+  t.deepEqual(fixture.published, [['delivered', { upTo: 2, at: at(7), behind: [] }]])
+  fixture.published = []
+  fixture.tracker.truncateTo(5)
+  fixture.tracker.ended(asClientId(1), false)
+  t.deepEqual(fixture.published, [
     ['logout', { connection: 1, at: at(5), recipient: 'user1', reason: 'connection-closed' }],
   ])
 })
 
 test('confirmations do not carry over to a restarted log', (t) => {
-  const bench = new Bench()
-  const client = bench.come(1, 40, 'resume')
-  bench.applyAll()
-  bench.tracker.confirmed(client, 40)
-  t.like(bench.confirm(), { at: at(40) })
-  bench.tracker.restart({ common: 20 })
-  bench.written.set(client, 60)
-  t.is(bench.confirm(), undefined)
-  bench.tracker.confirmed(client, 30)
-  t.like(bench.confirm(), { at: at(30) })
+  const fixture = new Fixture()
+  const client = fixture.connect(1, 40, 'resume')
+  fixture.applyAll()
+  fixture.tracker.confirmed(client, 40)
+  t.like(fixture.confirm(), { at: at(40) })
+  fixture.tracker.restart({ common: 20 })
+  fixture.written.set(client, 60)
+  t.is(fixture.confirm(), undefined)
+  fixture.tracker.confirmed(client, 30)
+  t.like(fixture.confirm(), { at: at(30) })
 })
 
 test('a resumed connection over the limit also leaves the backlog to the next one', (t) => {
-  const bench = new Bench()
-  bench.rows.set('user1', fullRow)
+  const fixture = new Fixture()
+  fixture.rows.set('user1', fullRow)
   t.plan(1)
-  bench.tracker.arrive(clientState(1), 'user1', { again: true })
-  bench.applyAll(8)
-  bench.written.set(asClientId(1), 10)
-  bench.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
-  bench.applyAll(12)
+  fixture.tracker.arrive(clientState(1), 'user1', { again: true })
+  fixture.applyAll(8)
+  fixture.written.set(asClientId(1), 10)
+  fixture.tracker.arrive(clientState(2), 'user1', { whenLogged: ({ after }) => t.is(after, 2) })
+  fixture.applyAll(12)
 })

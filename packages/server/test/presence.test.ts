@@ -18,7 +18,7 @@ import { durableStart, heldStart } from '#dist/core/broker/durable/rows.js'
 import { PendingUsers } from '#dist/core/broker/history/eviction/pending-users.js'
 import { Presence } from '#dist/core/broker/presence/presence.js'
 import { offlinePolicies } from '#dist/core/flags/policies.js'
-import { platform } from './support/pieces.js'
+import { platform } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const epoch = asEpoch('1.root#1')
@@ -228,48 +228,52 @@ test('a truncation reports whether the presence list must be sent again', (t) =>
 
 const moved = (by: number, connection: number): LogEntry =>
   entryOf(by, 'logout', { connection, at: [], moving: true })
-const strayed = (server: number, connection: number): LogEntry =>
+const overdue = (server: number, connection: number): LogEntry =>
   entryOf(2, 'gone', { server: homes[server]!, connections: [[connection, 'ann']] })
 const login = (by: number, connection: number): LogEntry =>
   entryOf(by, 'login', { connections: [[connection, 'ann']] })
-const told = (...log: LogEntry[]): boolean[] => {
+const presenceEvents = (...log: LogEntry[]): boolean[] => {
   const presence = applyAll(fresh(), log)
   return log.flatMap((_, k) => presence.changesAt(k + 1).map(({ online }) => online))
 }
 
 test('a redirect causes no presence event', (t) => {
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1)), [true])
-  t.deepEqual(told(login(0, 1), login(1, 1), moved(0, 1)), [true], 'in whatever order the log has it')
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1)), [true])
   t.deepEqual(
-    told(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), login(2, 1)),
+    presenceEvents(login(0, 1), login(1, 1), moved(0, 1)),
+    [true],
+    'in whatever order the log has it',
+  )
+  t.deepEqual(
+    presenceEvents(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), login(2, 1)),
     [true],
     'again and again',
   )
 })
 
 test('a redirected user that does not arrive goes offline at its deadline, not before', (t) => {
-  const log = [login(0, 1), moved(0, 1), entryOf(1, 'activity', {}), strayed(0, 1)]
-  t.deepEqual(told(...log.slice(0, 3)), [true])
-  t.deepEqual(told(...log), [true, false])
-  t.deepEqual(told(...log, login(1, 1)), [true, false, true])
+  const log = [login(0, 1), moved(0, 1), entryOf(1, 'activity', {}), overdue(0, 1)]
+  t.deepEqual(presenceEvents(...log.slice(0, 3)), [true])
+  t.deepEqual(presenceEvents(...log), [true, false])
+  t.deepEqual(presenceEvents(...log, login(1, 1)), [true, false, true])
 })
 
 test('an overdue report does not affect a user that has arrived, is moving again or never moved', (t) => {
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), strayed(0, 1)), [true])
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), strayed(0, 1)), [true])
-  t.deepEqual(told(login(0, 1), strayed(0, 1)), [true])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), overdue(0, 1)), [true])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), overdue(0, 1)), [true])
+  t.deepEqual(presenceEvents(login(0, 1), overdue(0, 1)), [true])
 })
 
 test('a redirected user stays online through server failures, until it is overdue or its own server dies', (t) => {
   const dead = (server: number): LogEntry => entryOf(2, 'gone', { server: homes[server]! })
-  t.deepEqual(told(login(0, 1), moved(0, 1), dead(0), dead(1), login(2, 1)), [true])
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), dead(0)), [true])
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), dead(1)), [true, false])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), dead(0), dead(1), login(2, 1)), [true])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), dead(0)), [true])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), dead(1)), [true, false])
 })
 
 test('a clean logout takes a user offline at once, also after a redirect', (t) => {
   const left = entryOf(1, 'logout', { connection: 1, at: [] })
-  t.deepEqual(told(login(0, 1), moved(0, 1), login(1, 1), left), [true, false])
+  t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), left), [true, false])
 })
 
 test("messages published during a redirect are in the user's backlog", (t) => {

@@ -1,13 +1,13 @@
 /** A root probes its contacts for other trees. A silent contact must not delay the other probes. */
 import test from 'ava'
 import type { LinkId, Address } from '@jwp/protocol'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const [silent, other] = [address('silent'), address('other')]
 
 test('a contact whose host drops everything does not slow the probing of another one', (t) => {
-  const server = new CoreAtHand({ contacts: [silent, other] })
+  const server = new ManualCore({ contacts: [silent, other] })
   let effects = server.turn({ type: 'start' })
   let isRoot = false
   const dialledMs: number[] = []

@@ -3,7 +3,7 @@ import test from 'ava'
 import { asPublisherId, pendingIn, pendingRuns, type NumberRange } from '@jwp/protocol'
 import fc from 'fast-check'
 import { QueueJournal } from '#dist/core/replication/storage/queue-journal.js'
-import { namesIn } from './support/pieces.js'
+import { namesIn } from './support/component-fixture.js'
 import { keyOf, runOf, span } from './support/random-runs.js'
 
 const a = asPublisherId('a')

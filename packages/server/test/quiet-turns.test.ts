@@ -3,7 +3,7 @@ import { asLinkId } from '@jwp/protocol'
 import test from 'ava'
 import { Turn, type TurnNeeds } from '#dist/core/turn.js'
 import { TurnChanges } from '#dist/core/base/turn-changes.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 /** A `Turn` whose mocked components count their calls, with deadlines that the test sets. */
 function turnWithCounts() {
@@ -134,26 +134,26 @@ test('continuous traffic does not starve periodic tasks', (t) => {
 })
 
 test('a turn with a client command or an incoming link is not skipped', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn()
-  t.true(server.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 }).length > 0)
+  t.true(server.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 }).length > 0)
   const opened = server.turn({ type: 'link-accepted', link: asLinkId(2), remoteHost: '127.0.0.1' })
   t.deepEqual(opened, [])
   t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the new link has an authentication deadline')
 })
 
 test('a root sends an "everywhere" acknowledgement in the turn in which the entry becomes stable', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn({ ackLevel: 'everywhere' })
-  server.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 })
+  server.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'x' }, id: 1 })
   const isStable = (): boolean => {
     const { entryAt, everywhere } = server.core.inspect()
     return entryAt(everywhere)?.kind === 'activity'
   }
   for (let k = 0; k < 400 && !isStable(); k++) {
-    server.rest()
+    server.flushLazyWrites()
     if (!isStable()) server.stored()
   }
   t.true(

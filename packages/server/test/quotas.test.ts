@@ -9,7 +9,7 @@ import { Quota } from '#dist/core/broker/quotas/quota.js'
 import { Usage } from '#dist/core/broker/quotas/usage.js'
 import { ConnectionMemory } from '#dist/core/protocols/mqtt/connection-memory.js'
 import { LoneCore } from './support/lone-core.js'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 import { partial } from './support/partial.js'
 
 function quotaOf(limit: number) {
@@ -101,7 +101,7 @@ async function device(t: ExecutionContext, server: RunningServer, options: IClie
 
 async function registered(t: ExecutionContext, server: RunningServer, username: string) {
   const credentials = { username, secret: `secret of ${username}` }
-  t.like(await new Talker(t, server).ask({ command: 'REGISTER', ...credentials }), {
+  t.like(await new RawClient(t, server).ask({ command: 'REGISTER', ...credentials }), {
     command: 'REGISTER_SUCCESS',
   })
   return { ...credentials, mqtt: { username, password: credentials.secret } }
@@ -169,7 +169,7 @@ for (const qos of [0, 1, 2] as const)
 test('filters past the quota are denied with the reason, and are freed with their connection', async (t) => {
   const server = await serve(t, small)
   const { username, secret } = await registered(t, server, 'ann')
-  const [greedy, other] = [new Talker(t, server), new Talker(t, server)]
+  const [greedy, other] = [new RawClient(t, server), new RawClient(t, server)]
   await greedy.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'] })
   const filters = (from: number) => Array.from({ length: 100 }, (_, k) => `f/${from + k}`)
   let answer
@@ -180,14 +180,14 @@ test('filters past the quota are denied with the reason, and are freed with thei
   t.like(await greedy.ask({ command: 'SUBSCRIBE', filters: ['f/0'] }), { filters: ['f/0'] })
   await other.ask({ command: 'LOGIN', username, secret, features: ['topics'] })
   t.like(await other.ask({ command: 'SUBSCRIBE', filters: ['mine'] }), { filters: ['mine'] })
-  for (const each of [greedy, other]) each.say({ command: 'LOGOUT' })
+  for (const each of [greedy, other]) each.send({ command: 'LOGOUT' })
   await eventually('nothing is held', () => usedOf(server, 'connection-memory').used === 0)
 })
 
 test('--max-connections keeps a reserve once it is large enough for one', async (t) => {
   const server = await serve(t, { maxConnections: 48 })
   const logIn = (fields: object) =>
-    new Talker(t, server).ask({ command: 'LOGIN', features: ['topics'], ...fields })
+    new RawClient(t, server).ask({ command: 'LOGIN', features: ['topics'], ...fields })
   const { username, secret } = await registered(t, server, 'ann')
   for (let k = 0; k < 45; k++) t.like(await logIn({ username: 'anonymous' }), { command: 'LOGIN_SUCCESS' })
   t.like(await logIn({ username: 'anonymous' }), { command: 'LOGIN_FAILED', code: 'unavailable' })
@@ -218,7 +218,7 @@ test('packets that wait for CONNACK are bounded, and their memory is released', 
 test('the smallest heap in the cluster sets the limits of replicated tables', async (t) => {
   const root = await serve(t)
   const large = usedOf(root, 'devices').limit
-  const [sibling, child] = [await serveBelow(t, root), await serveBelow(t, root, small)]
+  const [sibling, child] = [await serveChildOf(t, root), await serveChildOf(t, root, small)]
   const { limit } = usedOf(child, 'devices')
   await eventually('all have the low limit', () =>
     [root, sibling].every((each) => usedOf(each, 'devices').limit === limit),

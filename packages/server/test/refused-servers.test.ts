@@ -4,16 +4,16 @@ import { asLinkId, asServerId, type LinkId, type ServerMessage } from '@jwp/prot
 import type { ServerEffect } from '@jwp/server/core'
 import { equalInConstantTime } from '#dist/core/base/equal-in-constant-time.js'
 import { authenticate } from './support/authenticate.js'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 /** The server under test has the name and the secret `me`. */
 const secret = 'wrong'
-const stranger = { ...address('stranger'), secret: 'theirs' }
+const intruder = { ...address('stranger'), secret: 'theirs' }
 
 /** Every first message that an unauthenticated server may send, and some that it may not. None may be remembered. */
-const questions: Readonly<Record<string, ServerMessage>> = {
-  AUTHENTICATE: authenticate(stranger, { secret, length: 1_000, size: 50, root: true }),
+const firstMessages: Readonly<Record<string, ServerMessage>> = {
+  AUTHENTICATE: authenticate(intruder, { secret, length: 1_000, size: 50, root: true }),
   PROBE: {
     type: 'PROBE',
     secret,
@@ -21,13 +21,13 @@ const questions: Readonly<Record<string, ServerMessage>> = {
     size: 50,
     sinceMs: 0,
     length: 1_000,
-    address: stranger,
+    address: intruder,
   },
   STATUS: { type: 'STATUS', secret },
-  'a report': { type: 'REPORT', applied: 5, size: 9, members: [stranger], strangers: [stranger] },
+  'a report': { type: 'REPORT', applied: 5, size: 9, members: [intruder], strangers: [intruder] },
   'a path to the root': {
     type: 'PATH',
-    path: [{ id: asServerId('stranger#1'), address: stranger }],
+    path: [{ id: asServerId('stranger#1'), address: intruder }],
     succession: [],
     clock: { host: 'stranger', port: 1 },
     epochNumber: 99,
@@ -35,21 +35,21 @@ const questions: Readonly<Record<string, ServerMessage>> = {
   'a stable index': { type: 'EVERYWHERE', index: 1_000 },
 }
 
-const started = (): CoreAtHand => {
-  const server = new CoreAtHand({ contacts: [address('known')] })
+const started = (): ManualCore => {
+  const server = new ManualCore({ contacts: [address('known')] })
   server.turn({ type: 'start' })
   server.logIn()
   return server
 }
 
-function ask(server: CoreAtHand, link: LinkId, ...messages: ServerMessage[]): ServerEffect[] {
+function ask(server: ManualCore, link: LinkId, ...messages: ServerMessage[]): ServerEffect[] {
   return server.turn(
     { type: 'link-accepted', link, remoteHost: '192.0.2.7' },
     ...messages.map((message) => ({ type: 'link-message', link, message }) as const),
   )
 }
 
-for (const [what, question] of Object.entries(questions)) {
+for (const [what, question] of Object.entries(firstMessages)) {
   test(`${what} with a wrong secret gets only a refusal`, (t) => {
     const server = started()
     const link = asLinkId(2)
@@ -66,7 +66,7 @@ for (const [what, question] of Object.entries(questions)) {
 test('after refusing a hundred links, a server behaves exactly like one that was never contacted', (t) => {
   const [asked, alone] = [started(), started()]
   for (let i = 0; i < 100; i++) {
-    const [question] = Object.values(questions).slice(i % Object.keys(questions).length)
+    const [question] = Object.values(firstMessages).slice(i % Object.keys(firstMessages).length)
     ask(asked, asLinkId(2 + 2 * i), question!)
     // Keep both servers' time equal: 1 ms each for the link, its message and the end of the turn.
     alone.pass(2)
@@ -79,8 +79,8 @@ test('after refusing a hundred links, a server behaves exactly like one that was
     t.deepEqual(asked.turn({ type: 'tick' }), alone.turn({ type: 'tick' }))
   }
   t.deepEqual(
-    asked.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }),
-    alone.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }),
+    asked.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }),
+    alone.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: {} }),
   )
   t.false(JSON.stringify([asked.core.status(), asked.changes]).includes('stranger'))
 })

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { asLinkId, asServerId, type Address, type LinkId, type ServerMessage } from '@jwp/protocol'
 import { defaultTiming, type ServerEffect } from '@jwp/server/core'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const named = address('named')
@@ -18,8 +18,8 @@ const rooted: ServerMessage = { type: 'REFUSE', why: 'rooted' }
 const without = { disk: undefined }
 
 /** Passes time in small steps, and lets the test answer what is dialled. */
-function live(
-  server: CoreAtHand,
+function runFor(
+  server: ManualCore,
   ms: number,
   onDial: (link: LinkId, to: Address) => void = () => undefined,
 ): ServerEffect[] {
@@ -49,21 +49,21 @@ const hostsDialled = (effects: readonly ServerEffect[]): string[] => [
 const eventsIn = (effects: readonly ServerEffect[]): string[] =>
   effects.flatMap((effect) => (effect.type === 'report' ? [effect.event.event] : []))
 
-const refuses = (server: CoreAtHand) => (link: LinkId) =>
+const refuses = (server: ManualCore) => (link: LinkId) =>
   server.turn({ type: 'link-failed', link, why: 'refused', info: 'connection refused' })
 
-const answers = (server: CoreAtHand, link: LinkId, message: ServerMessage) =>
+const answers = (server: ManualCore, link: LinkId, message: ServerMessage) =>
   server.turn({ type: 'link-opened', link }, { type: 'link-message', link, message })
 
 test('without -rp or a disk, contacts from the previous run are never dialled', (t) => {
-  const server = new CoreAtHand({ ...without, contacts: old })
+  const server = new ManualCore({ ...without, contacts: old })
   const first = server.turn({ type: 'start' })
   t.deepEqual(eventsIn(first).slice(0, 2), ['remembered-left-alone', 'became-root'])
-  t.deepEqual(hostsDialled([...first, ...live(server, 60_000)]), [])
+  t.deepEqual(hostsDialled([...first, ...runFor(server, 60_000)]), [])
 })
 
 test('a restarted root dials its former cluster when that cluster probes it', (t) => {
-  const server = new CoreAtHand({ ...without, contacts: old })
+  const server = new ManualCore({ ...without, contacts: old })
   server.turn({ type: 'start' })
   const probe: ServerMessage = {
     type: 'PROBE',
@@ -83,20 +83,20 @@ test('a restarted root dials its former cluster when that cluster probes it', (t
 })
 
 test('with -rp, only the configured parent is contacted as long as it answers', (t) => {
-  const server = new CoreAtHand({ ...without, remote: named, contacts: old })
+  const server = new ManualCore({ ...without, remote: named, contacts: old })
   const first = server.turn({ type: 'start' })
   for (const effect of first) if (effect.type === 'dial') answers(server, effect.link, orphan)
-  const later = live(server, 60_000, (link) => answers(server, link, orphan))
+  const later = runFor(server, 60_000, (link) => answers(server, link, orphan))
   t.deepEqual(hostsDialled([...first, ...later]), ['named'])
 })
 
 test('if the configured parent is gone, a server tries its remembered contacts and logs that', (t) => {
-  const server = new CoreAtHand({ ...without, remote: named, contacts: old })
+  const server = new ManualCore({ ...without, remote: named, contacts: old })
   const first = server.turn({ type: 'start' })
   for (const effect of first) if (effect.type === 'dial') refuses(server)(effect.link)
-  const early = live(server, defaultTiming.rememberedAfterMs - 500, refuses(server))
+  const early = runFor(server, defaultTiming.rememberedAfterMs - 500, refuses(server))
   t.deepEqual(hostsDialled([...first, ...early]), ['named'])
-  const late = live(server, 1_500, refuses(server))
+  const late = runFor(server, 1_500, refuses(server))
   t.deepEqual(hostsDialled(late).sort(), ['named', 'old-one', 'old-two'])
   t.deepEqual(
     late.flatMap((effect) =>
@@ -107,7 +107,7 @@ test('if the configured parent is gone, a server tries its remembered contacts a
 })
 
 test('with a disk, all contacts are polled at once, and the configured parent wins even if it answers later', (t) => {
-  const server = new CoreAtHand({ remote: named, contacts: old })
+  const server = new ManualCore({ remote: named, contacts: old })
   const dials = server.turn({ type: 'start' }).flatMap((effect) => (effect.type === 'dial' ? [effect] : []))
   t.deepEqual(hostsDialled(dials).sort(), ['named', 'old-one', 'old-two'])
   const linkOf = (host: string): LinkId => dials.find((dial) => dial.address.host === host)!.link
@@ -122,7 +122,7 @@ test('with a disk, all contacts are polled at once, and the configured parent wi
 })
 
 test('with a disk, a server does not wait for a configured parent that refuses connections', (t) => {
-  const server = new CoreAtHand({ remote: named, contacts: old })
+  const server = new ManualCore({ remote: named, contacts: old })
   const dials = server.turn({ type: 'start' }).flatMap((effect) => (effect.type === 'dial' ? [effect] : []))
   const linkOf = (host: string): LinkId => dials.find((dial) => dial.address.host === host)!.link
   answers(server, linkOf('old-one'), rooted)
@@ -139,7 +139,7 @@ test('with a disk, a server does not wait for a configured parent that refuses c
 })
 
 test('with a disk, the wait for an orphaned configured parent is limited, since each may be waiting for the other', (t) => {
-  const server = new CoreAtHand({ remote: named, contacts: old })
+  const server = new ManualCore({ remote: named, contacts: old })
   const joined: string[] = []
   const answer = (link: LinkId, to: Address): void => {
     answers(server, link, to.host === 'named' ? orphan : rooted)
@@ -149,9 +149,9 @@ test('with a disk, the wait for an orphaned configured parent is limited, since 
   }
   for (const effect of server.turn({ type: 'start' }))
     if (effect.type === 'dial') answer(effect.link, effect.address)
-  live(server, defaultTiming.rememberedAfterMs - 500, answer)
+  runFor(server, defaultTiming.rememberedAfterMs - 500, answer)
   t.deepEqual(joined, [])
-  live(server, 1_500, answer)
+  runFor(server, 1_500, answer)
   t.true(joined.length > 0)
   t.false(joined.includes('named'))
 })

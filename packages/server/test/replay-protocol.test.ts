@@ -1,27 +1,27 @@
 /** Retained messages and replays as raw protocol clients see them, including invalid requests. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
-async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<Talker> {
-  const talker = new Talker(t, server)
-  const answer = await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more })
+async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<RawClient> {
+  const client = new RawClient(t, server)
+  const answer = await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more })
   t.is(answer['command'], 'LOGIN_SUCCESS')
-  return talker
+  return client
 }
 
 /** Returns the next line with this command, skipping all others. */
-async function take(talker: Talker, command: string): Promise<Line> {
+async function take(client: RawClient, command: string): Promise<Line> {
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] === command) return line
   }
 }
 
-const say = (talker: Talker, topic: string | undefined, text: string, retain?: boolean): void =>
-  talker.say({ command: 'ACTIVITY_MESSAGE', topic, retain, activity: text === '' ? {} : { text } })
+const publish = (client: RawClient, topic: string | undefined, text: string, retain?: boolean): void =>
+  client.send({ command: 'ACTIVITY_MESSAGE', topic, retain, activity: text === '' ? {} : { text } })
 
-function wordsOf(line: Line): string {
+function summaryOf(line: Line): string {
   if (line['command'] !== 'ACTIVITY_BROADCAST') return line['command'] as string
   const { text = '' } = line['activity'] as { text?: string }
   const how = line['retained'] === true ? 'retained ' : line['replayed'] === true ? 'replayed ' : ''
@@ -30,18 +30,18 @@ function wordsOf(line: Line): string {
 
 /** Subscribes, and returns the reply with the retained and replayed messages. */
 async function subscribe(
-  talker: Talker,
+  client: RawClient,
   filters: readonly string[],
   more: object = {},
 ): Promise<{ answer: Line; past: string[]; end: Line | undefined }> {
-  talker.say({ command: 'SUBSCRIBE', filters, ...more })
-  const answer = await take(talker, 'SUBSCRIBED')
+  client.send({ command: 'SUBSCRIBE', filters, ...more })
+  const answer = await take(client, 'SUBSCRIBED')
   const past: string[] = []
   if (answer['replay'] !== true) return { answer, past, end: undefined }
   for (;;) {
-    const line = await talker.next()
+    const line = await client.next()
     if (line['command'] === 'REPLAYED') return { answer, past, end: line }
-    past.push(wordsOf(line))
+    past.push(summaryOf(line))
   }
 }
 
@@ -51,16 +51,16 @@ async function subscribe(
 async function withHistory(
   t: ExecutionContext,
   options: Partial<ServerProcessOptions> = {},
-): Promise<{ server: RunningServer; publisher: Talker; heard: Line[] }> {
+): Promise<{ server: RunningServer; publisher: RawClient; heard: Line[] }> {
   const server = await serve(t, options)
   const features = ['topics', 'resume']
   const publisher = await logIn(t, server, { features, subscribe: ['#'] })
-  say(publisher, 'lamp', 'on', true)
-  say(publisher, 'room/1', 'one')
-  say(publisher, 'room/2', 'two', true)
-  say(publisher, undefined, 'all')
-  say(publisher, 'lamp', 'off', true)
-  say(publisher, 'room/1', 'three')
+  publish(publisher, 'lamp', 'on', true)
+  publish(publisher, 'room/1', 'one')
+  publish(publisher, 'room/2', 'two', true)
+  publish(publisher, undefined, 'all')
+  publish(publisher, 'lamp', 'off', true)
+  publish(publisher, 'room/1', 'three')
   const heard: Line[] = []
   while (heard.length < 6) heard.push(await take(publisher, 'ACTIVITY_BROADCAST'))
   return { server, publisher, heard }
@@ -68,7 +68,7 @@ async function withHistory(
 
 test('a new subscriber gets the retained activity of each topic in log order, then live messages', async (t) => {
   const { server, publisher, heard } = await withHistory(t)
-  t.deepEqual(heard.map(wordsOf), [
+  t.deepEqual(heard.map(summaryOf), [
     'lamp: on',
     'room/1: one',
     'room/2: two',
@@ -76,7 +76,7 @@ test('a new subscriber gets the retained activity of each topic in log order, th
     'lamp: off',
     'room/1: three',
   ])
-  const below = await serveBelow(t, server)
+  const below = await serveChildOf(t, server)
   for (const place of [server, below]) {
     const reader = await logIn(t, place)
     t.deepEqual((await subscribe(reader, ['#', 'lamp'])).past, ['retained room/2: two', 'retained lamp: off'])
@@ -86,17 +86,17 @@ test('a new subscriber gets the retained activity of each topic in log order, th
       'and again when asked again',
     )
     t.is((await subscribe(reader, ['room/1'])).answer['replay'], undefined)
-    say(publisher, 'lamp', 'blue', true)
-    t.is(wordsOf(await take(reader, 'ACTIVITY_BROADCAST')), 'lamp: blue')
-    say(publisher, 'lamp', 'off', true)
-    t.is(wordsOf(await take(reader, 'ACTIVITY_BROADCAST')), 'lamp: off')
+    publish(publisher, 'lamp', 'blue', true)
+    t.is(summaryOf(await take(reader, 'ACTIVITY_BROADCAST')), 'lamp: blue')
+    publish(publisher, 'lamp', 'off', true)
+    t.is(summaryOf(await take(reader, 'ACTIVITY_BROADCAST')), 'lamp: off')
   }
 })
 
 test("an empty activity clears its topic's retained value", async (t) => {
   const { server, publisher } = await withHistory(t)
-  say(publisher, 'lamp', '', true)
-  t.is(wordsOf(await take(publisher, 'ACTIVITY_BROADCAST')), 'lamp: ')
+  publish(publisher, 'lamp', '', true)
+  t.is(summaryOf(await take(publisher, 'ACTIVITY_BROADCAST')), 'lamp: ')
   t.deepEqual((await subscribe(await logIn(t, server), ['#'])).past, ['retained room/2: two'])
 })
 
@@ -134,7 +134,7 @@ test('a replay starts at the last N, after a position or at a time, and retained
 test('replayed messages carry their original positions', async (t) => {
   const { server, heard } = await withHistory(t)
   const reader = await logIn(t, server, { features: ['topics', 'resume'] })
-  reader.say({ command: 'SUBSCRIBE', filters: ['lamp'], from: { last: 5 } })
+  reader.send({ command: 'SUBSCRIBE', filters: ['lamp'], from: { last: 5 } })
   const { replayed, ...rest } = await take(reader, 'ACTIVITY_BROADCAST')
   t.is(replayed, true)
   t.deepEqual(rest, heard[0])
@@ -143,9 +143,9 @@ test('replayed messages carry their original positions', async (t) => {
 test('an invalid replay request gets an error', async (t) => {
   const { server } = await withHistory(t, { retainedBytes: 1_000 })
   const refusal = async (command: object): Promise<unknown> => {
-    const talker = await logIn(t, server)
-    talker.say(command)
-    return (await take(talker, 'INVALID_MESSAGE'))['info']
+    const client = await logIn(t, server)
+    client.send(command)
+    return (await take(client, 'INVALID_MESSAGE'))['info']
   }
   const message = { command: 'ACTIVITY_MESSAGE', activity: { text: 'x'.repeat(500) }, retain: true }
   t.regex(
@@ -164,15 +164,15 @@ test('an invalid replay request gets an error', async (t) => {
 test("a replay respects the client's window, and live messages follow it", async (t) => {
   const { server, publisher } = await withHistory(t)
   const reader = await logIn(t, server, { window: 2 })
-  reader.say({ command: 'SUBSCRIBE', filters: ['#'], from: { time: 0 } })
+  reader.send({ command: 'SUBSCRIBE', filters: ['#'], from: { time: 0 } })
   await take(reader, 'SUBSCRIBED')
-  say(publisher, 'room/1', 'new')
+  publish(publisher, 'room/1', 'new')
   await take(publisher, 'ACTIVITY_BROADCAST')
   const got: string[] = []
   while (got.at(-1) !== 'room/1: new') {
     const line = await reader.next()
-    got.push(wordsOf(line))
-    if (line['command'] === 'ACTIVITY_BROADCAST') reader.say({ command: 'RECEIVED', count: 1 })
+    got.push(summaryOf(line))
+    if (line['command'] === 'ACTIVITY_BROADCAST') reader.send({ command: 'RECEIVED', count: 1 })
   }
   t.deepEqual(got, [
     ...['replayed lamp: on', 'replayed room/1: one', 'replayed room/2: two', 'replayed lamp: off'],
@@ -182,16 +182,16 @@ test("a replay respects the client's window, and live messages follow it", async
 
 test('after an UNSUBSCRIBE amid retained values, those of the remaining filters arrive, each once', async (t) => {
   const { server, publisher } = await withHistory(t)
-  say(publisher, 'door', 'open', true)
-  while (wordsOf(await take(publisher, 'ACTIVITY_BROADCAST')) !== 'door: open');
+  publish(publisher, 'door', 'open', true)
+  while (summaryOf(await take(publisher, 'ACTIVITY_BROADCAST')) !== 'door: open');
   const reader = await logIn(t, server, { window: 1 })
-  reader.say({ command: 'SUBSCRIBE', filters: ['room/#', 'lamp', 'door'] })
-  const got = [wordsOf(await take(reader, 'ACTIVITY_BROADCAST'))]
-  reader.say({ command: 'UNSUBSCRIBE', filters: ['lamp'] })
+  reader.send({ command: 'SUBSCRIBE', filters: ['room/#', 'lamp', 'door'] })
+  const got = [summaryOf(await take(reader, 'ACTIVITY_BROADCAST'))]
+  reader.send({ command: 'UNSUBSCRIBE', filters: ['lamp'] })
   await take(reader, 'UNSUBSCRIBED')
   while (got.at(-1) !== 'REPLAYED') {
-    reader.say({ command: 'RECEIVED', count: 1 })
-    got.push(wordsOf(await reader.next()))
+    reader.send({ command: 'RECEIVED', count: 1 })
+    got.push(summaryOf(await reader.next()))
   }
   t.deepEqual(got, ['retained room/2: two', 'retained door: open', 'REPLAYED'])
 })
@@ -199,16 +199,16 @@ test('after an UNSUBSCRIBE amid retained values, those of the remaining filters 
 test('a durable subscription gets its reply, then the replay, then live messages', async (t) => {
   const { server, publisher } = await withHistory(t)
   const ann = { username: 'ann', secret: 'x' }
-  t.is((await new Talker(t, server).ask({ command: 'REGISTER', ...ann }))['command'], 'REGISTER_SUCCESS')
+  t.is((await new RawClient(t, server).ask({ command: 'REGISTER', ...ann }))['command'], 'REGISTER_SUCCESS')
   const phone = await logIn(t, server, { ...ann, device: 'phone' })
-  phone.say({ command: 'SUBSCRIBE', filters: ['#'], durable: true, id: 7 })
-  phone.say({ command: 'SUBSCRIBE', filters: ['room/1'], from: { last: 1 }, id: 8 })
+  phone.send({ command: 'SUBSCRIBE', filters: ['#'], durable: true, id: 7 })
+  phone.send({ command: 'SUBSCRIBE', filters: ['room/1'], from: { last: 1 }, id: 8 })
   const got: string[] = []
   while (got.at(-1) !== 'lamp: new') {
     const line = await phone.next()
-    got.push([wordsOf(line), line['id']].join(' ').trim())
+    got.push([summaryOf(line), line['id']].join(' ').trim())
     // Both subscriptions are in place, so this message is live.
-    if (got.at(-1) === 'SUBSCRIBED 8') say(publisher, 'lamp', 'new')
+    if (got.at(-1) === 'SUBSCRIBED 8') publish(publisher, 'lamp', 'new')
   }
   const durable = ['retained room/2: two', 'retained lamp: off', 'REPLAYED 7']
   const last = ['replayed room/1: three', 'REPLAYED 8']

@@ -16,7 +16,7 @@ import { Purges } from '#dist/core/broker/retention/purges.js'
 import { RetainedClears } from '#dist/core/broker/retention/retained-clears.js'
 import { RetainedMerge } from '#dist/core/broker/retention/retained-merge.js'
 import { Retained } from '#dist/core/broker/retention/retained.js'
-import { bytes, text } from './support/pieces.js'
+import { bytes, text } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const platform = { decodeUtf8: text, encodeUtf8: bytes }
@@ -34,21 +34,21 @@ const newTable = (purges = new Purges({ platform }), clears = newClears()): Reta
     memberRows: { count: () => undefined },
   })
 
-interface Said {
+interface Published {
   readonly topic: string
   readonly retain: RetainMark | undefined
   /** The test step that appended the entry, which distinguishes entries at the same index. */
   readonly mark: number
 }
 
-const runAt = (index: LogIndex, { topic, retain, mark }: Said, publisher = 'lamp', n = index): LogRun =>
+const runAt = (index: LogIndex, { topic, retain, mark }: Published, publisher = 'lamp', n = index): LogRun =>
   LogRun.of({
     ...{ publisher: asPublisherId(publisher), n, kind: 'activity', topic, retain },
     ...{ body: bytes(`${mark}: ${index}\n`), epoch: asEpoch(`${mark + 1}.root`), timestamp: index },
   })
 
 /** The reference model: the last retained value of each topic in the whole log. */
-function foldOf(log: readonly Said[]): string[] {
+function foldOf(log: readonly Published[]): string[] {
   const last = new Map<string, [LogIndex, string]>()
   for (const [place, { topic, retain, mark }] of log.entries()) {
     if (retain === 'clear') last.delete(topic)
@@ -83,7 +83,7 @@ test('after any sequence of log changes, the table equals the fold of the log, i
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       let retained = newTable()
-      let log: Said[] = []
+      let log: Published[] = []
       let base = 0
       for (const [mark, each] of steps.entries()) {
         if ('say' in each)

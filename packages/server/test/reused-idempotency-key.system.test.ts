@@ -2,12 +2,12 @@
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { json, listen, publish } from './support/http-requests.js'
-import { serve, serveBelow } from './support/server-under-test.js'
+import { serve, serveChildOf } from './support/server-under-test.js'
 
 test('an Idempotency-Key that is reused after its expiry publishes once, under the next number', async (t) => {
   const options = { sessionLifetimeMs: 4_000 }
   const root = await serve(t, options)
-  const child = await serveBelow(t, root, options)
+  const child = await serveChildOf(t, root, options)
   const witness = listen(t, root)
   await eventually('the event stream opens', () => witness.code === 200)
   // An open connection would keep the key's session alive.

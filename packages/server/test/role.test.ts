@@ -8,7 +8,7 @@ import {
   type RoleEvent,
   type RoleName,
 } from '#dist/core/replication/tree/role.js'
-import { idOf, term } from './support/pieces.js'
+import { idOf, term } from './support/component-fixture.js'
 
 const parentLink = asLinkId(1)
 const parentId = idOf('parent')
@@ -17,7 +17,7 @@ const roles: readonly RoleName[] = ['root', 'child', 'orphan']
 const events: readonly RoleEvent[] = ['search', 'attach', 'found']
 
 /** The allowed transitions, duplicated on purpose so that a change to the table must be confirmed here. */
-const ways: readonly (readonly [RoleName, RoleEvent, RoleName])[] = [
+const transitions: readonly (readonly [RoleName, RoleEvent, RoleName])[] = [
   ['orphan', 'search', 'orphan'],
   ['orphan', 'attach', 'child'],
   ['orphan', 'found', 'root'],
@@ -42,8 +42,8 @@ function apply(keeper: RoleKeeper, event: RoleEvent): void {
 for (const role of roles)
   for (const event of events)
     for (const isLeaving of [false, true]) {
-      const way = ways.find(([from, by]) => from === role && by === event)
-      const to = isLeaving && event === 'found' ? undefined : way?.[2]
+      const transition = transitions.find(([from, by]) => from === role && by === event)
+      const to = isLeaving && event === 'found' ? undefined : transition?.[2]
       const who = `a ${role}${isLeaving ? ' that leaves' : ''}`
       test(`on "${event}", ${who} ${to === undefined ? 'throws and keeps its role' : `gets the role ${to}`}`, (t) => {
         const keeper = keeperAs(role)
@@ -65,7 +65,7 @@ test('the role table lists exactly the expected transitions', (t) => {
   const listed = Object.entries(roleTransitions).flatMap(([from, row]) =>
     Object.entries(row).map(([event, to]) => `${from} ${event} ${to}`),
   )
-  t.deepEqual(listed.sort(), ways.map((way) => way.join(' ')).sort())
+  t.deepEqual(listed.sort(), transitions.map((transition) => transition.join(' ')).sort())
   t.deepEqual(forbiddenWhileLeaving, ['found'])
 })
 

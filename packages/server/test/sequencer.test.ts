@@ -17,25 +17,25 @@ import {
   bytes,
   clock,
   effectsOf,
-  Ground,
+  ComponentFixture,
   named,
   namesIn,
   pending,
   pendingRun,
   term,
   type EffectOf,
-} from './support/pieces.js'
+} from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const timeoutMs = 100
 /** The monotonic clock is set to Unix milliseconds, so that it matches the wall clock. */
 const nowMs = 1_800_000_000_000
 
-class Bench extends Ground {
+class Fixture extends ComponentFixture {
   /** Names of the reported events. */
   readonly events: string[] = []
   readonly persistence = { isBehind: false }
-  readonly expiryHeard: LogRun[] = []
+  readonly expiryRuns: LogRun[] = []
   /** Calls to the stability demand: the last index ordered, and whether all ready entries were ordered. */
   readonly placed: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
@@ -52,7 +52,7 @@ class Bench extends Ground {
       options: this.options,
       demand: { placed: (last, isAll) => this.placed.push([last, isAll]) },
       restoration: { delaysEntriesOf: () => false, delaysSkip: () => false },
-      expiry: { appended: (run) => void this.expiryHeard.push(run) },
+      expiry: { appended: (run) => void this.expiryRuns.push(run) },
     }),
   )
 
@@ -75,10 +75,10 @@ class Bench extends Ground {
   /** Ends a turn, and returns the clock request, if any. */
   order(): EffectOf<'ask-clock'> | undefined {
     this.sequencer.order()
-    return this.question()
+    return this.clockRequest()
   }
 
-  question(): EffectOf<'ask-clock'> | undefined {
+  clockRequest(): EffectOf<'ask-clock'> | undefined {
     const effects = this.take()
     this.events.push(...effectsOf(effects, 'report').map(({ event }) => event.event))
     return effectsOf(effects, 'ask-clock')[0]
@@ -101,72 +101,72 @@ class Bench extends Ground {
 const start = 5_000
 
 test('one clock request covers all ready entries, which get indexes and timestamps in arrival order', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1', 'b1', 'a2')
-  const asked = bench.order()
+  const fixture = new Fixture()
+  fixture.queueUp('a1', 'b1', 'a2')
+  const asked = fixture.order()
   t.like(asked, { clock, count: 3, atLeast: 0 })
-  t.is(bench.log.last, 0, 'nothing is ordered before the clock answers')
-  bench.grant(asked, start)
+  t.is(fixture.log.last, 0, 'nothing is ordered before the clock answers')
+  fixture.grant(asked, start)
   t.deepEqual(
-    bench.entries().map((entry) => [named(entry), entry.timestamp, entry.epoch]),
+    fixture.entries().map((entry) => [named(entry), entry.timestamp, entry.epoch]),
     [
       ['a1', start, term(1, 'me')],
       ['b1', start + 1, term(1, 'me')],
       ['a2', start + 2, term(1, 'me')],
     ],
   )
-  t.is(bench.queue.size, 0, 'an entry that is in the log is not in the queue')
-  t.deepEqual(namesIn(bench.expiryHeard), ['a1', 'b1', 'a2'])
-  t.true(bench.sequencer.isIdle)
+  t.is(fixture.queue.size, 0, 'an entry that is in the log is not in the queue')
+  t.deepEqual(namesIn(fixture.expiryRuns), ['a1', 'b1', 'a2'])
+  t.true(fixture.sequencer.isIdle)
 })
 
 test('entries after a gap in sequence numbers wait, without blocking other publishers', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1', 'a3', 'b1')
-  bench.grant(bench.order(), start)
-  t.deepEqual(bench.ordered(), ['a1', 'b1'])
-  bench.queueUp('a4')
-  t.is(bench.order(), undefined, 'a2 is missing')
-  bench.queueUp('a2')
-  bench.grant(bench.order(), start + 10)
-  t.deepEqual(bench.ordered(), ['a1', 'b1', 'a2', 'a3', 'a4'])
+  const fixture = new Fixture()
+  fixture.queueUp('a1', 'a3', 'b1')
+  fixture.grant(fixture.order(), start)
+  t.deepEqual(fixture.ordered(), ['a1', 'b1'])
+  fixture.queueUp('a4')
+  t.is(fixture.order(), undefined, 'a2 is missing')
+  fixture.queueUp('a2')
+  fixture.grant(fixture.order(), start + 10)
+  t.deepEqual(fixture.ordered(), ['a1', 'b1', 'a2', 'a3', 'a4'])
 })
 
 test('only one clock request is in flight, and entries that arrive meanwhile go into the next', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  const first = bench.order()
-  bench.queueUp('a2', 'a3')
-  t.is(bench.order(), undefined)
-  bench.grant(first, start)
-  t.deepEqual(bench.ordered(), ['a1'])
-  bench.time.nowMs += reserveMs
-  t.like(bench.order(), { count: 2, atLeast: start })
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  const first = fixture.order()
+  fixture.queueUp('a2', 'a3')
+  t.is(fixture.order(), undefined)
+  fixture.grant(first, start)
+  t.deepEqual(fixture.ordered(), ['a1'])
+  fixture.time.nowMs += reserveMs
+  t.like(fixture.order(), { count: 2, atLeast: start })
 })
 
 test('a clock may give fewer timestamps than asked for: the rest is asked for again', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1', 'a2', 'a3')
-  bench.grant(bench.order(), start, 2)
-  t.deepEqual(bench.ordered(), ['a1', 'a2'])
-  bench.time.nowMs += reserveMs
-  t.like(bench.order(), { count: 1, atLeast: start + 1 })
+  const fixture = new Fixture()
+  fixture.queueUp('a1', 'a2', 'a3')
+  fixture.grant(fixture.order(), start, 2)
+  t.deepEqual(fixture.ordered(), ['a1', 'a2'])
+  fixture.time.nowMs += reserveMs
+  t.like(fixture.order(), { count: 1, atLeast: start + 1 })
 })
 
 test('under steady traffic, timestamps are reserved ahead so that new entries are ordered at once', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.grant(bench.order(), start)
-  bench.time.nowMs += 1
-  bench.queueUp('a2')
-  const ahead = bench.order()
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.grant(fixture.order(), start)
+  fixture.time.nowMs += 1
+  fixture.queueUp('a2')
+  const ahead = fixture.order()
   t.true(ahead!.count > 1)
-  bench.grant(ahead, start + 10)
-  bench.time.nowMs += 1
-  bench.queueUp('a3', 'b1')
-  bench.order()
+  fixture.grant(ahead, start + 10)
+  fixture.time.nowMs += 1
+  fixture.queueUp('a3', 'b1')
+  fixture.order()
   t.deepEqual(
-    bench.entries().map((entry) => [named(entry), entry.timestamp]),
+    fixture.entries().map((entry) => [named(entry), entry.timestamp]),
     [
       ['a1', start],
       ['a2', start + 10],
@@ -177,34 +177,34 @@ test('under steady traffic, timestamps are reserved ahead so that new entries ar
 })
 
 test('expired reserved timestamps are discarded, and new ones are requested', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.grant(bench.order(), start)
-  bench.queueUp('a2')
-  const ahead = bench.order()!
-  bench.grant(ahead, start + 10)
-  bench.time.nowMs += reserveMs
-  bench.queueUp('a3')
-  const asked = bench.order()
-  t.deepEqual(bench.ordered(), ['a1', 'a2'])
-  bench.grant(asked, start + 10 + ahead.count)
-  t.is(bench.entries()[2]!.timestamp, start + 10 + ahead.count)
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.grant(fixture.order(), start)
+  fixture.queueUp('a2')
+  const ahead = fixture.order()!
+  fixture.grant(ahead, start + 10)
+  fixture.time.nowMs += reserveMs
+  fixture.queueUp('a3')
+  const asked = fixture.order()
+  t.deepEqual(fixture.ordered(), ['a1', 'a2'])
+  fixture.grant(asked, start + 10 + ahead.count)
+  t.is(fixture.entries()[2]!.timestamp, start + 10 + ahead.count)
 })
 
 test('a clock request starts above the reserved timestamps, and a lower grant is not used', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.grant(bench.order(), start)
-  bench.queueUp('a2')
-  const ahead = bench.order()!
-  bench.grant(ahead, start + 10)
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.grant(fixture.order(), start)
+  fixture.queueUp('a2')
+  const ahead = fixture.order()!
+  fixture.grant(ahead, start + 10)
   const last = start + 10 + ahead.count - 1
-  for (let n = 3; n < 3 + ahead.count; n++) bench.arrive(pending('a', n))
-  const asked = bench.order()
+  for (let n = 3; n < 3 + ahead.count; n++) fixture.arrive(pending('a', n))
+  const asked = fixture.order()
   t.is(asked?.atLeast, last)
-  bench.grant(asked, last)
-  t.is(bench.sequencer.mode, 'hybrid', 'timestamps from the past')
-  const times = bench.entries().map(({ timestamp }) => timestamp)
+  fixture.grant(asked, last)
+  t.is(fixture.sequencer.mode, 'hybrid', 'timestamps from the past')
+  const times = fixture.entries().map(({ timestamp }) => timestamp)
   t.deepEqual(
     times,
     [...new Set(times)].sort((a, b) => a - b),
@@ -213,44 +213,44 @@ test('a clock request starts above the reserved timestamps, and a lower grant is
 })
 
 test('a clock reply with the wrong nonce is ignored', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  const asked = bench.order()!
-  bench.sequencer.granted({ type: 'clock-granted', nonce: asked.nonce + 1, start, count: 1 })
-  bench.sequencer.refused({ type: 'clock-refused', nonce: asked.nonce + 1, info: 'no' })
-  t.is(bench.log.last, 0)
-  t.is(bench.sequencer.mode, 'clock')
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  const asked = fixture.order()!
+  fixture.sequencer.granted({ type: 'clock-granted', nonce: asked.nonce + 1, start, count: 1 })
+  fixture.sequencer.refused({ type: 'clock-refused', nonce: asked.nonce + 1, info: 'no' })
+  t.is(fixture.log.last, 0)
+  t.is(fixture.sequencer.mode, 'clock')
 })
 
 test('only a root orders entries, and it stops as soon as it has a parent', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  const asked = bench.order()
-  bench.becomeChild()
-  bench.sequencer.parentFound()
-  bench.grant(asked, start)
-  t.is(bench.log.last, 0)
-  bench.take()
-  bench.queueUp('a2')
-  t.is(bench.order(), undefined)
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  const asked = fixture.order()
+  fixture.becomeChild()
+  fixture.sequencer.parentFound()
+  fixture.grant(asked, start)
+  t.is(fixture.log.last, 0)
+  fixture.take()
+  fixture.queueUp('a2')
+  t.is(fixture.order(), undefined)
 })
 
 test('a new root orders the entries already in its queue', (t) => {
-  const bench = new Bench()
-  bench.queue.add(pendingRun('a', 1))
-  bench.queue.add(pendingRun('b', 2))
-  t.is(bench.order(), undefined)
-  bench.sequencer.becameRoot()
-  t.like(bench.order(), { count: 1 })
+  const fixture = new Fixture()
+  fixture.queue.add(pendingRun('a', 1))
+  fixture.queue.add(pendingRun('b', 2))
+  t.is(fixture.order(), undefined)
+  fixture.sequencer.becameRoot()
+  t.like(fixture.order(), { count: 1 })
 })
 
 test('a disk that is behind slows the ordering down', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.persistence.isBehind = true
-  t.is(bench.order(), undefined)
-  bench.persistence.isBehind = false
-  t.like(bench.order(), { count: 1 })
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.persistence.isBehind = true
+  t.is(fixture.order(), undefined)
+  fixture.persistence.isBehind = false
+  t.like(fixture.order(), { count: 1 })
 })
 
 for (const [what, start, count] of [
@@ -260,99 +260,103 @@ for (const [what, start, count] of [
   ['not an integer', 0.5, 1],
 ] as const)
   test(`an invalid clock grant (${what}) is reported, and the root falls back to hybrid time`, (t) => {
-    const bench = new Bench()
-    bench.write(['z', 'z', 'z', 'z'])
-    bench.queueUp('a1')
-    bench.grant(bench.order(), start, count)
-    t.deepEqual(bench.ordered().at(-1), 'a1')
-    const [last] = bench.entries().slice(-1)
+    const fixture = new Fixture()
+    fixture.write(['z', 'z', 'z', 'z'])
+    fixture.queueUp('a1')
+    fixture.grant(fixture.order(), start, count)
+    t.deepEqual(fixture.ordered().at(-1), 'a1')
+    const [last] = fixture.entries().slice(-1)
     t.true(last!.timestamp > 4, 'time in the log never goes back')
-    t.is(bench.sequencer.mode, 'hybrid')
-    bench.question()
-    t.deepEqual(bench.events, ['clock-lost'])
+    t.is(fixture.sequencer.mode, 'hybrid')
+    fixture.clockRequest()
+    t.deepEqual(fixture.events, ['clock-lost'])
   })
 
 test('after a clock timeout and one extension, the root orders with hybrid time without waiting', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.order()
-  t.is(bench.sequencer.nextDeadlineMs(), nowMs + timeoutMs)
-  bench.time.nowMs += timeoutMs
-  bench.sequencer.tick()
-  t.is(bench.log.last, 0, 'the answer may lie unread behind a long turn of our own')
-  bench.time.nowMs += 1
-  bench.sequencer.tick()
-  t.deepEqual(bench.ordered(), ['a1'])
-  t.is(bench.entries()[0]!.timestamp, timestampAtUnixMs(bench.wallClock.hybridMs))
-  bench.queueUp('a2')
-  t.is(bench.order(), undefined, 'no wait for a clock now')
-  t.deepEqual(bench.ordered(), ['a1', 'a2'])
-  t.is(bench.entries()[1]!.timestamp, bench.entries()[0]!.timestamp + 1)
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.order()
+  t.is(fixture.sequencer.nextDeadlineMs(), nowMs + timeoutMs)
+  fixture.time.nowMs += timeoutMs
+  fixture.sequencer.tick()
+  t.is(fixture.log.last, 0, 'the answer may lie unread behind a long turn of our own')
+  fixture.time.nowMs += 1
+  fixture.sequencer.tick()
+  t.deepEqual(fixture.ordered(), ['a1'])
+  t.is(fixture.entries()[0]!.timestamp, timestampAtUnixMs(fixture.wallClock.hybridMs))
+  fixture.queueUp('a2')
+  t.is(fixture.order(), undefined, 'no wait for a clock now')
+  t.deepEqual(fixture.ordered(), ['a1', 'a2'])
+  t.is(fixture.entries()[1]!.timestamp, fixture.entries()[0]!.timestamp + 1)
 })
 
 test('in hybrid mode the root keeps retrying the clock, and uses it again as soon as it answers', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a1')
-  bench.sequencer.refused({ type: 'clock-refused', nonce: bench.order()!.nonce, info: 'full' })
-  t.is(bench.sequencer.mode, 'hybrid')
-  t.is(bench.question(), undefined, 'not at once: a clock that refuses must not be asked in a tight loop')
+  const fixture = new Fixture()
+  fixture.queueUp('a1')
+  fixture.sequencer.refused({ type: 'clock-refused', nonce: fixture.order()!.nonce, info: 'full' })
+  t.is(fixture.sequencer.mode, 'hybrid')
+  t.is(
+    fixture.clockRequest(),
+    undefined,
+    'not at once: a clock that refuses must not be asked in a tight loop',
+  )
   let asked: EffectOf<'ask-clock'> | undefined
   for (let turns = 0; asked === undefined && turns < 10; turns++) {
-    bench.time.nowMs = bench.sequencer.nextDeadlineMs()!
-    bench.sequencer.tick()
-    asked = bench.question()
+    fixture.time.nowMs = fixture.sequencer.nextDeadlineMs()!
+    fixture.sequencer.tick()
+    asked = fixture.clockRequest()
   }
   t.is(asked?.count, 1)
-  bench.queueUp('a2')
-  bench.grant(asked, bench.log.lastTimestamp + 100)
-  t.is(bench.sequencer.mode, 'clock')
-  t.deepEqual(bench.ordered(), ['a1', 'a2'])
-  bench.question()
-  t.deepEqual(bench.events, ['clock-lost', 'clock-back'])
+  fixture.queueUp('a2')
+  fixture.grant(asked, fixture.log.lastTimestamp + 100)
+  t.is(fixture.sequencer.mode, 'clock')
+  t.deepEqual(fixture.ordered(), ['a1', 'a2'])
+  fixture.clockRequest()
+  t.deepEqual(fixture.events, ['clock-lost', 'clock-back'])
 })
 
 test("the sequencer follows a standby clock's redirect to the leader, while messages wait", (t) => {
-  const bench = new Bench()
+  const fixture = new Fixture()
   const leader = { host: 'leader', port: 4 }
-  bench.queueUp('a1')
-  const asked = bench.order()!
-  bench.sequencer.elsewhere({ type: 'clock-elsewhere', nonce: asked.nonce, leader })
-  const again = bench.question()
+  fixture.queueUp('a1')
+  const asked = fixture.order()!
+  fixture.sequencer.elsewhere({ type: 'clock-elsewhere', nonce: asked.nonce, leader })
+  const again = fixture.clockRequest()
   t.like(again, { clock: leader, count: 1 })
-  t.is(bench.sequencer.mode, 'clock')
-  bench.grant(again, start)
-  t.deepEqual(bench.ordered(), ['a1'])
+  t.is(fixture.sequencer.mode, 'clock')
+  fixture.grant(again, start)
+  t.deepEqual(fixture.ordered(), ['a1'])
 })
 
 test('a skip entry unblocks the entries after the sequence numbers that it covers', (t) => {
-  const bench = new Bench()
-  bench.queueUp('a3')
-  bench.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
-  bench.grant(bench.order(), start)
-  t.deepEqual(bench.ordered(), ['s1'])
-  bench.grant(bench.order(), start + 10)
-  t.deepEqual(bench.ordered(), ['s1', 'a3'])
-  t.is(bench.log.lastNumber(asPublisherId('a')), 3)
+  const fixture = new Fixture()
+  fixture.queueUp('a3')
+  fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
+  fixture.grant(fixture.order(), start)
+  t.deepEqual(fixture.ordered(), ['s1'])
+  fixture.grant(fixture.order(), start + 10)
+  t.deepEqual(fixture.ordered(), ['s1', 'a3'])
+  t.is(fixture.log.lastNumber(asPublisherId('a')), 3)
 })
 
 test('a skip entry is ordered after any queued entries that it covers', (t) => {
-  const bench = new Bench()
-  bench.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
-  bench.queueUp('a1', 'a2')
-  bench.grant(bench.order(), start)
-  if (bench.log.last < 3) bench.grant(bench.order(), start + 10)
-  t.deepEqual(bench.ordered(), ['a1', 'a2', 's1'])
+  const fixture = new Fixture()
+  fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
+  fixture.queueUp('a1', 'a2')
+  fixture.grant(fixture.order(), start)
+  if (fixture.log.last < 3) fixture.grant(fixture.order(), start + 10)
+  t.deepEqual(fixture.ordered(), ['a1', 'a2', 's1'])
 })
 
 test('more than 8192 entries are ordered over several turns, so that heartbeats are not delayed', (t) => {
-  const bench = new Bench()
-  for (let n = 1; n <= 8_193; n++) bench.arrive(pending('a', n, ''))
-  const asked = bench.order()
+  const fixture = new Fixture()
+  for (let n = 1; n <= 8_193; n++) fixture.arrive(pending('a', n, ''))
+  const asked = fixture.order()
   t.is(asked?.count, 8_192)
-  bench.sequencer.refused({ type: 'clock-refused', nonce: asked!.nonce, info: 'no' })
-  t.is(bench.log.last, 8_192)
-  t.true(bench.sequencer.hasMore, 'another turn is wanted at once')
-  bench.order()
-  t.is(bench.log.last, 8_193)
-  t.false(bench.sequencer.hasMore)
+  fixture.sequencer.refused({ type: 'clock-refused', nonce: asked!.nonce, info: 'no' })
+  t.is(fixture.log.last, 8_192)
+  t.true(fixture.sequencer.hasMore, 'another turn is wanted at once')
+  fixture.order()
+  t.is(fixture.log.last, 8_193)
+  t.false(fixture.sequencer.hasMore)
 })

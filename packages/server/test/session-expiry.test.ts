@@ -1,25 +1,25 @@
 /** Publishers are forgotten after a session lifetime without contact, and not before. */
 import test from 'ava'
 import { asClientId, asSessionToken, unixMsOfTimestamp } from '@jwp/protocol'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const sessionLifetimeMs = 60_000
 const ann = asClientId(1)
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
 
 /** A lone root whose client has published once. */
-function rootWithSession(): CoreAtHand {
-  const server = new CoreAtHand({ limits: { sessionLifetimeMs } })
+function rootWithSession(): ManualCore {
+  const server = new ManualCore({ limits: { sessionLifetimeMs } })
   server.turn({ type: 'start' })
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   server.grant()
   server.stored()
   return server
 }
 
 /** Advances time in small steps, and appends every pending entry to the log. */
-function live(server: CoreAtHand, ms: number): void {
+function runFor(server: ManualCore, ms: number): void {
   for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
     server.pass(1_000)
     const isAsked = server
@@ -30,18 +30,18 @@ function live(server: CoreAtHand, ms: number): void {
       )
     if (server.effects.some((effect) => effect.type === 'ask-clock')) server.grant()
     server.stored()
-    if (isAsked) server.say({ command: 'PONG' })
+    if (isAsked) server.send({ command: 'PONG' })
   }
 }
 
-const kindsIn = (server: CoreAtHand): string[] => {
+const kindsIn = (server: ManualCore): string[] => {
   const { entryAt, lastIndex } = server.core.inspect()
   // The term's marker has a timestamp older than any retention, so it is dropped.
   return Array.from({ length: lastIndex }, (_, k) => entryAt(k + 1)?.kind ?? 'dropped')
 }
 
 /** Log time advances only with entries, so another client publishes. */
-function somebodyElseTalks(server: CoreAtHand, id: number): void {
+function publishAsOtherClient(server: ManualCore, id: number): void {
   const bob = asClientId(2)
   if (id === 1) {
     const freshToken = asSessionToken('1'.repeat(32))
@@ -61,13 +61,13 @@ test('a disconnected session is forgotten after its lifetime', (t) => {
   const server = rootWithSession()
   server.turn({ type: 'client-closed', client: ann })
   for (let id = 1; id <= 5; id++) {
-    live(server, sessionLifetimeMs / 6)
-    somebodyElseTalks(server, id)
+    runFor(server, sessionLifetimeMs / 6)
+    publishAsOtherClient(server, id)
   }
   t.is(server.core.status().publishers, 2)
-  live(server, sessionLifetimeMs / 3)
-  somebodyElseTalks(server, 6)
-  live(server, 10_000)
+  runFor(server, sessionLifetimeMs / 3)
+  publishAsOtherClient(server, 6)
+  runFor(server, 10_000)
   t.true(kindsIn(server).includes('expire'))
   // Two publishers remain: the other client, and the server, which published the expiry.
   t.is(server.core.status().publishers, 2)
@@ -76,13 +76,13 @@ test('a disconnected session is forgotten after its lifetime', (t) => {
 test('a session that is connected and silent is kept', (t) => {
   const server = rootWithSession()
   for (let id = 1; id <= 12; id++) {
-    live(server, sessionLifetimeMs / 4)
-    somebodyElseTalks(server, id)
+    runFor(server, sessionLifetimeMs / 4)
+    publishAsOtherClient(server, id)
   }
   const kinds = kindsIn(server)
   t.true(kinds.includes('keep'))
   t.false(kinds.includes('expire'))
-  server.say(message(2))
+  server.send(message(2))
   server.grant()
   t.is(server.core.inspect().entryAt(server.core.inspect().lastIndex)!.n, 2)
 })
@@ -90,7 +90,7 @@ test('a session that is connected and silent is kept', (t) => {
 test('a timestamp jump expires no session', (t) => {
   const server = rootWithSession()
   server.turn({ type: 'client-closed', client: ann })
-  somebodyElseTalks(server, 1)
+  publishAsOtherClient(server, 1)
   server.turn({
     type: 'client-line',
     client: asClientId(2),
@@ -99,6 +99,6 @@ test('a timestamp jump expires no session', (t) => {
   server.grant(server.now + 10 * sessionLifetimeMs)
   server.stored()
   t.true(unixMsOfTimestamp(server.core.status().lastTimestamp) > server.now + 9 * sessionLifetimeMs)
-  live(server, sessionLifetimeMs / 2)
+  runFor(server, sessionLifetimeMs / 2)
   t.false(kindsIn(server).includes('expire'))
 })

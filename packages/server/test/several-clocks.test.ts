@@ -2,7 +2,7 @@
 import test from 'ava'
 import type { ClockAddresses } from '@jwp/protocol'
 import type { ServerEffectOf } from '@jwp/server/core'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const message = (id: number): object => ({ command: 'ACTIVITY_MESSAGE', id, activity: { id } })
 const [b, c] = [
@@ -11,19 +11,19 @@ const [b, c] = [
 ]
 const clock: ClockAddresses = { host: 'a', port: 1, standbys: [b, c] }
 
-const asked = (server: CoreAtHand): ServerEffectOf<'ask-clock'> | undefined =>
+const asked = (server: ManualCore): ServerEffectOf<'ask-clock'> | undefined =>
   server.effects.find((effect) => effect.type === 'ask-clock')
 
 /** A root that has just requested a timestamp from clock `a`. */
-function askingRoot(): CoreAtHand {
-  const server = new CoreAtHand({ clock })
+function askingRoot(): ManualCore {
+  const server = new ManualCore({ clock })
   server.turn({ type: 'start' })
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   return server
 }
 
-const modeOf = (server: CoreAtHand): string => server.core.status().clock.mode
+const modeOf = (server: ManualCore): string => server.core.status().clock.mode
 
 test('a root follows a standby clock to the leader without falling back to hybrid time', (t) => {
   const server = askingRoot()
@@ -91,10 +91,10 @@ test('a redirect in reply to an earlier clock request is ignored', (t) => {
 })
 
 test('a root reconnects to its only clock after two requests have timed out', (t) => {
-  const server = new CoreAtHand({ clock: { host: 'a', port: 1 } })
+  const server = new ManualCore({ clock: { host: 'a', port: 1 } })
   server.turn({ type: 'start' })
   server.logIn()
-  server.say(message(1))
+  server.send(message(1))
   const anew: boolean[] = [asked(server)!.anew === true]
   while (anew.length < 4) {
     server.pass(10_000)

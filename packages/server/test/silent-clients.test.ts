@@ -1,7 +1,7 @@
 /** Clients whose connection dies silently. Those that negotiated features are detected by PING. */
 import { eventually, Relay } from '@jwp/transport'
 import test from 'ava'
-import { serve, Talker } from './support/server-under-test.js'
+import { serve, RawClient } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'presence'] }
 
@@ -9,8 +9,8 @@ test('a client with features is disconnected only if it does not answer PING', a
   const server = await serve(t, { clientSilenceMs: 1_000 })
   const relay = await Relay.listen({ target: { host: '127.0.0.1', port: server.port } })
   t.teardown(() => relay.close())
-  const cut = new Talker(t, { port: relay.port })
-  const [alive, plain] = [new Talker(t, server), new Talker(t, server)]
+  const cut = new RawClient(t, { port: relay.port })
+  const [alive, plain] = [new RawClient(t, server), new RawClient(t, server)]
   for (const client of [cut, alive]) t.is((await client.ask(login))['command'], 'LOGIN_SUCCESS')
   await plain.loginAnonymously()
   relay.setFlow(() => ({ toTarget: false, fromTarget: false }))
@@ -19,7 +19,7 @@ test('a client with features is disconnected only if it does not answer PING', a
     for (const { command } of alive.lines.splice(0))
       if (command === 'PING') {
         asked++
-        alive.say({ command: 'PONG' })
+        alive.send({ command: 'PONG' })
       }
     return server.status().clients === 2 || undefined
   })

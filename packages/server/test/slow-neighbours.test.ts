@@ -46,13 +46,13 @@ class Root {
     return all
   }
 
-  hear(message: ServerMessage): ServerEffect[] {
+  receive(message: ServerMessage): ServerEffect[] {
     return this.turn({ type: 'link-message', link, message })
   }
 
   adopt(): void {
     this.turn({ type: 'link-accepted', link, remoteHost: '10.0.0.2' })
-    this.hear(authenticate(address('child')))
+    this.receive(authenticate(address('child')))
   }
 
   /** Publishes one MiB at a time, until the client is paused or the maximum is reached. */
@@ -103,7 +103,7 @@ test('a lagging server pauses publishers until it has caught up', (t) => {
   t.is(root.core.figures().slowedPublishers, 1)
 
   for (let beat = 0; beat < 5; beat++) {
-    root.hear(report(root.core.inspect().lastIndex))
+    root.receive(report(root.core.inspect().lastIndex))
     root.sleep(250)
   }
   t.false(root.isPaused, 'the child has caught up, so the log is trimmed')
@@ -130,14 +130,14 @@ test('a blocked link is sent no more entries, and is closed if it accepts no dat
   // The child keeps sending heartbeats, but reads nothing.
   for (let ms = 0; ms < 29_000; ms += 250) {
     root.sleep(250)
-    root.hear({ type: 'HEARTBEAT', sentMs: ms, echoMs: undefined })
+    root.receive({ type: 'HEARTBEAT', sentMs: ms, echoMs: undefined })
   }
   t.is(root.sentUpTo, before)
   t.is(root.core.figures().blockedLinks, 1)
   t.is(root.core.inspect().childIds.length, 1)
   for (let ms = 0; ms < 2_000 && lost === undefined; ms += 250) {
     lost = root.sleep(250).find((effect) => effect.type === 'report' && effect.event.event === 'child-lost')
-    if (lost === undefined) root.hear({ type: 'HEARTBEAT', sentMs: ms, echoMs: undefined })
+    if (lost === undefined) root.receive({ type: 'HEARTBEAT', sentMs: ms, echoMs: undefined })
   }
   t.like(lost, { event: { event: 'child-lost', why: 'accepted no data for 30 s' } })
 })

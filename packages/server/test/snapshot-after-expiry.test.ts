@@ -14,7 +14,7 @@ import {
   emptyPresence,
 } from '@jwp/protocol'
 import { nothingStored } from '@jwp/server/core'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const parent = address('p')
@@ -32,8 +32,8 @@ const entry = (publisher: LogEntry['publisher'], n: number): LogEntry => ({
 })
 
 /** Rejoins a server whose disk has the start of the log and one unordered entry of `sleeper`, by snapshot. */
-function backFromSleep(marks: readonly PublisherMark[]): CoreAtHand {
-  const server = new CoreAtHand({
+function backFromSleep(marks: readonly PublisherMark[]): ManualCore {
+  const server = new ManualCore({
     remote: parent,
     restored: {
       ...nothingStored,
@@ -79,7 +79,7 @@ function backFromSleep(marks: readonly PublisherMark[]): CoreAtHand {
 }
 
 /** The contents of the skip entries that the server has just sent to its parent. */
-function skipsOf(server: CoreAtHand): unknown[] {
+function skipsOf(server: ManualCore): unknown[] {
   return server.effects
     .flatMap((effect) =>
       effect.type === 'send' && effect.message.type === 'UP' ? pendingIn(effect.message.runs) : [],

@@ -21,12 +21,12 @@ import {
   entry,
   marker,
   ofType,
-  ReceivingEnd,
+  SnapshotReceiver,
   term,
-  SendingEnd,
+  SnapshotSender,
   sentTo,
   storedWithUsers,
-} from './support/snapshot-ends.js'
+} from './support/snapshot-transfer.js'
 
 const smallParts = { limits: { snapshotRows: 3 } }
 const kinds = (messages: readonly ServerMessage[]): string[] =>
@@ -35,7 +35,7 @@ const parts = (messages: readonly ServerMessage[]) => ofType(messages, 'SNAPSHOT
 
 test('a snapshot of 300,000 users is sent in parts well below the frame limit, one per turn', (t) => {
   const state = storedWithUsers(300_000, [entry('x', 1, 'barrier', '')])
-  const above = new SendingEnd(state)
+  const above = new SnapshotSender(state)
   const turns = above.sendAll(above.join())
   t.true(turns.every((messages) => parts(messages).length <= 1))
   const sent = turns.flat()
@@ -43,11 +43,11 @@ test('a snapshot of 300,000 users is sent in parts well below the frame limit, o
   t.is(kinds(sent)[0], 'SNAPSHOT_PART')
   t.is(kinds(sent).indexOf('LOG'), parts(sent).length, 'the log follows the last part')
 
-  const below = new ReceivingEnd()
+  const below = new SnapshotReceiver()
   for (const message of sent) {
     if (!/^(?:SNAPSHOT|LOG)/.test(message.type)) continue
     const wire = toWire(message)
-    below.hears(fromWire(wire instanceof PackedMessage ? wire.toBytes() : wire) as ServerMessage)
+    below.receive(fromWire(wire instanceof PackedMessage ? wire.toBytes() : wire) as ServerMessage)
     if (message.type === 'SNAPSHOT_PART') t.is(below.server.core.status().users, 0)
   }
   const { base } = state
@@ -63,14 +63,14 @@ test('a snapshot of 300,000 users is sent in parts well below the frame limit, o
 })
 
 test('a small snapshot is sent as one message as soon as the child joins', (t) => {
-  const above = new SendingEnd(storedWithUsers(3))
+  const above = new SnapshotSender(storedWithUsers(3))
   const [first] = above.sendAll(above.join())
   t.deepEqual(kinds(first!), ['SNAPSHOT', 'LOG'])
 })
 
 test('changes during a snapshot transfer appear in the following log, not in the snapshot', (t) => {
   const state = storedWithUsers(20)
-  const above = new SendingEnd(state, smallParts)
+  const above = new SnapshotSender(state, smallParts)
   const { server } = above
   const heir = above.join('heir')
   const tell = (message: ServerMessage) => server.turn({ type: 'link-message', link: heir, message })
@@ -105,7 +105,7 @@ test('changes during a snapshot transfer appear in the following log, not in the
 })
 
 test('a blocked link gets no further snapshot part until it has drained', (t) => {
-  const above = new SendingEnd(storedWithUsers(20), smallParts)
+  const above = new SnapshotSender(storedWithUsers(20), smallParts)
   const link = above.join()
   t.is(parts(sentTo(above.server.effects, link)).length, 1)
   above.server.turn({ type: 'link-blocked', link })
@@ -137,7 +137,7 @@ function sentInSmallParts(users = 4): {
   last: Last
   log: ServerMessage
 } {
-  const above = new SendingEnd(storedWithUsers(users, [entry('x', 1, 'barrier', '')]), smallParts)
+  const above = new SnapshotSender(storedWithUsers(users, [entry('x', 1, 'barrier', '')]), smallParts)
   const all = above.sendAll(above.join()).flat()
   const [first, second] = ofType(all, 'SNAPSHOT_PART')
   const [last] = ofType(all, 'SNAPSHOT')
@@ -155,75 +155,74 @@ type Last = ServerMessageOf<'SNAPSHOT'>
 
 test('an interrupted snapshot leaves no state, and the next snapshot is installed completely', (t) => {
   const { all, first, second } = sentInSmallParts()
-  const below = new ReceivingEnd()
-  below.hears(first)
-  below.hears(second)
+  const below = new SnapshotReceiver()
+  below.receive(first)
+  below.receive(second)
   below.attachAgain()
   t.like(below.server.core.inspect(), { lastIndex: 0, applied: 0 })
   t.is(below.server.core.status().users, 0)
   t.is(below.server.core.status().publishers, 0)
   t.false(below.server.changes.some(({ restart }) => restart !== undefined))
-  for (const message of all) below.hears(message)
+  for (const message of all) below.receive(message)
   t.like(below.server.core.status(), { users: 4, online: 2, publishers: 5, role: 'child' })
   t.deepEqual(below.server.onDisk.base, { ...storedWithUsers(4).base, level: 1 })
 })
 
 test('a server refuses children as busy while it receives a snapshot', (t) => {
   const { first, all } = sentInSmallParts()
-  const below = new ReceivingEnd()
-  below.hears(first)
-  t.deepEqual(ofType(below.asked(), 'REFUSE'), [{ type: 'REFUSE', why: 'busy' }])
-  for (const message of all.slice(1)) below.hears(message)
-  t.is(ofType(below.asked(), 'AUTHENTICATION_SUCCESS').length, 1)
+  const below = new SnapshotReceiver()
+  below.receive(first)
+  t.deepEqual(ofType(below.requestJoin(), 'REFUSE'), [{ type: 'REFUSE', why: 'busy' }])
+  for (const message of all.slice(1)) below.receive(message)
+  t.is(ofType(below.requestJoin(), 'AUTHENTICATION_SUCCESS').length, 1)
 })
 
 test('a server whose dropped entries are unknown to the tree reports applied index 0 until its snapshot arrives', (t) => {
   const { all } = sentInSmallParts()
   const mine = storedWithUsers(2).base
   const lineage = [['7.other#1' as typeof term, 900]] as const
-  const below = new ReceivingEnd({
+  const below = new SnapshotReceiver({
     restored: { ...nothingStored, base: { ...mine, index: 900, lineage }, commit: 900 },
   })
   const reported = (): number[] =>
     ofType(sentTo(below.server.effects, below.link), 'REPORT').map(({ applied }) => applied)
   t.deepEqual(reported(), [0], 'the tree has none of its 900 entries')
-  for (const message of all) below.hears(message)
+  for (const message of all) below.receive(message)
   below.server.pass(1_000)
   below.server.turn({ type: 'tick' })
   t.deepEqual(reported(), [51])
 })
 
-const lies: readonly (readonly [string, (honest: ReturnType<typeof sentInSmallParts>) => ServerMessage[]])[] =
+const invalidSnapshots: readonly (readonly [
+  string,
+  (honest: ReturnType<typeof sentInSmallParts>) => ServerMessage[],
+])[] = [
+  ['parts that begin in the middle', ({ second }) => [second]],
+  ['a part that comes twice', ({ first }) => [first, first]],
+  ['a part that is missing', ({ first, second }) => [first, { ...second, part: 2 }]],
+  ['parts of two snapshots', ({ first, second }) => [first, { ...second, index: 51 }]],
   [
-    ['parts that begin in the middle', ({ second }) => [second]],
-    ['a part that comes twice', ({ first }) => [first, first]],
-    ['a part that is missing', ({ first, second }) => [first, { ...second, part: 2 }]],
-    ['parts of two snapshots', ({ first, second }) => [first, { ...second, index: 51 }]],
-    [
-      'a final message with a different log index',
-      ({ first, last }) => [first, { ...last, parts: 1, index: 51, lineage: [[term, 51]] }],
-    ],
-    ['an end before all parts are there', ({ first, last }) => [first, last]],
-    ['parts that were never sent', ({ last }) => [last]],
-    ['a log between the parts', ({ first, log }) => [first, log]],
-    [
-      'a log without entries between the parts',
-      ({ first }) => [first, { type: 'LOG', from: 1, runs: [], commit: 0, ack: true }],
-    ],
-    [
-      'a part after the log has begun',
-      ({ first }) => [{ type: 'LOG', from: 1, runs: logRuns([marker]), commit: 1, ack: true }, first],
-    ],
-    [
-      'a snapshot after a snapshot',
-      ({ all }) => [...all.slice(0, -1), { ...(all.at(-2) as Last), parts: 0 }],
-    ],
-    [
-      'more rows than it declares',
-      ({ first }) => Array.from({ length: 30 }, (_, part) => ({ ...first, ...tooManyOthers, part })),
-    ],
-    ['more bytes than the memory limit', ({ first }) => tooLong(first)],
-  ]
+    'a final message with a different log index',
+    ({ first, last }) => [first, { ...last, parts: 1, index: 51, lineage: [[term, 51]] }],
+  ],
+  ['an end before all parts are there', ({ first, last }) => [first, last]],
+  ['parts that were never sent', ({ last }) => [last]],
+  ['a log between the parts', ({ first, log }) => [first, log]],
+  [
+    'a log without entries between the parts',
+    ({ first }) => [first, { type: 'LOG', from: 1, runs: [], commit: 0, ack: true }],
+  ],
+  [
+    'a part after the log has begun',
+    ({ first }) => [{ type: 'LOG', from: 1, runs: logRuns([marker]), commit: 1, ack: true }, first],
+  ],
+  ['a snapshot after a snapshot', ({ all }) => [...all.slice(0, -1), { ...(all.at(-2) as Last), parts: 0 }]],
+  [
+    'more non-activity indexes than the limit',
+    ({ first }) => Array.from({ length: 30 }, (_, part) => ({ ...first, ...tooManyOthers, part })),
+  ],
+  ['more bytes than the memory limit', ({ first }) => tooLong(first)],
+]
 
 const nothing: SnapshotRows = {
   marks: [],
@@ -245,10 +244,10 @@ function tooLong(first: Part): ServerMessage[] {
   return Array.from({ length: count + 1 }, (_, part) => ({ ...first, ...rows, part }))
 }
 
-for (const [story, lie] of lies) {
-  test(`a child detaches from a parent that sends an invalid snapshot: ${story}`, (t) => {
-    const below = new ReceivingEnd()
-    const effects = lie(sentInSmallParts()).flatMap((message) => below.hears(message))
+for (const [title, corrupt] of invalidSnapshots) {
+  test(`a child detaches from a parent that sends an invalid snapshot: ${title}`, (t) => {
+    const below = new SnapshotReceiver()
+    const effects = corrupt(sentInSmallParts()).flatMap((message) => below.receive(message))
     t.is(below.server.core.inspect().role, 'orphan')
     t.true(effects.some((effect) => effect.type === 'close' && effect.link === below.link))
     t.true(effects.some((effect) => effect.type === 'report' && effect.event.event === 'warning'))

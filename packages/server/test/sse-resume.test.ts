@@ -3,7 +3,7 @@ import type { RunningServer } from '@jwp/server'
 import { eventually } from '@jwp/transport'
 import test from 'ava'
 import { json, listen, publish } from './support/http-requests.js'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 const say = async (server: RunningServer, query: string, n: number): Promise<void> =>
   void (await publish(server, `{"n":${n}}`, json, query && `?topic=${query}`))
@@ -34,7 +34,7 @@ for (const [query, expected] of [
 ] as const)
   test(`${query} continues from each of its ids, at another server`, async (t) => {
     const root = await serve(t)
-    const child = await serveBelow(t, root)
+    const child = await serveChildOf(t, root)
     for (const [k, topic] of ['a&retain', 'b&retain', 'room', 'room'].entries()) await say(root, topic, k + 1)
     const first = listen(t, root, {}, query)
     await firstId(first)
@@ -111,7 +111,7 @@ test('current ACLs apply to history, retained messages and resumed streams', asy
   t.deepEqual(await until(listen(t, server, {}, `${filter}&last=9`), 3), [3])
   t.deepEqual(await until(listen(t, server, { 'last-event-id': id }, filter), 3), [3])
 
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   await client.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'] })
   await client.ask({ command: 'SUBSCRIBE', filters: ['team/#'], from: { time: 0 } })
   t.like(await client.next(), { topic: 'team/red' })

@@ -3,7 +3,7 @@ import test from 'ava'
 import { asPublisherId, asSessionToken, type LogEntry, type SessionId } from '@jwp/protocol'
 import { Takeovers } from '#dist/core/broker/sessions/takeovers.js'
 import type { ClientState } from '#dist/core/broker/common/client-state.js'
-import { bytes, clientState, platform, term } from './support/pieces.js'
+import { bytes, clientState, platform, term } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const id = '0123456789abcdef0123456789abcdef' as SessionId

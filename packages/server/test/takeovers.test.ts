@@ -1,7 +1,7 @@
 /** A session has one holder. A displaced holder is notified at any server; a client that only moves is not. */
 import type { RunningServer } from '@jwp/server'
 import test, { type ExecutionContext } from 'ava'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const login = { command: 'LOGIN', username: 'anonymous', features: ['ack', 'resume'] }
 const takenOver: Line = {
@@ -11,33 +11,33 @@ const takenOver: Line = {
 }
 
 async function begin(t: ExecutionContext, server: RunningServer, holder?: string) {
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   const { session, publisher, lineage } = await client.ask({ ...login, holder })
   return { client, resume: { session, publisher, lineage } }
 }
 
-async function goOn(
+async function resumeAt(
   t: ExecutionContext,
   server: RunningServer,
   resume: object,
   holder?: string,
-): Promise<Talker> {
-  const client = new Talker(t, server)
+): Promise<RawClient> {
+  const client = new RawClient(t, server)
   const answer = await client.ask({ ...login, resume, holder })
   t.is(answer['command'], 'LOGIN_SUCCESS')
   return client
 }
 
 /** Waits until the client is closed, and returns its unread lines other than broadcasts and epoch changes. */
-async function lastWords(client: Talker): Promise<Line[]> {
+async function finalLines(client: RawClient): Promise<Line[]> {
   await client.untilClosed()
   return client.lines.filter(({ command }) => command !== 'ACTIVITY_BROADCAST' && command !== 'EPOCH')
 }
 
 test('the older holder of a session gets a takeover notice, at the same server and at any other', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
-  const grandchild = await serveBelow(t, child)
+  const child = await serveChildOf(t, root)
+  const grandchild = await serveChildOf(t, child)
   for (const [here, there] of [
     [root, root],
     [root, grandchild],
@@ -45,40 +45,40 @@ test('the older holder of a session gets a takeover notice, at the same server a
     [child, grandchild],
   ] as const) {
     const { client, resume } = await begin(t, here)
-    const next = await goOn(t, there, resume)
-    t.deepEqual(await lastWords(client), [takenOver])
-    next.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { text: 'here' } })
+    const next = await resumeAt(t, there, resume)
+    t.deepEqual(await finalLines(client), [takenOver])
+    next.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { text: 'here' } })
     for (;;) if ((await next.next())['command'] === 'ACTIVITY_ACK') break
     t.false(next.closed)
     // Take the session back at the first server.
-    const last = await goOn(t, here, resume)
-    t.deepEqual((await lastWords(next)).slice(-1), [takenOver])
+    const last = await resumeAt(t, here, resume)
+    t.deepEqual((await finalLines(next)).slice(-1), [takenOver])
     t.false(last.closed)
   }
 })
 
 test('a client that moves to another server gets no takeover notice', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
+  const child = await serveChildOf(t, root)
   const { client, resume } = await begin(t, root, 'the same program')
-  const next = await goOn(t, child, resume, 'the same program')
-  t.deepEqual(await lastWords(client), [])
-  const other = await goOn(t, root, resume, 'another program')
-  t.deepEqual(await lastWords(next), [takenOver])
+  const next = await resumeAt(t, child, resume, 'the same program')
+  t.deepEqual(await finalLines(client), [])
+  const other = await resumeAt(t, root, resume, 'another program')
+  t.deepEqual(await finalLines(next), [takenOver])
   t.false(other.closed)
 })
 
 test('of two clients that resume a session at once at two servers, one remains', async (t) => {
   const root = await serve(t)
-  const [b, c] = [await serveBelow(t, root), await serveBelow(t, root)]
+  const [b, c] = [await serveChildOf(t, root), await serveChildOf(t, root)]
   for (let round = 0; round < 10; round++) {
     const { resume } = await begin(t, root)
-    const both = await Promise.all([b, c].map((server) => goOn(t, server, resume)))
+    const both = await Promise.all([b, c].map((server) => resumeAt(t, server, resume)))
     await Promise.race(both.map((client) => client.untilClosed()))
     // Any takeover that could close the survivor too would arrive before its acknowledgement.
     const left = both.filter(({ closed }) => !closed)
     t.is(left.length, 1)
-    left[0]!.say({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { round } })
+    left[0]!.send({ command: 'ACTIVITY_MESSAGE', id: 1, activity: { round } })
     for (;;) if ((await left[0]!.next())['command'] === 'ACTIVITY_ACK') break
     t.false(left[0]!.closed)
   }
@@ -87,5 +87,5 @@ test('of two clients that resume a session at once at two servers, one remains',
 test('a holder name that is not a short string is refused', async (t) => {
   const server = await serve(t)
   for (const holder of [7, {}, 'x'.repeat(65)])
-    t.is((await new Talker(t, server).ask({ ...login, holder }))['command'], 'INVALID_MESSAGE')
+    t.is((await new RawClient(t, server).ask({ ...login, holder }))['command'], 'INVALID_MESSAGE')
 })

@@ -4,7 +4,7 @@ import { asPublisherId, type LogEntry } from '@jwp/protocol'
 import { maxTickets, maxTicketsPerUser, Tickets } from '#dist/core/broker/logins/tickets.js'
 import { nodePlatform } from '#dist/shell/platform.js'
 import type { ClientState } from '#dist/core/broker/common/client-state.js'
-import { clientState } from './support/pieces.js'
+import { clientState } from './support/component-fixture.js'
 import { partial } from './support/partial.js'
 
 const ann = { username: 'ann', secret: 'horse', verifier: 'aa' }

@@ -3,7 +3,7 @@ import { parseCursor } from '@jwp/protocol/internal'
 import test from 'ava'
 import { finish } from '#dist/core/broker/monitoring/job.js'
 import { HistoryCore } from './support/history-core.js'
-import { connect, disconnect, publish, retain, scene, subscribe } from './support/mqtt-scene.js'
+import { connect, disconnect, publish, retain, mqttFixture, subscribe } from './support/mqtt-fixture.js'
 import { operatorOf } from './support/operator-queries.js'
 
 for (const medium of ['disk', 'memory'] as const)
@@ -33,7 +33,7 @@ for (const medium of ['disk', 'memory'] as const)
   })
 
 test('topics: after the default retention only those with a retained value remain', (t) => {
-  const { s, say } = scene({ retentionMs: 5_000 })
+  const { s, say } = mqttFixture({ retentionMs: 5_000 })
   say(publish('on', 1, { topic: 'lamp', ...retain }), publish('x'))
   t.is(operatorOf(s).topics().length, 2)
   s.lone.pass(20_000)
@@ -44,7 +44,7 @@ test('topics: after the default retention only those with a retained value remai
 })
 
 test('topics: subscribers count once each, without those that the ACLs deny', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   connect(s, { clientId: 'a' }, subscribe(0, { filter: 'd/#' }), subscribe(0, { filter: 'd/a' }))
   connect(s, { clientId: 'b' }, subscribe(0, { filter: 'd/+' }))
   connect(s, { clientId: 'member' }, subscribe(1, { filter: '$share/g/d/b' }))
@@ -59,7 +59,7 @@ test('topics: subscribers count once each, without those that the ACLs deny', (t
 })
 
 test('topics: a level of the tree counts the topics below each node', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   say(...['a', 'a/b', 'a/c/d', 'a/c/e', 'ab', '/x'].map((topic) => publish('x', 1, { topic })))
   const level = (parent?: string) =>
     operatorOf(s)
@@ -71,7 +71,7 @@ test('topics: a level of the tree counts the topics below each node', (t) => {
 })
 
 test('messages: payloads are abbreviated, and binary ones are hexadecimal', (t) => {
-  const { s, say } = scene()
+  const { s, say } = mqttFixture()
   const payloads = [
     Buffer.from('aéé'),
     Buffer.from('a\u001b[2J'),

@@ -1,31 +1,36 @@
 /** Topics as raw protocol clients see them, including invalid requests. */
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
-async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<Talker> {
-  const talker = new Talker(t, server)
-  const answer = await talker.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more })
+async function logIn(t: ExecutionContext, server: RunningServer, more: object = {}): Promise<RawClient> {
+  const rawClient = new RawClient(t, server)
+  const answer = await rawClient.ask({
+    command: 'LOGIN',
+    username: 'anonymous',
+    features: ['topics'],
+    ...more,
+  })
   t.is(answer['command'], 'LOGIN_SUCCESS')
-  return talker
+  return rawClient
 }
 
 /** Returns the next line with this command, skipping all others. */
-async function take(talker: Talker, command: string): Promise<Line> {
+async function take(rawClient: RawClient, command: string): Promise<Line> {
   for (;;) {
-    const line = await talker.next()
+    const line = await rawClient.next()
     if (line['command'] === command) return line
   }
 }
 
-const say = (talker: Talker, text: string, topic?: string): void =>
-  talker.say({ command: 'ACTIVITY_MESSAGE', topic, activity: { text } })
+const publish = (rawClient: RawClient, text: string, topic?: string): void =>
+  rawClient.send({ command: 'ACTIVITY_MESSAGE', topic, activity: { text } })
 
 /** Returns the topics and texts received before the text `last`. */
-async function heardUpTo(talker: Talker, last: string): Promise<string[]> {
+async function receivedUpTo(rawClient: RawClient, last: string): Promise<string[]> {
   const heard: string[] = []
   for (;;) {
-    const line = await take(talker, 'ACTIVITY_BROADCAST')
+    const line = await take(rawClient, 'ACTIVITY_BROADCAST')
     const { text } = line['activity'] as { text: string }
     if (text === last) return heard
     heard.push(line['topic'] === undefined ? text : `${line['topic'] as string}: ${text}`)
@@ -34,24 +39,24 @@ async function heardUpTo(talker: Talker, last: string): Promise<string[]> {
 
 test('readers get their topics and broadcasts, in one order, at any server', async (t) => {
   const root = await serve(t)
-  const below = await serveBelow(t, root)
+  const below = await serveChildOf(t, root)
   const publisher = await logIn(t, below)
   const red = await logIn(t, root, { subscribe: ['team/red'] })
   const teams = await logIn(t, below, { subscribe: ['team/#', 'team/red'], broadcasts: false })
   const placed = await logIn(t, below, { features: ['topics', 'resume'], subscribe: ['+/blue'] })
-  const plain = await new Talker(t, root).loginAnonymously()
+  const plain = await new RawClient(t, root).loginAnonymously()
   const resuming = await logIn(t, root, { features: ['resume'] })
-  say(publisher, 'one', 'team/red')
-  say(publisher, 'two')
-  say(publisher, 'three', 'team/blue')
-  say(publisher, 'four', 'team/red')
-  say(publisher, 'five', 'others')
-  say(publisher, 'end')
-  say(publisher, 'end', 'team/end')
-  t.deepEqual(await heardUpTo(red, 'end'), ['team/red: one', 'two', 'team/red: four'])
-  t.deepEqual(await heardUpTo(teams, 'end'), ['team/red: one', 'team/blue: three', 'team/red: four'])
-  t.deepEqual(await heardUpTo(placed, 'end'), ['two', 'team/blue: three'])
-  for (const client of [plain, resuming, publisher]) t.deepEqual(await heardUpTo(client, 'end'), ['two'])
+  publish(publisher, 'one', 'team/red')
+  publish(publisher, 'two')
+  publish(publisher, 'three', 'team/blue')
+  publish(publisher, 'four', 'team/red')
+  publish(publisher, 'five', 'others')
+  publish(publisher, 'end')
+  publish(publisher, 'end', 'team/end')
+  t.deepEqual(await receivedUpTo(red, 'end'), ['team/red: one', 'two', 'team/red: four'])
+  t.deepEqual(await receivedUpTo(teams, 'end'), ['team/red: one', 'team/blue: three', 'team/red: four'])
+  t.deepEqual(await receivedUpTo(placed, 'end'), ['two', 'team/blue: three'])
+  for (const client of [plain, resuming, publisher]) t.deepEqual(await receivedUpTo(client, 'end'), ['two'])
 })
 
 test('a line has its topic after the activity and before the position', async (t) => {
@@ -61,7 +66,7 @@ test('a line has its topic after the activity and before the position', async (t
     await logIn(t, server, { features: ['topics', 'resume'], subscribe: ['#'] }),
   ]
   const topic = 'größe "x"\u2028\\'
-  say(plain, 'hello', topic)
+  publish(plain, 'hello', topic)
   const expected = {
     command: 'ACTIVITY_BROADCAST',
     activity: { text: 'hello', authenticated_user: 'anonymous' },
@@ -77,33 +82,33 @@ test('subscriptions start and end at positions that the server reports', async (
   const server = await serve(t)
   const reader = await logIn(t, server, { features: ['topics', 'resume'] })
   const publisher = await logIn(t, server, { subscribe: ['a'] })
-  say(publisher, 'too early', 'a')
+  publish(publisher, 'too early', 'a')
   await take(publisher, 'ACTIVITY_BROADCAST')
-  reader.say({ command: 'SUBSCRIBE', filters: ['a', 'b', 'a'] })
+  reader.send({ command: 'SUBSCRIBE', filters: ['a', 'b', 'a'] })
   const begun = await take(reader, 'SUBSCRIBED')
   t.deepEqual(begun['filters'], ['a', 'b'])
-  say(publisher, 'in time', 'a')
+  publish(publisher, 'in time', 'a')
   const line = await take(reader, 'ACTIVITY_BROADCAST')
   t.like(line, { topic: 'a', index: (begun['index'] as number) + 1, epoch: begun['epoch'] })
-  reader.say({ command: 'UNSUBSCRIBE', filters: ['a', 'never had'] })
+  reader.send({ command: 'UNSUBSCRIBE', filters: ['a', 'never had'] })
   t.like(await take(reader, 'UNSUBSCRIBED'), { filters: ['a', 'never had'], index: line['index'] })
-  say(publisher, 'too late', 'a')
-  say(publisher, 'still', 'b')
-  say(publisher, 'end')
-  t.deepEqual(await heardUpTo(reader, 'end'), ['b: still'])
+  publish(publisher, 'too late', 'a')
+  publish(publisher, 'still', 'b')
+  publish(publisher, 'end')
+  t.deepEqual(await receivedUpTo(reader, 'end'), ['b: still'])
 })
 
 test('an idle reader is sent its position, and resumes from it', async (t) => {
   const server = await serve(t)
   const features = ['topics', 'resume']
-  const reader = new Talker(t, server)
+  const reader = new RawClient(t, server)
   const welcome = await reader.ask({ command: 'LOGIN', username: 'anonymous', features, subscribe: ['a'] })
   const publisher = await logIn(t, server, { subscribe: ['b'] })
-  say(publisher, 'for others', 'b')
+  publish(publisher, 'for others', 'b')
   const { epoch, index } = await take(reader, 'AT')
   const { session, publisher: own } = welcome
   const resume = { session, publisher: own, lineage: [[epoch, index]] }
-  const again = new Talker(t, server)
+  const again = new RawClient(t, server)
   const answer = await again.ask({
     command: 'LOGIN',
     username: 'anonymous',
@@ -117,24 +122,24 @@ test('an idle reader is sent its position, and resumes from it', async (t) => {
 test('activities arrive in message id order across topics, also when one is late', async (t) => {
   const server = await serve(t)
   const reader = await logIn(t, server, { subscribe: ['#'] })
-  const talker = await logIn(t, server, { features: ['ack', 'topics'], broadcasts: false })
+  const rawClient = await logIn(t, server, { features: ['ack', 'topics'], broadcasts: false })
   const message = (id: number, topic?: string): void =>
-    talker.say({ command: 'ACTIVITY_MESSAGE', id, topic, activity: { text: `${id}` } })
+    rawClient.send({ command: 'ACTIVITY_MESSAGE', id, topic, activity: { text: `${id}` } })
   message(2, 'b')
   message(4)
   message(3, 'a')
   message(1, 'a')
   message(5, 'end')
-  t.deepEqual(await heardUpTo(reader, '5'), ['a: 1', 'b: 2', 'a: 3', '4'])
-  while ((await take(talker, 'ACTIVITY_ACK'))['id'] !== 5);
+  t.deepEqual(await receivedUpTo(reader, '5'), ['a: 1', 'b: 2', 'a: 3', '4'])
+  while ((await take(rawClient, 'ACTIVITY_ACK'))['id'] !== 5);
   t.pass()
 })
 
 test('the topic field is ignored without the feature', async (t) => {
   const server = await serve(t)
-  const client = await new Talker(t, server).loginAnonymously()
-  say(client, 'for all', 'a+#')
-  t.deepEqual(await heardUpTo(client, 'for all'), [])
+  const client = await new RawClient(t, server).loginAnonymously()
+  publish(client, 'for all', 'a+#')
+  t.deepEqual(await receivedUpTo(client, 'for all'), [])
   t.regex(
     String((await client.ask({ command: 'SUBSCRIBE', filters: ['a'] }))['info']),
     /unknown command "SUBSCRIBE"/,
@@ -164,8 +169,8 @@ const refused: readonly (readonly [string, object, RegExp])[] = [
     /a filter must not be empty/,
   ],
 ]
-for (const [story, command, words] of refused)
-  test(`a topics client that sends ${story} gets an error and is disconnected`, async (t) => {
+for (const [title, command, words] of refused)
+  test(`a topics client that sends ${title} gets an error and is disconnected`, async (t) => {
     const server = await serve(t)
     const other = await logIn(t, server, { subscribe: ['a'] })
     const client = await logIn(t, server)
@@ -173,8 +178,8 @@ for (const [story, command, words] of refused)
     t.is(answer['command'], 'INVALID_MESSAGE')
     t.regex(String(answer['info']), words)
     await client.untilClosed()
-    say(other, 'unharmed', 'a')
-    t.deepEqual(await heardUpTo(other, 'unharmed'), [])
+    publish(other, 'unharmed', 'a')
+    t.deepEqual(await receivedUpTo(other, 'unharmed'), [])
   })
 
 test('filters that are added one by one also count against the limit', async (t) => {
@@ -184,13 +189,13 @@ test('filters that are added one by one also count against the limit', async (t)
   t.regex(String((await client.ask({ command: 'SUBSCRIBE', filters: ['one more'] }))['info']), /at most 1024/)
 })
 
-for (const [story, more, words] of [
+for (const [title, more, words] of [
   ['an invalid filter', { subscribe: ['#/a'] }, /subscribe: in a filter, # must be the last level/],
   ['a string instead of a filter list', { subscribe: 'a' }, /subscribe must be an array/],
   ['a non-boolean broadcasts field', { broadcasts: 'no' }, /broadcasts must be true or false/],
 ] as const)
-  test(`a login with ${story} is refused as invalid`, async (t) => {
-    const client = new Talker(t, await serve(t))
+  test(`a login with ${title} is refused as invalid`, async (t) => {
+    const client = new RawClient(t, await serve(t))
     const login = { command: 'LOGIN', username: 'anonymous', features: ['topics'], ...more }
     const answer = await client.ask(login)
     t.is(answer['command'], 'INVALID_MESSAGE')
@@ -199,12 +204,12 @@ for (const [story, more, words] of [
 
 test('a SUBSCRIBE sent during a login waits for the login to complete', async (t) => {
   const server = await serve(t)
-  const client = new Talker(t, server)
+  const client = new RawClient(t, server)
   await client.ask({ command: 'REGISTER', username: 'ann', secret: 'sesame' })
-  client.say({ command: 'LOGIN', username: 'ann', secret: 'sesame', features: ['topics'] })
-  client.say({ command: 'SUBSCRIBE', filters: ['a'] })
+  client.send({ command: 'LOGIN', username: 'ann', secret: 'sesame', features: ['topics'] })
+  client.send({ command: 'SUBSCRIBE', filters: ['a'] })
   t.is((await client.next())['command'], 'LOGIN_SUCCESS')
   t.is((await client.next())['command'], 'SUBSCRIBED')
-  say(client, 'hello', 'a')
-  t.deepEqual(await heardUpTo(client, 'hello'), [])
+  publish(client, 'hello', 'a')
+  t.deepEqual(await receivedUpTo(client, 'hello'), [])
 })

@@ -2,13 +2,13 @@
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import type { Passage, RunningServer, TraceWord } from '@jwp/server'
-import { serve, serveBelow, Talker } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient } from './support/server-under-test.js'
 
 const operatorToken = 'of the operator'
 
 /** Collects one server's trace events until the test ends or `stop` is called. */
 class Feed {
-  readonly words: TraceWord[] = []
+  readonly events: TraceWord[] = []
   readonly #ending = new AbortController()
 
   constructor(t: ExecutionContext) {
@@ -30,7 +30,7 @@ class Feed {
       for await (const part of body!) {
         const lines = (rest + Buffer.from(part as Uint8Array).toString()).split('\n')
         rest = lines.pop()!
-        for (const line of lines) this.words.push(JSON.parse(line) as TraceWord)
+        for (const line of lines) this.events.push(JSON.parse(line) as TraceWord)
       }
     } catch {
       // The request was aborted.
@@ -38,7 +38,7 @@ class Feed {
   }
 
   passages(): Passage[] {
-    return this.words.flatMap((word) => (word.says === 'passage' ? [word] : []))
+    return this.events.flatMap((word) => (word.says === 'passage' ? [word] : []))
   }
 
   passage(): Promise<Passage> {
@@ -52,18 +52,18 @@ class Feed {
 
 test('each server traces a message from its publisher to its subscribers', async (t) => {
   const root = await serve(t, { operatorToken })
-  const below = await serveBelow(t, root, { operatorToken })
-  const publisher = await new Talker(t, below).loginAnonymously()
-  const reader = new Talker(t, root)
+  const below = await serveChildOf(t, root, { operatorToken })
+  const publisher = await new RawClient(t, below).loginAnonymously()
+  const reader = new RawClient(t, root)
   await reader.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'], subscribe: ['team/+'] })
   const [atRoot, atBelow] = [new Feed(t), new Feed(t)]
   await atRoot.open(root, '?filter=$broadcast')
   await atBelow.open(below, '?filter=$broadcast&activities')
   await eventually(
     'both have begun',
-    () => (atRoot.words.length > 0 && atBelow.words.length > 0) || undefined,
+    () => (atRoot.events.length > 0 && atBelow.events.length > 0) || undefined,
   )
-  publisher.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
+  publisher.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'hello' } })
   const [up, down] = [await atRoot.passage(), await atBelow.passage()]
   t.like(down, { index: up.index, epoch: up.epoch, n: up.n, username: 'anonymous', clients: 1, stuck: 0 })
   t.like(down, { isPlacedHere: false, activity: '{"text":"hello","authenticated_user":"anonymous"}' })
@@ -80,13 +80,13 @@ test('each server traces a message from its publisher to its subscribers', async
 
 test('a trace samples only matching messages, at the requested rate', async (t) => {
   const server = await serve(t, { operatorToken })
-  const publisher = new Talker(t, server)
+  const publisher = new RawClient(t, server)
   await publisher.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics'] })
   const feed = new Feed(t)
   await feed.open(server, '?filter=team/%23&rate=1')
-  await eventually('it has begun', () => feed.words[0])
+  await eventually('it has begun', () => feed.events[0])
   const say = (topic: string): void =>
-    publisher.say({ command: 'ACTIVITY_MESSAGE', topic, activity: { text: 'x' } })
+    publisher.send({ command: 'ACTIVITY_MESSAGE', topic, activity: { text: 'x' } })
   for (let k = 0; k < 100; k++) say('others')
   for (let k = 0; k < 100; k++) say('team/red')
   await feed.passage()

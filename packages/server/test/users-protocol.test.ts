@@ -2,7 +2,7 @@
 import test, { type ExecutionContext } from 'ava'
 import type { RunningServer } from '@jwp/server'
 import { askServer, type OperatorAnswer } from './support/ask-server.js'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
 const operatorToken = 'only operators know this'
 const options = { operatorToken }
@@ -11,7 +11,7 @@ const change = (server: RunningServer, does: string, more: object = {}): Promise
   askServer(server, '/users', operatorToken, { username: 'ann', does, by: 'bob', ...more })
 
 async function register(t: ExecutionContext, server: RunningServer, secret: string): Promise<void> {
-  const answer = await new Talker(t, server).ask({ command: 'REGISTER', username: 'ann', secret })
+  const answer = await new RawClient(t, server).ask({ command: 'REGISTER', username: 'ann', secret })
   t.is(answer['command'], 'REGISTER_SUCCESS', String(answer['info']))
 }
 
@@ -27,36 +27,41 @@ async function logIn(
   server: RunningServer,
   secret: string,
   more: object = {},
-): Promise<Talker> {
-  const talker = new Talker(t, server)
-  const answer = await talker.ask(login(secret, more))
+): Promise<RawClient> {
+  const client = new RawClient(t, server)
+  const answer = await client.ask(login(secret, more))
   t.is(answer['command'], 'LOGIN_SUCCESS', String(answer['info']))
-  return talker
+  return client
 }
 
 const tryTo = (t: ExecutionContext, server: RunningServer, secret: string): Promise<Line> =>
-  new Talker(t, server).ask(login(secret))
+  new RawClient(t, server).ask(login(secret))
 
-async function isPutOut(t: ExecutionContext, talker: Talker, info: string, code: string): Promise<void> {
-  t.deepEqual(await talker.next(), { command: 'LOGIN_FAILED', info, code })
-  await talker.untilClosed()
+async function assertDisconnected(
+  t: ExecutionContext,
+  client: RawClient,
+  info: string,
+  code: string,
+): Promise<void> {
+  t.deepEqual(await client.next(), { command: 'LOGIN_FAILED', info, code })
+  await client.untilClosed()
 }
 
-async function network(t: ExecutionContext): Promise<readonly [RunningServer, RunningServer]> {
+async function startCluster(t: ExecutionContext): Promise<readonly [RunningServer, RunningServer]> {
   const root = await serve(t, options)
-  const below = await serveBelow(t, root, options)
+  const below = await serveChildOf(t, root, options)
   await register(t, below, 'horse')
   return [root, below]
 }
 
 test('a banned user is disconnected everywhere with the reason, and can log in once the ban ends', async (t) => {
-  const [root, below] = await network(t)
+  const [root, below] = await startCluster(t)
   const there = [
     await logIn(t, below, 'horse'),
     await logIn(t, root, 'horse', { features: ['ack', 'resume'] }),
   ]
   t.is((await change(root, 'ban', { why: 'spam' })).code, 200)
-  for (const talker of there) await isPutOut(t, talker, 'ann is banned: spam', 'banned')
+  for (const client of there) await assertDisconnected(t, client, 'ann is banned: spam', 'banned')
   for (const server of [root, below])
     t.deepEqual(await tryTo(t, server, 'horse'), {
       command: 'LOGIN_FAILED',
@@ -74,16 +79,16 @@ test('a banned user is disconnected everywhere with the reason, and can log in o
 })
 
 test('a changed secret takes effect at once at every server, and the old one is refused', async (t) => {
-  const [root, below] = await network(t)
+  const [root, below] = await startCluster(t)
   const before = await logIn(t, below, 'horse')
   t.is((await change(root, 'passwd', { secret: 'battery' })).code, 200)
   await logIn(t, below, 'battery')
-  await isPutOut(t, before, 'the secret of ann was changed', 'password-changed')
+  await assertDisconnected(t, before, 'the secret of ann was changed', 'password-changed')
   for (const server of [root, below]) t.is((await tryTo(t, server, 'horse'))['info'], 'wrong secret for ann')
 })
 
 test('a user that changes its own secret stays connected, and its other connections are closed', async (t) => {
-  const [root, below] = await network(t)
+  const [root, below] = await startCluster(t)
   const [own, other] = [await logIn(t, below, 'horse'), await logIn(t, root, 'horse')]
   const wrong = await own.ask({ command: 'PASSWD', secret: 'guess', newSecret: 'battery' })
   t.deepEqual(wrong, {
@@ -91,13 +96,13 @@ test('a user that changes its own secret stays connected, and its other connecti
     info: 'the secret was not changed: the old one is wrong',
     code: 'bad-credentials',
   })
-  own.say({ command: 'PASSWD', secret: 'horse', newSecret: 'battery' })
-  own.say({ command: 'ACTIVITY_MESSAGE', username: 'ann', secret: 'battery', activity: { text: 'on' } })
+  own.send({ command: 'PASSWD', secret: 'horse', newSecret: 'battery' })
+  own.send({ command: 'ACTIVITY_MESSAGE', username: 'ann', secret: 'battery', activity: { text: 'on' } })
   t.is((await own.next())['command'], 'PASSWD_SUCCESS')
   t.like((await own.next())['activity'], { text: 'on', authenticated_user: 'ann' })
-  await isPutOut(t, other, 'the secret of ann was changed', 'password-changed')
+  await assertDisconnected(t, other, 'the secret of ann was changed', 'password-changed')
   await logIn(t, root, 'battery')
-  const anonymous = await new Talker(t, root).loginAnonymously()
+  const anonymous = await new RawClient(t, root).loginAnonymously()
   t.is(
     (await anonymous.ask({ command: 'PASSWD', secret: 'a', newSecret: 'b' }))['command'],
     'INVALID_MESSAGE',
@@ -105,12 +110,12 @@ test('a user that changes its own secret stays connected, and its other connecti
 })
 
 test("a deleted name is free, and its next owner gets none of the previous owner's messages", async (t) => {
-  const [root, below] = await network(t)
+  const [root, below] = await startCluster(t)
   const talks = { features: ['topics', 'resume'], subscribe: ['$user/ann'], device: 'phone' }
   const before = await logIn(t, below, 'horse', talks)
   t.is((await change(below, 'kick')).code, 200)
-  await isPutOut(t, before, 'an operator has ended this session of ann', 'kicked')
-  const friend = new Talker(t, root)
+  await assertDisconnected(t, before, 'an operator has ended this session of ann', 'kicked')
+  const friend = new RawClient(t, root)
   await friend.ask({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'ack'] })
   const letter = {
     command: 'ACTIVITY_MESSAGE',
@@ -124,8 +129,8 @@ test("a deleted name is free, and its next owner gets none of the previous owner
   t.is((await tryTo(t, below, 'horse'))['info'], 'ann is not registered')
   await register(t, root, 'new')
   const next = await logIn(t, below, 'new', talks)
-  next.say({ command: 'SUBSCRIBE', filters: ['$user/ann'], from: { last: 10 } })
-  friend.say({ ...letter, id: 2, activity: { text: 'end' } })
+  next.send({ command: 'SUBSCRIBE', filters: ['$user/ann'], from: { last: 10 } })
+  friend.send({ ...letter, id: 2, activity: { text: 'end' } })
   const texts: unknown[] = []
   while (texts.at(-1) !== 'end') {
     const { activity } = await next.next()
@@ -135,7 +140,7 @@ test("a deleted name is free, and its next owner gets none of the previous owner
 })
 
 test('operators can list users and changes, and see no secret in any form', async (t) => {
-  const [root, below] = await network(t)
+  const [root, below] = await startCluster(t)
   await logIn(t, below, 'horse', { features: ['topics'], device: 'phone' })
   await change(root, 'passwd', { secret: 'battery' })
   await logIn(t, below, 'battery', { features: ['topics'], device: 'phone' })
@@ -160,7 +165,7 @@ test('operators can list users and changes, and see no secret in any form', asyn
 })
 
 test('malformed requests, unauthorised callers and older clusters get an error and change nothing', async (t) => {
-  const [root] = await network(t)
+  const [root] = await startCluster(t)
   t.is((await askServer(root, '/users', 'guess', { username: 'ann', does: 'ban' })).code, 403)
   t.is((await askServer(root, '/log', '')).code, 403)
   t.deepEqual(await change(root, 'ban', { username: 'nobody' }), {

@@ -10,22 +10,23 @@ import {
 } from '@jwp/protocol'
 import type { ServerEffect, ServerInput } from '@jwp/server/core'
 import test from 'ava'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 import { address } from './support/make-core.js'
 
 const parent: Address = { name: asServerName('p:1'), host: 'p', port: 1, secret: 'p' }
-const words = /no protocol version in common: this server speaks versions 2 to 3, that one versions 4 to 5/
+const mismatchError =
+  /no protocol version in common: this server speaks versions 2 to 3, that one versions 4 to 5/
 
 const dialled = (effects: readonly ServerEffect[]): LinkId[] =>
   effects.flatMap((effect) => (effect.type === 'dial' ? [effect.link] : []))
-const heard = (
+const received = (
   link: LinkId,
   message: ServerMessage | { type: 'FOREIGN'; versions: [number, number] | undefined },
 ) => ({ type: 'link-message', link, message }) as const
 
 /** Runs the server for `ms`. `meet` supplies the inputs for each link that it dials. */
-function live(
-  server: CoreAtHand,
+function runFor(
+  server: ManualCore,
   ms: number,
   meet: (link: LinkId) => readonly ServerInput[],
 ): ServerEffect[] {
@@ -43,7 +44,7 @@ function live(
 }
 
 test('a version mismatch is reported only to a server that has the right secret', (t) => {
-  const server = new CoreAtHand()
+  const server = new ManualCore()
   server.turn({ type: 'start' })
   const ask = (link: LinkId, secret: string): readonly ServerEffect[] =>
     server.turn(
@@ -67,41 +68,41 @@ test('a version mismatch is reported only to a server that has the right secret'
 })
 
 test('a server whose configured parent has an incompatible version exits with code 4 and an explanation', (t) => {
-  const server = new CoreAtHand({ remote: parent })
-  const effects = live2(server, parent)
+  const server = new ManualCore({ remote: parent })
+  const effects = joinIncompatible(server, parent)
   const stop = effects.find((effect) => effect.type === 'stop')
   t.is(stop?.exitCode, 4)
   t.regex(stop!.info, /^cannot join p:1: no protocol version in common/)
 })
 
-function live2(server: CoreAtHand, _parent: Address): readonly ServerEffect[] {
+function joinIncompatible(server: ManualCore, _parent: Address): readonly ServerEffect[] {
   const [link] = dialled(server.turn({ type: 'start' }))
   return server.turn(
     { type: 'link-opened', link: link! },
-    heard(link!, { type: 'FOREIGN', versions: [4, 5] }),
+    received(link!, { type: 'FOREIGN', versions: [4, 5] }),
   )
 }
 
 test('a root probes incompatible servers with backoff, and warns about each once', (t) => {
-  const server = new CoreAtHand({ contacts: [address('other')] })
+  const server = new ManualCore({ contacts: [address('other')] })
   server.turn({ type: 'start' })
-  const effects = live(server, 120_000, (link) => [heard(link, { type: 'FOREIGN', versions: [4, 5] })])
+  const effects = runFor(server, 120_000, (link) => [received(link, { type: 'FOREIGN', versions: [4, 5] })])
   const asked = dialled(effects).length
   t.true(asked >= 3 && asked <= 10, `asked ${asked} times in two minutes`)
   const warnings = effects.filter((effect) => effect.type === 'report' && effect.event.event === 'warning')
   t.is(warnings.length, 1)
-  t.true(warnings[0]?.type === 'report' && words.test(JSON.stringify(warnings[0].event)))
+  t.true(warnings[0]?.type === 'report' && mismatchError.test(JSON.stringify(warnings[0].event)))
 })
 
 test('a server backs off if it keeps losing its parent immediately after attaching', (t) => {
-  const server = new CoreAtHand({ remote: parent })
+  const server = new ManualCore({ remote: parent })
   const parentId = asServerId('p:1#1')
   let taken = 0
   const takeAndDrop = (link: LinkId): readonly ServerInput[] => {
     taken++
     return [
-      heard(link, { type: 'REFUSE', why: 'rooted' }),
-      heard(link, {
+      received(link, { type: 'REFUSE', why: 'rooted' }),
+      received(link, {
         type: 'AUTHENTICATION_SUCCESS',
         id: parentId,
         path: [{ id: parentId, address: parent }],
@@ -118,6 +119,6 @@ test('a server backs off if it keeps losing its parent immediately after attachi
   }
   const [first] = dialled(server.turn({ type: 'start' }))
   server.turn({ type: 'link-opened', link: first! }, ...takeAndDrop(first!))
-  live(server, 99_000, takeAndDrop)
+  runFor(server, 99_000, takeAndDrop)
   t.true(taken >= 20 && taken <= 200, `taken ${taken} times in 99 s`)
 })

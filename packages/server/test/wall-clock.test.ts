@@ -2,38 +2,38 @@
 import test from 'ava'
 import { asClientId, asSessionToken, timestampAtUnixMs, unixMsOfTimestamp } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
-import { CoreAtHand } from './support/core-at-hand.js'
+import { ManualCore } from './support/manual-core.js'
 
 const dayMs = 86_400_000
 const hourMs = 3_600_000
 let ids = 0
 
-function root(options: ConstructorParameters<typeof CoreAtHand>[0] = {}): CoreAtHand {
-  const server = new CoreAtHand(options)
+function root(options: ConstructorParameters<typeof ManualCore>[0] = {}): ManualCore {
+  const server = new ManualCore(options)
   server.turn({ type: 'start' })
   server.logIn()
   ids = 0
   return server
 }
 
-const say = (server: CoreAtHand): void => {
-  server.say({ command: 'ACTIVITY_MESSAGE', id: ++ids, activity: { ids } })
+const publish = (server: ManualCore): void => {
+  server.send({ command: 'ACTIVITY_MESSAGE', id: ++ids, activity: { ids } })
 }
 
 /** The timestamp of the last entry, in Unix milliseconds. */
-const stampOf = (server: CoreAtHand): number => unixMsOfTimestamp(server.core.status().lastTimestamp)
+const stampOf = (server: ManualCore): number => unixMsOfTimestamp(server.core.status().lastTimestamp)
 
-function clockIsGone(server: CoreAtHand): void {
+function clockIsGone(server: ManualCore): void {
   const asked = server.effects.find((effect) => effect.type === 'ask-clock')
   if (asked?.type !== 'ask-clock') throw new Error('the clock was not asked')
   server.turn({ type: 'clock-refused', nonce: asked.nonce, info: 'gone' })
 }
 
-const eventsIn = (server: CoreAtHand): ServerEvent[] =>
+const eventsIn = (server: ManualCore): ServerEvent[] =>
   server.effects.flatMap((effect) => (effect.type === 'report' ? [effect.event] : []))
 
 /** Advances time in steps, completing clock requests and disk writes. */
-function live(server: CoreAtHand, ms: number, stepMs: number): void {
+function runFor(server: ManualCore, ms: number, stepMs: number): void {
   for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
     server.pass(stepMs)
     server.turn({ type: 'tick' })
@@ -44,25 +44,25 @@ function live(server: CoreAtHand, ms: number, stepMs: number): void {
 
 test('hybrid time follows a machine that has slept, and the server logs it', (t) => {
   const server = root()
-  say(server)
+  publish(server)
   clockIsGone(server)
   t.true(Math.abs(stampOf(server) - server.now) < 10)
   server.turn({ type: 'calendar', unixMs: server.now + hourMs })
   const [event] = eventsIn(server)
   t.is(event?.event, 'calendar-jumped')
-  say(server)
+  publish(server)
   t.true(Math.abs(stampOf(server) - server.now - hourMs) < 10, 'not an hour behind')
   // The wall clock is set back: hybrid time continues.
   server.turn({ type: 'calendar', unixMs: server.now - hourMs })
   server.pass(1_000)
-  say(server)
+  publish(server)
   t.true(Math.abs(stampOf(server) - server.now - hourMs) < 10)
 })
 
 test('without a clock, a machine whose wall clock is days off goes on from the time in the log', (t) => {
   for (const offMs of [-2 * dayMs, 2 * dayMs]) {
     const server = root()
-    say(server)
+    publish(server)
     server.grant(server.now - offMs)
     server.stored()
     t.deepEqual(
@@ -70,7 +70,7 @@ test('without a clock, a machine whose wall clock is days off goes on from the t
       [],
     )
     server.pass(60_000)
-    say(server)
+    publish(server)
     clockIsGone(server)
     t.true(Math.abs(stampOf(server) - (server.now - offMs)) < 100, `wall clock off by ${offMs} ms`)
     const { machineMs, logMs } = server.core.status().times!
@@ -80,27 +80,27 @@ test('without a clock, a machine whose wall clock is days off goes on from the t
 
 test('a difference of over a minute between wall clock and log time is logged once', (t) => {
   const server = root()
-  say(server)
+  publish(server)
   server.grant(server.now - 59_000)
   t.false(eventsIn(server).some(({ event }) => event === 'time-differs'))
   server.stored()
-  say(server)
+  publish(server)
   server.grant(server.now + 120_000)
   const told = eventsIn(server).find((event) => event.event === 'time-differs')
   t.true(told?.event === 'time-differs' && Math.abs(told.aheadMs + 120_000) < 100)
   server.stored()
-  say(server)
+  publish(server)
   server.grant(server.now + 120_000)
   t.false(eventsIn(server).some(({ event }) => event === 'time-differs'))
 })
 
 test('a wall clock that was behind and is put right does not make hybrid time run ahead', (t) => {
   const server = root()
-  say(server)
+  publish(server)
   server.grant(server.now + 2 * dayMs)
   server.stored()
   server.turn({ type: 'calendar', unixMs: server.now + 2 * dayMs })
-  say(server)
+  publish(server)
   clockIsGone(server)
   t.true(Math.abs(stampOf(server) - server.now - 2 * dayMs) < 100)
 })
@@ -140,7 +140,7 @@ for (const [skew, offMs] of [
     server.turn({ type: 'secret-checked', job: check.job, ok: true })
     settle()
     const from = server.core.status().log.last
-    say(server)
+    publish(server)
     settle()
     server.turn({ type: 'client-closed', client: bob })
     settle()
@@ -162,16 +162,16 @@ for (const [skew, offMs] of [
 
 test('a pause of several days does not count towards the retention', (t) => {
   const server = root({ limits: { retentionMs: 60_000 } })
-  say(server)
+  publish(server)
   server.grant()
   server.stored()
-  live(server, 5_000, 1_000)
+  runFor(server, 5_000, 1_000)
   const { first } = server.core.status().log
   server.pass(2 * dayMs)
   server.turn({ type: 'tick' })
   server.stored()
   t.is(server.core.status().log.first, first)
-  live(server, 70_000, 1_000)
+  runFor(server, 70_000, 1_000)
   t.true(server.core.status().log.first > first)
   t.true(timestampAtUnixMs(server.now) > 0)
 })

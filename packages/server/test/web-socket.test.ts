@@ -2,9 +2,9 @@
 import test, { type ExecutionContext } from 'ava'
 import { eventually } from '@jwp/transport'
 import { WebSocket } from 'ws'
-import { serve, serveBelow, Talker, type Line } from './support/server-under-test.js'
+import { serve, serveChildOf, RawClient, type Line } from './support/server-under-test.js'
 
-class WebTalker {
+class WebSocketClient {
   readonly lines: Line[] = []
   closeCode: number | undefined
   /** The HTTP status and text that the server sent instead of an upgrade. */
@@ -47,10 +47,10 @@ const login = { command: 'LOGIN', username: 'anonymous' }
 
 test("WebSocket and TCP clients receive each other's messages, in the same format", async (t) => {
   const server = await serve(t)
-  const web = new WebTalker(t, `ws://localhost:${server.port}`)
+  const web = new WebSocketClient(t, `ws://localhost:${server.port}`)
   t.deepEqual(await web.ask(login), { command: 'LOGIN_SUCCESS', info: 'logged in as user anonymous' })
-  const plain = await new Talker(t, server).loginAnonymously()
-  plain.say({ command: 'ACTIVITY_MESSAGE', activity: { text: 'from TCP' } })
+  const plain = await new RawClient(t, server).loginAnonymously()
+  plain.send({ command: 'ACTIVITY_MESSAGE', activity: { text: 'from TCP' } })
   await plain.next()
   const first = await web.next()
   web.socket.send(
@@ -70,7 +70,7 @@ test("WebSocket and TCP clients receive each other's messages, in the same forma
 
 test('a line that is too long is also refused over WebSocket', async (t) => {
   const server = await serve(t)
-  const web = new WebTalker(t, `ws://localhost:${server.port}`)
+  const web = new WebSocketClient(t, `ws://localhost:${server.port}`)
   const answer = await web.ask({ command: 'ACTIVITY_MESSAGE', activity: 'x'.repeat(1_048_576) })
   t.deepEqual(answer, {
     command: 'INVALID_MESSAGE',
@@ -82,13 +82,13 @@ test('a line that is too long is also refused over WebSocket', async (t) => {
 
 test('a page that does not read costs no memory, and gets everything when it does', async (t) => {
   const server = await serve(t)
-  const lazy = new WebTalker(t, `ws://localhost:${server.port}`)
+  const lazy = new WebSocketClient(t, `ws://localhost:${server.port}`)
   await lazy.ask(login)
   lazy.socket.pause()
-  const busy = await new Talker(t, server).loginAnonymously()
+  const busy = await new RawClient(t, server).loginAnonymously()
   const count = 4_000
   const text = 'x'.repeat(4_000)
-  for (let n = 1; n <= count; n++) busy.say({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
+  for (let n = 1; n <= count; n++) busy.send({ command: 'ACTIVITY_MESSAGE', activity: { n, text } })
   await eventually('the other one has all', () => busy.lines.length >= count || undefined, 60_000)
   const metrics = await (await fetch(`http://localhost:${server.port}/metrics`)).text()
   const unsent = Number(/^jwp_client_unsent_bytes (\d+)/m.exec(metrics)?.[1])
@@ -101,7 +101,7 @@ test('a page that does not read costs no memory, and gets everything when it doe
   )
 })
 
-const strangers: readonly (readonly [Record<string, string>, RegExp | undefined])[] = [
+const originCases: readonly (readonly [Record<string, string>, RegExp | undefined])[] = [
   [{}, undefined],
   [{ host: '192.0.2.7:3781' }, undefined],
   [{ host: 'chat.example' }, undefined],
@@ -116,11 +116,11 @@ const strangers: readonly (readonly [Record<string, string>, RegExp | undefined]
   [{ origin: 'null' }, /^403 .*--allow-origin/],
   [{ origin: 'file://' }, /^403 .*--allow-origin/],
 ]
-for (const [headers, refusal] of strangers) {
+for (const [headers, refusal] of originCases) {
   test(`a WebSocket upgrade with ${JSON.stringify(headers)} is ${refusal === undefined ? 'accepted' : 'refused'}`, async (t) => {
     const options = { allowHosts: ['chat.example'], allowOrigins: ['https://pages.example'] }
     const server = await serve(t, options)
-    const web = new WebTalker(t, `ws://localhost:${server.port}`, headers)
+    const web = new WebSocketClient(t, `ws://localhost:${server.port}`, headers)
     if (refusal === undefined) t.is((await web.ask(login))['command'], 'LOGIN_SUCCESS')
     else t.regex(await eventually('it is refused', () => web.refusal), refusal)
   })
@@ -128,12 +128,12 @@ for (const [headers, refusal] of strangers) {
 
 test('a page resumes at another server of the cluster, also when its own has died', async (t) => {
   const root = await serve(t)
-  const child = await serveBelow(t, root)
+  const child = await serveChildOf(t, root)
   const headers = { origin: `http://localhost:${child.port}` }
-  const web = new WebTalker(t, `ws://localhost:${root.port}`, headers)
+  const web = new WebSocketClient(t, `ws://localhost:${root.port}`, headers)
   t.is((await web.ask(login))['command'], 'LOGIN_SUCCESS')
   child.kill()
   await eventually('it is missed', () => root.status().children.length === 0 || undefined)
-  const again = new WebTalker(t, `ws://localhost:${root.port}`, headers)
+  const again = new WebSocketClient(t, `ws://localhost:${root.port}`, headers)
   t.is((await again.ask(login))['command'], 'LOGIN_SUCCESS')
 })

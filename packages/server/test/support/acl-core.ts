@@ -4,7 +4,7 @@ import type { ServerEffect, ServerInput, StoredState } from '@jwp/server/core'
 import { LoneCore } from './lone-core.js'
 import type { Line } from './server-under-test.js'
 
-export type Say = (...commands: object[]) => Line[]
+export type Send = (...commands: object[]) => Line[]
 
 export const tokenOf = (username: string, rules: readonly SessionRule[] = []): string =>
   JSON.stringify({ username, rules })
@@ -35,7 +35,7 @@ export class AclCore {
     return this.#answer
   }
 
-  connect(username: string, more: object = {}, rules: readonly SessionRule[] = []): Say {
+  connect(username: string, more: object = {}, rules: readonly SessionRule[] = []): Send {
     const credentials = username === 'anonymous' ? {} : { username, token: tokenOf(username, rules) }
     const features = ['topics', 'groups', 'history', 'refusals', 'renewal', 'devices']
     return this.lone.connect({ ...credentials, features, ...more })
@@ -53,7 +53,7 @@ export class AclCore {
 }
 
 /** @returns whether the message was accepted */
-export const publish = (say: Say, topic: string, more: object = {}): boolean =>
+export const publish = (say: Send, topic: string, more: object = {}): boolean =>
   !say({ command: 'ACTIVITY_MESSAGE', topic, activity: { topic }, ...more }).some(
     ({ command }) => command === 'NOT_PUBLISHED',
   )

@@ -43,7 +43,7 @@ export class HistoryCore {
   readonly warnings: string[] = []
   readonly events: ServerEvent[] = []
   readonly lone: LoneCore
-  readonly #say: (...commands: object[]) => Line[]
+  readonly #send: (...commands: object[]) => Line[]
   readonly #packets = new Map<number, mqtt.ServerPacket[]>()
   readonly #changes: StoreChange[] = []
   #published = 0
@@ -83,7 +83,7 @@ export class HistoryCore {
     )
     // A restarted server waits for others during the grace period.
     if (restored !== undefined) this.lone.pass(3_000)
-    this.#say = this.lone.connect()
+    this.#send = this.lone.connect()
   }
 
   get storedBytes(): number {
@@ -152,7 +152,7 @@ export class HistoryCore {
   /** @returns the numbers of the messages, once retention has run */
   publish(topic: string | ((k: number) => string), count: number, text = 'x'.repeat(1_000)): number[] {
     const numbers = range(this.#published, (this.#published += count))
-    this.#say(
+    this.#send(
       ...numbers.map((n, k) => ({
         command: 'ACTIVITY_MESSAGE',
         topic: typeof topic === 'string' ? topic : topic(k),
@@ -164,13 +164,13 @@ export class HistoryCore {
   }
 
   page(filter: string): { numbers: number[]; gap: unknown } {
-    const lines = this.#say({ command: 'HISTORY', id: ++this.#id, filters: [filter], limit: 1_000 })
+    const lines = this.#send({ command: 'HISTORY', id: ++this.#id, filters: [filter], limit: 1_000 })
     return { numbers: numbersOf(lines), gap: lines.at(-1)!['gap'] }
   }
 
   replay(filter: string, from: object): { numbers: number[]; isShort: boolean } {
-    const lines = this.#say({ command: 'SUBSCRIBE', filters: [filter], from })
-    this.#say({ command: 'UNSUBSCRIBE', filters: [filter] })
+    const lines = this.#send({ command: 'SUBSCRIBE', filters: [filter], from })
+    this.#send({ command: 'UNSUBSCRIBE', filters: [filter] })
     return { numbers: numbersOf(lines), isShort: lines.some((line) => 'missed' in line || 'info' in line) }
   }
 

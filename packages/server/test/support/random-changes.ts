@@ -31,22 +31,22 @@ import fc from 'fast-check'
 export interface Turn {
   readonly restart: boolean
   readonly cut: number
-  readonly append: readonly Dice[]
+  readonly append: readonly EntrySpec[]
   readonly drop: number
-  readonly queue: readonly Dice[]
+  readonly queue: readonly EntrySpec[]
   readonly unqueue: readonly number[]
   readonly cursor: number
   readonly commits: boolean
 }
 
-interface Dice {
+interface EntrySpec {
   readonly publisher: number
   readonly size: number
   readonly kind: number
 }
 
 const share = fc.double({ min: 0, max: 1, noNaN: true })
-const dice = fc.record({ publisher: fc.nat(3), size: fc.nat(300), kind: fc.nat(9) })
+const entrySpec = fc.record({ publisher: fc.nat(3), size: fc.nat(300), kind: fc.nat(9) })
 const seldom = (often: number): fc.Arbitrary<number> =>
   fc.oneof({ weight: often, arbitrary: fc.constant(-1) }, { weight: 1, arbitrary: share })
 
@@ -54,9 +54,9 @@ export const turns = fc.array(
   fc.record<Turn>({
     restart: fc.nat(30).map((n) => n === 0),
     cut: seldom(4),
-    append: fc.array(dice, { maxLength: 12 }),
+    append: fc.array(entrySpec, { maxLength: 12 }),
     drop: seldom(4),
-    queue: fc.array(dice, { maxLength: 8 }),
+    queue: fc.array(entrySpec, { maxLength: 8 }),
     unqueue: fc.array(share, { maxLength: 6 }),
     cursor: fc.nat(6),
     commits: fc.boolean(),
@@ -116,7 +116,7 @@ function otherBase(before: StoredState, number: number): StoredState['base'] {
     marks: [[publisherOf(1), number]],
     others: [index - 1, index],
     users: [{ username: `user-${number}`, salt: '00', verifier: '11' }],
-    presence: { users: [[`user-${number}`, rowOf(number)]], homes: [[publisherOf(2), homeOf(number)]] },
+    presence: { users: [[`user-${number}`, rowOf(number)]], homes: [[publisherOf(2), ownerRowOf(number)]] },
     access: [ruleOf(number)],
     retained: [retainedOf('lamp', number), retainedOf('door', index)],
     level: 1 + (number % 2),
@@ -154,7 +154,7 @@ const rowOf = (index: number): PresenceRow => ({
   connections: index % 2 === 0 ? [] : [[publisherOf(1), index, index]],
 })
 
-const homeOf = (index: number): HomeRow => ({ covers: index, delivered: index, behind: [[1, index]] })
+const ownerRowOf = (index: number): HomeRow => ({ covers: index, delivered: index, behind: [[1, index]] })
 
 function lastNumbers({ base, runs }: StoredState): Map<PublisherId, number> {
   const numbers = new Map<PublisherId, number>(base.marks)
@@ -164,7 +164,7 @@ function lastNumbers({ base, runs }: StoredState): Map<PublisherId, number> {
 
 function appended(
   state: StoredState,
-  all: readonly Dice[],
+  all: readonly EntrySpec[],
   number: number,
 ): NonNullable<StoreChange['append']> {
   const numbers = lastNumbers(state)
@@ -200,7 +200,7 @@ function dropped(state: StoredState, length: number): NonNullable<StoreChange['d
     users: gone.length === 0 ? [] : [{ username: `user-${index % 5}`, salt: `${index}`, verifier: '22' }],
     presence: {
       users: gone.length === 0 ? [] : [[`user-${index % 3}`, rowOf(index)]],
-      homes: [[publisherOf(index % 3), index % 4 === 0 ? undefined : homeOf(index)]],
+      homes: [[publisherOf(index % 3), index % 4 === 0 ? undefined : ownerRowOf(index)]],
     },
     access: index % 3 === 0 ? [ruleOf(index), ruleOf(index + 1)] : undefined,
     level: index % 4 === 0 ? 2 : undefined,
@@ -211,7 +211,7 @@ function dropped(state: StoredState, length: number): NonNullable<StoreChange['d
   }
 }
 
-function newInQueue(queue: readonly EntryRun[], all: readonly Dice[], number: number): EntryRun[] {
+function newInQueue(queue: readonly EntryRun[], all: readonly EntrySpec[], number: number): EntryRun[] {
   const taken = new Set(pendingIn(queue).map(({ publisher, n }) => `${n} ${publisher}`))
   const entries = all.flatMap((each, place) => {
     const kind = kindOf(each.kind)
@@ -235,7 +235,7 @@ function kindOf(number: number): EntryKind {
   return (['marker', 'barrier', 'level'] as const)[number] ?? 'activity'
 }
 
-const bodyOf = ({ size, kind }: Dice, salt: number): Uint8Array =>
+const bodyOf = ({ size, kind }: EntrySpec, salt: number): Uint8Array =>
   kind < 2 ? new Uint8Array(0) : Uint8Array.from({ length: size }, (_, place) => (place * 7 + salt) % 256)
 
 /** Normalises a state for comparison, ignoring row order, queue order across publishers, and run boundaries. */

@@ -38,7 +38,7 @@ export async function serve(
 }
 
 /** Starts a child of `parent`, and waits until it has attached. */
-export async function serveBelow(
+export async function serveChildOf(
   t: ExecutionContext,
   parent: RunningServer,
   options: Partial<ServerProcessOptions> = {},
@@ -50,7 +50,7 @@ export async function serveBelow(
 
 export type Line = Readonly<Record<string, unknown>>
 
-export class Talker {
+export class RawClient {
   readonly socket: Socket
   /** Received lines that the test has not read yet. */
   readonly lines: Line[] = []
@@ -75,7 +75,7 @@ export class Talker {
     this.socket.write(bytes)
   }
 
-  say(command: object): void {
+  send(command: object): void {
     const line = Buffer.from(`${JSON.stringify(command)}\n`)
     if (!this.#writeUtf) return this.raw(line)
     const length = Buffer.alloc(2)
@@ -88,7 +88,7 @@ export class Talker {
   }
 
   ask(command: object): Promise<Line> {
-    this.say(command)
+    this.send(command)
     return this.next()
   }
 

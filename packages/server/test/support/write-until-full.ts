@@ -5,7 +5,7 @@
 import { writeSync } from 'node:fs'
 import { asEpoch, asPublisherId, asServerName, LogRun } from '@jwp/protocol'
 import { DiskStore } from '#dist/shell/disk/disk-store.js'
-import { storedWithUsers } from './snapshot-ends.js'
+import { storedWithUsers } from './snapshot-transfer.js'
 
 const publisher = asPublisherId('somebody')
 const store = await DiskStore.open({ path: process.argv[2]!, sync: false })

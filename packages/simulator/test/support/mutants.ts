@@ -37,7 +37,7 @@ export const maxRuns = 300
  * - old answers of the clock: none of them can be above the log's last timestamp and be used twice;
  * - streams that stand still while their reader gets what was said before: in these worlds that is written in one turn;
  * shown on a
- *   real server instead (past-under-strain.test.ts).
+ *   real server instead (replay-limits.test.ts).
  */
 export const mutants: readonly Mutant[] = [
   ...accountsMutants,
