@@ -1,4 +1,4 @@
-/** What everything inside a world shares. */
+/** The event queue, random generator, network, platform and observers that all simulated processes share. */
 import type { Observers } from './observers.js'
 import type { SeenBy } from './surroundings.js'
 

@@ -1,6 +1,6 @@
 /**
- * A world of real cores on invented time. It starts what its plan names, lets the faults strike, and then heals; it
- * judges nothing itself: observers do.
+ * A simulated cluster of real cores. It starts the plan's processes, injects its faults and ends them. All checking is
+ * left to observers.
  */
 import type { Address, LogIndex, Platform } from '@jwp/protocol'
 import { Random } from '@jwp/protocol'
@@ -49,7 +49,7 @@ import { VisitClient } from './processes/visit-client.js'
 import { VisitorClient } from './processes/visitor-client.js'
 import type { WorldParts } from './world-parts.js'
 
-/** 2026-01-01: invented time begins at a time that timestamps can hold. */
+/** 2026-01-01: simulated time starts at a date that timestamps can represent. */
 const worldStartMs = 1_767_225_600_000
 const programs = {
   library: LibraryClient,
@@ -65,13 +65,15 @@ export class World implements FaultScene {
   readonly queue = new EventQueue(worldStartMs)
   readonly network: Network
   readonly clock: ClockProcess
-  /** Every run of every server, the dead ones too, in the order in which they started. */
+  /** All server processes, including dead ones, in start order. */
   readonly servers: readonly ServerProcess[]
   readonly clients: ClientProcess[] = []
-  /** Those that choose topics. They do not get everything, and are seen by other observers. */
+  /**
+   * Clients with topic subscriptions. They do not get every message, so only observers with `watchesTopics` see them.
+   */
   readonly topicClients: ClientProcess[] = []
   readonly users: readonly User[]
-  /** Those that read topics. */
+  /** Clients of the `room/` topics, whose ACLs change. */
   readonly roomClients: RoomClient[] = []
   readonly eventSources: EventSourceClient[] = []
   readonly mqttClients: MqttClient[] = []
@@ -82,7 +84,7 @@ export class World implements FaultScene {
   readonly counters: CounterClient[] = []
   readonly leaseClients: LeaseClient[] = []
   readonly historyReader: HistoryReader | undefined
-  /** Those whose accounts are changed. */
+  /** Clients whose accounts change. */
   readonly members: MemberClient[] = []
   readonly newcomers = new Set<string>()
   readonly #parts: WorldParts
@@ -165,7 +167,7 @@ export class World implements FaultScene {
     this.#startMembers(plan.members)
     for (let k = 0; k < (plan.leaseClients ?? 0); k++) {
       const servers = [...this.#endpointsOf(plan.servers.map(({ name }) => name))]
-      // Each starts at another server.
+      // Rotate the list, so that each client starts at a different server.
       servers.push(...servers.splice(0, k))
       this.leaseClients.push(new LeaseClient(this.#parts, `lease${k}`, servers, plan.minInSync !== undefined))
     }
@@ -194,7 +196,7 @@ export class World implements FaultScene {
     while (this.queue.step(untilMs));
   }
 
-  /** @returns whether it came true in time */
+  /** @returns whether the condition became true in time */
   advanceUntil(isTrue: () => boolean, withinMs: number, stepMs = 50): boolean {
     const untilMs = this.queue.nowMs + withinMs
     while (!isTrue()) {
@@ -204,7 +206,7 @@ export class World implements FaultScene {
     return true
   }
 
-  /** The faults are over: lasting ones end, the clock is back, no client publishes any more. */
+  /** Ends the fault phase: lasting faults end, the clock restarts, and clients stop publishing. */
   heal(): void {
     const endings = this.#endings
     this.#endings = []
@@ -369,7 +371,7 @@ export class World implements FaultScene {
     return this.#hosts.foreignAt(endpoint)
   }
 
-  /** The living run of this server. */
+  /** The live process of this server, if any. */
   server(name: string): ServerProcess | undefined {
     return this.servers.findLast((server) => server.isAlive && server.host === name)
   }

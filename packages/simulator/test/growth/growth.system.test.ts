@@ -1,10 +1,10 @@
-/** The growth table is measured on networks that work: here on small ones, so that what measures them stays true. */
+/** Runs the scaling measurements on small clusters, to check that they still work. */
 import test from 'ava'
 import { bestDepth, measureChurn, measureGrowth } from '@jwp/simulator/world'
 import { nodePlatform } from '@jwp/simulator'
 
 for (const servers of [10, 50]) {
-  test(`${servers} servers: one tree as shallow as it can be, and every cost accounted for`, (t) => {
+  test(`the scaling measurement of ${servers} servers finds a tree of minimal depth and plausible costs`, (t) => {
     const said: string[] = []
     const loads = [{ perLatency: 1, forMs: 500 }]
     const figures = measureGrowth(servers, loads, nodePlatform, (what) => said.push(what))
@@ -23,7 +23,7 @@ for (const servers of [10, 50]) {
   })
 }
 
-test('crashes and joins leave one tree that is not much deeper', (t) => {
+test('after crashes and joins, the cluster is one tree of at most about twice the optimal depth', (t) => {
   const figures = measureChurn(30, 3, 60, nodePlatform)
   t.is(figures.depthAtBest, bestDepth(30, 3))
   t.true(figures.depthAfter <= 2 * figures.depthAtBest + 1)

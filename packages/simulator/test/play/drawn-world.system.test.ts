@@ -1,4 +1,4 @@
-/** A world of `jwp sim` that is looked at is the one that `jwp sim` runs. */
+/** The playground displays the same run for a seed as `jwp sim` does. */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { DrawnWorld, faultMixes, runSeed } from '@jwp/simulator/world'
@@ -8,7 +8,7 @@ for (const [seed, faults] of [
   [5, 'all'],
   [8, 'people'],
 ] as const)
-  test(`world ${seed} with "${faults}" goes as in jwp sim until the harm is over, and heals`, (t) => {
+  test(`the playground runs seed ${seed} of "${faults}" like jwp sim until the faults end, and then recovers`, (t) => {
     let delivered = 0
     let isHarmed = true
     const { plan, violations } = runSeed(seed, faultMixes[faults], nodePlatform, () => ({

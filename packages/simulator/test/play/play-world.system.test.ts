@@ -1,4 +1,4 @@
-/** A world that somebody watches and disturbs, as the playground shows it. */
+/** The playground's interactive simulation. */
 import test from 'ava'
 import fc from 'fast-check'
 import { nodePlatform } from '@jwp/simulator'
@@ -17,7 +17,7 @@ const shapeOf = ({ servers }: Picture): string =>
 const lampsOf = ({ lamps }: Picture): string[] =>
   [lamps.lost, lamps.twice, lamps.order, lamps.root].map(({ state }) => state)
 
-/** A picture every now and then, the last one at the end. */
+/** Advances the simulation to `untilMs`, and takes a picture every 50 ms. */
 function watch(world: PlayWorld, untilMs: number): Picture[] {
   const pictures: Picture[] = []
   for (let atMs = world.atMs; atMs <= untilMs; atMs += 50) {
@@ -27,14 +27,14 @@ function watch(world: PlayWorld, untilMs: number): Picture[] {
   return pictures
 }
 
-test('it begins as a whole tree with everybody logged in', (t) => {
+test('the playground starts with a complete tree and all clients logged in', (t) => {
   const picture = worldWith([]).takePicture()
   t.is(picture.atMs, 0)
   t.is(shapeOf(picture), 'a:root b:a c:a d:b e:b f:c g:c')
   t.true(picture.clients.every(({ isLoggedIn }) => isLoggedIn))
 })
 
-test('a dead root is replaced, and all promises hold', (t) => {
+test('in the playground, a killed root is replaced and all guarantees hold', (t) => {
   const pictures = watch(worldWith([[500, 'kill', 'a']]), 4_000)
   t.is(shapeOf(pictures.at(-1)!), 'a:dead b:root c:b d:b e:b f:c g:c')
   t.true(pictures.every((picture) => !lampsOf(picture).includes('broken')))
@@ -42,7 +42,7 @@ test('a dead root is replaced, and all promises hold', (t) => {
   t.true(pictures.at(-1)!.published > 60)
 })
 
-test('after a long cut each side had an order of its own, which was not promised otherwise', (t) => {
+test('in the playground, a long partition shows two roots and two orders without reporting a violation', (t) => {
   const pictures = watch(
     worldWith([
       [500, 'part', 'b'],
@@ -62,7 +62,7 @@ test('after a long cut each side had an order of its own, which was not promised
   t.deepEqual(lampsOf(pictures.at(-1)!), ['kept', 'kept', 'kept', 'kept'])
 })
 
-test('it tells the same story however it is watched, and whenever acts are given', (t) => {
+test('a playground run does not depend on its step size, or on when its actions were scheduled', (t) => {
   const done: Done[] = [
     [400, 'kill', 'b'],
     [400, 'move', 'eve'],
@@ -82,7 +82,7 @@ test('it tells the same story however it is watched, and whenever acts are given
   t.deepEqual(planned.lookCloser('c'), asked.lookCloser('c'))
 })
 
-test('whatever is done to a network of the code as it is, no lamp turns red', (t) => {
+test('no sequence of playground actions violates a guarantee', (t) => {
   const servers = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f', 'g')
   const people = fc.constantFrom('ann', 'bob', 'cleo', 'dan', 'eve')
   const one = (does: Deed, name: fc.Arbitrary<string>) => name.map((to): [Deed, string[]] => [does, [to]])

@@ -1,6 +1,6 @@
 /**
- * A client that no living server is known to can promise nothing: it is said of the world that all who go to servers
- * know all of those that are there from the beginning.
+ * A client that knows no live server gets no guarantees, so generated plans must give every client the addresses of all
+ * initial servers.
  */
 import test from 'ava'
 import { faultMixes, type FaultMix } from '@jwp/simulator'
@@ -24,9 +24,9 @@ const goersOf = (plan: WorldPlan): Goer[] => [
   ...twinsOf(plan),
 ]
 
-// Strict mode keeps the clients of a plan.
+// The `strict-` mixes have the same clients, and are skipped.
 for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('strict-')) as FaultMix[]) {
-  test(`whoever goes to a server knows each of them (${mix})`, (t) => {
+  test(`every client in a generated plan knows all servers (${mix})`, (t) => {
     let twins = 0
     for (let seed = 1; seed <= seedsPerMix; seed++) {
       const plan = drawPlan(seed, faultMixes[mix])
@@ -38,7 +38,7 @@ for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('str
   })
 }
 
-test('a world with fewer servers is one in which all know those that are left', (t) => {
+test('after a plan is shrunk, its clients know exactly the remaining servers', (t) => {
   for (let seed = 1; seed <= seedsPerMix; seed++) {
     const plan = drawPlan(seed, faultMixes[partitioned])
     if (twinsOf(plan).length === 0) continue

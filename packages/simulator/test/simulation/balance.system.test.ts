@@ -9,13 +9,13 @@ interface Scenario {
   readonly clients: number
   /** Names of the servers that a client tries, by its number. */
   readonly at: (client: number) => readonly string[]
-  /** When it starts, in milliseconds. */
+  /** A client's start time in milliseconds, by its number. */
   readonly startAtMs: (client: number) => number
   readonly seed?: number
 }
 
 const evenWithinMs = 15_000
-/** What was under way when all became even is over. */
+/** Time for the redirects still in flight to finish, once loads are even. */
 const calmMs = 2_000
 const programs = ['library', 'independent', 'plain'] as const
 
@@ -46,7 +46,7 @@ function plan({ servers, clients, at, startAtMs, seed = 1 }: Scenario): WorldPla
   }
 }
 
-/** Who was sent on, and how often. */
+/** Counts the redirects of each client. */
 class Redirects implements Observer {
   readonly byClient = new Map<string, number>()
 
@@ -92,7 +92,7 @@ for (const [servers, clients] of [
   [10, 400],
   [30, 300],
 ] as const)
-  test(`${clients} clients storm one of ${servers} servers`, (t) => {
+  test(`${clients} clients that connect to one of ${servers} servers at once are spread evenly`, (t) => {
     const { world, redirects } = enact({
       servers,
       clients,
@@ -109,7 +109,7 @@ for (const [servers, clients] of [
   })
 
 for (const seed of [1, 2, 3])
-  test(`clients storm all servers unevenly, ${seed}`, (t) => {
+  test(`clients that connect unevenly to all servers at once are spread evenly, seed ${seed}`, (t) => {
     const random = new Random(seed)
     const servers = 3 + random.below(10)
     const { world, redirects } = enact({
@@ -128,7 +128,7 @@ for (const seed of [1, 2, 3])
     t.is(redirects.total, before, 'no client moves once the loads are even')
   })
 
-test('a server that joins gets its share, one that dies leaves its clients to all', (t) => {
+test("a joining server gets its share of the clients, and a dead server's clients are spread over the rest", (t) => {
   const { world, redirects } = enact({
     servers: 6,
     clients: 60,

@@ -1,4 +1,4 @@
-/** The runs that judge tickets and tokens really contain them. */
+/** Checks that simulation runs actually exercise login tickets and tokens. */
 import test from 'ava'
 import { keepsItsPromises } from '../support/worlds.js'
 

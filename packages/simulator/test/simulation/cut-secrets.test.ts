@@ -1,4 +1,7 @@
-/** A test of a checker: a secret that is not the account's is excused only while its own entry is cut. */
+/**
+ * Tests the account checker: a login with a non-current password is excused only while that password's entry is
+ * truncated.
+ */
 import { asEpoch, asPublisherId, type LogEntry } from '@jwp/protocol'
 import type { Inspection } from '@jwp/server/core'
 import type { World } from '@jwp/simulator/world'
@@ -29,7 +32,10 @@ function logOf(secrets: readonly string[]): LogEntry[] {
   })
 }
 
-/** @returns what ends a turn of a server that has applied these secrets, and tells which promises that breaks */
+/**
+ * @returns a function that ends a turn of a server that has applied these passwords, and returns the violated
+ * guarantees
+ */
 function checker(): (server: ServerProcess, secrets: readonly string[], isInWith: string) => string[] {
   const broken: string[] = []
   const accuse = (promise: string): void => void broken.push(promise)
@@ -52,7 +58,7 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
   }
 }
 
-test('a secret that was cut is excused, through further cuts, until it has its place again', (t) => {
+test('the account checker excuses a truncated password, through further truncations, until it is logged again', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'blue'), [])
@@ -60,14 +66,14 @@ test('a secret that was cut is excused, through further cuts, until it has its p
   t.deepEqual(turn(here, ['red', 'blue', 'pink'], 'blue'), accused)
 })
 
-test('a cut excuses no other secret', (t) => {
+test('the account checker excuses no password other than the truncated one', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'red'), accused)
   t.deepEqual(turn(here, ['red', 'green'], 'never logged'), accused)
 })
 
-test('a cut excuses nothing at another server', (t) => {
+test('the account checker does not excuse a password that was truncated only at another server', (t) => {
   const turn = checker()
   turn(elsewhere, ['red', 'green'], 'green')
   turn(elsewhere, ['red'], 'green')

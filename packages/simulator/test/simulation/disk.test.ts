@@ -1,4 +1,4 @@
-/** The simulated disk keeps what the changes mean, and no more than a crash leaves. */
+/** The simulated disk persists all changes after a graceful shutdown, and a prefix of them after a crash. */
 import test from 'ava'
 import { entriesIn, pendingIn } from '@jwp/protocol'
 import { faultMixes, nodePlatform } from '@jwp/simulator'
@@ -9,7 +9,7 @@ type Disk = NonNullable<World['servers'][number]['options']['disk']>
 
 const noListener = { stored: () => undefined, failed: () => undefined }
 
-/** A world in which all servers write, drop and pass on entries, and every change that each disk was given. */
+/** Runs a cluster whose servers append, drop and forward entries, and returns the changes written to each disk. */
 function writtenWorld(seed: number): Map<Disk, StoreChange[]> {
   const drawn = drawPlan(seed, faultMixes.none)
   const plan = {
@@ -34,7 +34,7 @@ function writtenWorld(seed: number): Map<Disk, StoreChange[]> {
   return given
 }
 
-/** In one form, for comparing: by entry, wherever runs begin and end, and the queue by number. */
+/** Normalises a state for comparison: runs are split into entries, and the queue is sorted. */
 const sorted = (state: StoredState): object => ({
   ...state,
   runs: entriesIn(state.runs),
@@ -43,7 +43,7 @@ const sorted = (state: StoredState): object => ({
 
 const sumOf = (changes: readonly StoreChange[]): StoredState => changes.reduce(applyChange, nothingStored)
 
-test('a disk that was closed in order holds all changes, added up', (t) => {
+test('a simulated disk holds all changes after a graceful shutdown', (t) => {
   for (const [disk, changes] of writtenWorld(5)) {
     t.true(changes.length > 20)
     disk.close({ inOrder: true })
@@ -53,7 +53,7 @@ test('a disk that was closed in order holds all changes, added up', (t) => {
   }
 })
 
-test('a crash leaves the changes up to some moment, none of them in part', (t) => {
+test('after a crash, a simulated disk holds a prefix of the changes, and no partial one', (t) => {
   for (const [disk, changes] of writtenWorld(6)) {
     disk.close({ inOrder: false })
     const state = sorted(disk.open(noListener)!)

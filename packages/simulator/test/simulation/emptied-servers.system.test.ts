@@ -68,7 +68,7 @@ const roles = (world: World): string[] =>
     .map(({ core }) => core.status().role)
     .sort()
 
-test('peers wait for all of them, and a server that is not listed founds nothing', (t) => {
+test('listed peers found a cluster only once all are up, and an unlisted server founds none', (t) => {
   const servers = ['a', 'b', 'c', 'd'].map((name) => ({
     name,
     remote: undefined,
@@ -83,7 +83,7 @@ test('peers wait for all of them, and a server that is not listed founds nothing
   t.is(world.server('b')!.core.status().role, 'root')
 })
 
-test('every server reports exactly those that crashed, until they return or the time is over', (t) => {
+test('every server reports exactly the crashed servers as lost, until they return or the report expires', (t) => {
   for (const seed of seeds) {
     const world = quietWorld(seed)
     const names = ['a', 'b', 'c', 'd']

@@ -33,18 +33,18 @@ function run(world: WorldPlan) {
   return { violations, lacked, missed }
 }
 
-test("a member's server reads the jobs that it has evicted from another", (t) => {
+test("a group member's server reads jobs that it has evicted from another server", (t) => {
   t.deepEqual(run(newest), { violations: [], lacked: new Set(), missed: new Set() })
 })
 
-test("at level 3, a job that no member's server has is missed", (t) => {
+test("at feature level 3, a job that no member's server has is reported as missed", (t) => {
   const { violations, lacked, missed } = run(plan)
   t.deepEqual(violations, [])
   t.true(lacked.size > 0)
   t.deepEqual([...missed].sort(), [...lacked].sort())
 })
 
-test("at level 3, a job that one member's server lacks runs at another", (t) => {
+test("at feature level 3, a job that one member's server lacks runs at another member", (t) => {
   const junior = plan.workers![0]!
   const senior = { ...junior, name: 'all1', servers: ['s2'], startAtMs: 3_000, concurrency: 1 }
   const { violations, lacked, missed } = run({ ...plan, workers: [junior, senior] })

@@ -1,24 +1,24 @@
-/** What `jwp sim` says of worlds that break a promise, and how it makes them smaller. */
+/** How `jwp sim` reports and shrinks runs that violate a guarantee. */
 import { register } from 'node:module'
 import test from 'ava'
 import type { WorldPlan } from '@jwp/simulator/world'
 import { mutants } from '../support/mutants.js'
 
-const mutant = mutants.find(({ title }) => title === 'committed without the in-sync children')
+const mutant = mutants.find(({ title }) => title === 'the root commits without its in-sync children')
 register('../support/mutate-on-load.js', import.meta.url, { data: { mutant } })
-// Only now: what is loaded before the hook is as it is written.
+// Import only after registering the hook, since modules loaded earlier are not mutated.
 const { faultMixes, nodePlatform, runSimulation } = await import('@jwp/simulator')
 const { drawPlan, runPlan, shrinkPlan } = await import('@jwp/simulator/world')
 
 const fails = (plan: WorldPlan): boolean => runPlan(plan, nodePlatform).violations.length > 0
-/** The first world in which the mutant is noticed, and which has something that can be left out. */
+/** The first seed that exposes the mutant and is large enough to shrink. */
 const firstSeed = Array.from({ length: 200 }, (_, seed) => seed + 1).find((seed) => {
   const plan = drawPlan(seed, faultMixes.processes)
   return plan.servers.length > 5 && fails(plan)
 })!
 
 test.serial(
-  'a broken promise is told with its schedule, the line that replays it, and exit code 1',
+  'jwp sim reports a violation with its fault schedule, a replay command and exit code 1',
   async (t) => {
     const lines: string[] = []
     const { exitCode } = await runSimulation({ firstSeed, seeds: 2, write: (line) => lines.push(line) })
@@ -32,7 +32,7 @@ test.serial(
   },
 )
 
-test.serial('the story of a world that fails is kept, smaller with shrink', async (t) => {
+test.serial('the transcript of a failing run is kept, and is shorter with shrink', async (t) => {
   const kept = new Map<number, readonly string[]>()
   const options = { firstSeed, seeds: 2, write: () => undefined }
   await runSimulation({ ...options, keepTranscript: (seed, lines) => kept.set(seed, lines) })

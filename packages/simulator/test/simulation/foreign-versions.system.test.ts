@@ -1,4 +1,4 @@
-/** Servers of another version among usual ones, in small worlds where nothing else goes wrong. */
+/** A server with an incompatible protocol version, in a small cluster without other faults. */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { Judge, whyNotConverged, World, type Observer, type WorldPlan } from '@jwp/simulator/world'
@@ -60,7 +60,7 @@ function begin(): { world: World; judge: Judge; watch: Watch } {
 }
 
 for (const era of ['older', 'newer'] as const) {
-  test(`one of an ${era} version that knocks all the time is refused each time, and asked a few times in a minute`, (t) => {
+  test(`an incompatible ${era} server is refused at every attempt, and is probed only five times in a minute`, (t) => {
     const { world, judge, watch } = begin()
     world.crash(world.server('s1')!)
     world.advance(2_000)
@@ -69,7 +69,7 @@ for (const era of ['older', 'newer'] as const) {
     world.advance(60_000)
     t.true(watch.refused > 3_900, String(watch.refused))
     t.deepEqual(watch.losses, [])
-    // After 0, 2, 6, 14 and 30 seconds.
+    // The root probes after 0, 2, 6, 14 and 30 seconds.
     t.deepEqual(watch.asked, { 's0 PROBE': 5 })
     end()
     world.startServer('s1')
@@ -84,11 +84,11 @@ for (const era of ['older', 'newer'] as const) {
   })
 }
 
-test('an orphan asks it in each poll, as all others', (t) => {
+test('an orphan includes an incompatible server in every poll', (t) => {
   const { world, judge, watch } = begin()
   world.crash(world.server('s0')!)
   world.crash(world.server('s1')!)
-  // s0 is the nearest way home for both that are left.
+  // s0 is the nearest ancestor of both survivors.
   world.startForeign('s0', { era: 'newer', knockEveryMs: undefined })
   world.advance(5_000)
   for (const host of ['s2', 's3'])
@@ -101,7 +101,7 @@ test('an orphan asks it in each poll, as all others', (t) => {
   t.deepEqual(judge.violations, [])
 })
 
-test('a server that is told to join it says why it cannot, and ends at once', (t) => {
+test('a server configured to join an incompatible server exits at once with the reason', (t) => {
   const { world, judge, watch } = begin()
   world.crash(world.server('s1')!)
   world.startForeign('s1', { era: 'older', knockEveryMs: undefined })

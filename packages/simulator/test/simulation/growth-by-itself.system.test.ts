@@ -1,4 +1,4 @@
-/** Servers that start others when all are full, in worlds where that takes time, fails, and where servers die meanwhile. */
+/** Autoscaling: servers start others when all are full, despite slow or failing starts and crashes. */
 import test from 'ava'
 import {
   Judge,
@@ -39,7 +39,7 @@ function plan({ seed, clients, failing = 0, balance = true, maxServers = 6 }: Sc
       startAtMs: 500 + Math.floor(random.between(0, 2_000)),
       ackLevel: 'logged',
       publishEveryMs: i % 4 === 0 ? 300 : undefined,
-      // Plain ones: every other registers a name first.
+      // Every second plain client registers a name first.
       ...(i % 6 === 2 ? { username: `user${i}` } : {}),
     })),
     faults: [],
@@ -63,7 +63,7 @@ function enact(scenario: Scenario): { world: World; violations: readonly Violati
 const seeds = Array.from({ length: 12 }, (_, i) => 100 + i)
 const allAreIn = (world: World): boolean => world.clients.every((client) => client.isLoggedIn)
 
-test('all clients get in, with as many servers as that takes and hardly more', (t) => {
+test('autoscaling starts just enough servers for all clients to log in', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 13, balance: seed % 2 === 0 })
     t.true(
@@ -75,7 +75,7 @@ test('all clients get in, with as many servers as that takes and hardly more', (
   }
 })
 
-test('starts that fail, with a reason or silently, cost time and no client', (t) => {
+test('all clients eventually log in although server starts fail, with an error or silently', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 11, failing: 0.4 })
     t.true(
@@ -86,7 +86,7 @@ test('starts that fail, with a reason or silently, cost time and no client', (t)
   }
 })
 
-test('servers die, those that were started too: their clients get in again', (t) => {
+test('clients log in again after their servers crash, including autoscaled ones', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 10 })
     const random = new Random(seed)
@@ -104,7 +104,7 @@ test('servers die, those that were started too: their clients get in again', (t)
   }
 })
 
-test('the limit is kept: a client without a place is told so, and gets in when another one leaves', (t) => {
+test('at the autoscaling limit, an extra client gets in only when another one leaves', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 10, maxServers: 3 })
     const isFull = (): boolean => world.clients.filter((client) => client.isLoggedIn).length === 9
@@ -126,7 +126,7 @@ test('the limit is kept: a client without a place is told so, and gets in when a
   }
 })
 
-test('what was started ends when it is not needed, and the rest is whole', (t) => {
+test('autoscaled servers exit when they are no longer needed, and the remaining cluster converges', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 13 })
     world.advanceUntil(() => world.clients.length === 13 && allAreIn(world), 30_000)

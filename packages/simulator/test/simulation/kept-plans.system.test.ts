@@ -11,7 +11,7 @@ import { runPlan, type WorldPlan } from '@jwp/simulator/world'
 const folder = new URL('../../kept-plans/', import.meta.url)
 const files = readdirSync(folder).filter((name) => name.endsWith('.json'))
 
-test('there are plans', (t) => t.true(files.length > 0))
+test('the folder of regression plans is not empty', (t) => t.true(files.length > 0))
 
 for (const file of files.sort()) {
   test(file.replace(/\.json$/, '').replaceAll('-', ' '), (t) => {

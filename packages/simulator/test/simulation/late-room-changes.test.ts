@@ -27,7 +27,7 @@ for (const [link, silenceLimitMs] of [
     ['leave', 'set'],
     ['set', 'leave'],
   ] as const)
-    test(`a ${late} that arrives after the next ${then} has no effect if the link ${link}`, (t) => {
+    test(`a room member's delayed "${late}" that arrives after its next "${then}" has no effect if the link ${link}`, (t) => {
       const world = new World({ ...plan, timing: { silenceLimitMs } }, nodePlatform, [])
       world.advance(2_000)
       const ann = world.occupants[0]!

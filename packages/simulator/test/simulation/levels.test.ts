@@ -1,4 +1,4 @@
-/** A network of old and new servers: it rises to a new level when all that are attached speak it, and not before. */
+/** A cluster of old and new servers raises its feature level only when all attached servers support it. */
 import { newestLevel } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { Judge, whyNotConverged, World, type Observer, type WorldPlan } from '@jwp/simulator/world'
@@ -47,7 +47,7 @@ class Warnings implements Observer {
 
 const levelsIn = (world: World): number[] => world.alive().map(({ core }) => core.inspect().levels().inLog)
 
-test('who is cut off while the level rises stays apart, says why, and comes back when it is upgraded', (t) => {
+test('an old server that is partitioned while the feature level rises stays separate with a warning, and rejoins after its upgrade', (t) => {
   const [judge, warnings] = [new Judge(), new Warnings()]
   const world = new World(plan, nodePlatform, [...judge.observers, warnings])
   judge.watch(world)
@@ -67,7 +67,7 @@ test('who is cut off while the level rises stays apart, says why, and comes back
     warnings.said.some((said) => said.startsWith('s2') && words.test(said)),
     warnings.said.join('\n'),
   )
-  // Once by each root: what does not change by itself is no news.
+  // The roots do not keep repeating the warning.
   t.true(warnings.said.length <= 4, warnings.said.join('\n'))
 
   strikeFault(world, { kind: 'install', atMs: 0, server: old, speaks: newestLevel })

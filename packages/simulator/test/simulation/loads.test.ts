@@ -1,9 +1,9 @@
-/** What servers announce of their clients, in small worlds without faults. */
+/** Load announcements between servers, in small clusters without faults. */
 import test from 'ava'
 import { World, type ClientPlan, type Observer, type WorldPlan } from '@jwp/simulator/world'
 import { nodePlatform } from '@jwp/simulator'
 
-/** A chain, so that news has a way to go. */
+/** A chain of servers, so that announcements cross several links. */
 function chain(clients: readonly number[], more: Partial<WorldPlan> = {}): WorldPlan {
   return {
     seed: 1,
@@ -51,7 +51,7 @@ const knownAt = (world: World, name: string): string =>
     .sort()
     .join(' ')
 
-test('all servers hear which have the fewest clients, and how many clients there are in all', (t) => {
+test('all servers learn the least loaded servers and the total number of clients', (t) => {
   const world = new World(chain([1, 2, 2, 1]), nodePlatform, [])
   world.advance(10_000)
   t.deepEqual(
@@ -62,7 +62,7 @@ test('all servers hear which have the fewest clients, and how many clients there
     t.deepEqual(server.core.inspect().loads().totals, { servers: 4, clients: 6 })
 })
 
-test('nothing is announced while nothing changes', (t) => {
+test('servers send no load announcements while the loads do not change', (t) => {
   const loads = new LoadsCount()
   const world = new World(chain([1, 1, 1]), nodePlatform, [loads])
   world.advance(10_000)
@@ -81,7 +81,7 @@ test('no clients are sent to a server that died', (t) => {
   t.is(knownAt(world, 's1'), 's0:1')
 })
 
-test('who takes no part is not announced, and passes on the news of others', (t) => {
+test('servers with load balancing disabled are left out of load announcements', (t) => {
   const world = new World(chain([1, 1, 1], { balance: false }), nodePlatform, [])
   world.advance(10_000)
   t.is(knownAt(world, 's0'), '')

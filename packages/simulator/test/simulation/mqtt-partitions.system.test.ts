@@ -19,7 +19,7 @@ function run(mqttClients: Client[], faults: WorldPlan['faults'], willGraceMs: nu
   const servers = ['s0', 's1', 's2'].map((name, k) => ({
     ...{ name, remote: k === 0 ? undefined : 's0', startAtMs: 100 * k, skewMs: 0, disk: true },
   }))
-  // It gives the majority the longer log.
+  // This publisher gives the majority side the longer log.
   const busy = client('busy', ['s1'], { publishes: { topic: 'other', everyMs: 50, qos: [2] } })
   const plan: WorldPlan = {
     ...{ seed: 1, servers, clients: [], mqttClients: [...mqttClients, busy], faults },
@@ -33,14 +33,14 @@ function run(mqttClients: Client[], faults: WorldPlan['faults'], willGraceMs: nu
 
 for (const qos of [1, 2] as const)
   for (const willGraceMs of [5_000, 500])
-    test(`a counter at QoS ${qos} whose server is cut off and killed, with a grace of ${willGraceMs} ms`, (t) => {
+    test(`a retained counter at QoS ${qos} loses no value when its server is partitioned and killed, with a will grace of ${willGraceMs} ms`, (t) => {
       const publishes = { topic: 'data/n', everyMs: 400, qos: [qos], retains: true }
       const { violations, clients } = run(
         [client('reader', ['s0'], { subscriptions }), client('counter', ['s2', 's0'], { publishes })],
         [
           cutOff(8_000),
           { kind: 'crash', atMs: 9_800, target: { part: 'named', name: 's2' } },
-          // After the client's last message.
+          // The server restarts after the client's last message.
           { kind: 'restart', atMs: 11_990, order: 0 },
         ],
         willGraceMs,
@@ -58,7 +58,7 @@ for (const [willGraceMs, isWillOut] of [
   [4_000, false],
   [1_000, true],
 ] as const)
-  test(`clients stay through a partition of ${isWillOut ? 'more' : 'less'} than three graces`, (t) => {
+  test(`MQTT clients keep their sessions and messages through a partition of ${isWillOut ? 'more' : 'less'} than three will grace periods`, (t) => {
     const publishes = { topic: 'data/n', everyMs: 250, qos: [2] } as const
     const { violations, clients } = run(
       [

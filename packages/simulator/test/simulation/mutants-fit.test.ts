@@ -1,4 +1,4 @@
-/** Every mutant names a piece of the compiled code that is there exactly once. Cheap: no world is run. */
+/** Checks that each mutant's pattern occurs exactly once in the compiled code. Runs no simulation. */
 import test from 'ava'
 import { existsSync, readFileSync } from 'node:fs'
 import { mutantPlanOf } from '../support/mutant-plans.js'
@@ -8,7 +8,7 @@ const packages = new URL('../../../../', import.meta.url)
 const keptPlans = new URL('../../kept-plans/', import.meta.url)
 
 for (const { title, file, from, to, in: worlds } of mutants) {
-  test(`the code still has what this takes out: ${title}`, (t) => {
+  test(`the mutant still matches the compiled code: ${title}`, (t) => {
     const code = readFileSync(new URL(file, packages), 'utf8')
     t.is(code.split(from).length - 1, 1, `in ${file}: ${from}`)
     t.not(from, to)

@@ -1,4 +1,4 @@
-/** One seed tells one story: without that, a failing seed could not be looked into. */
+/** A seed always gives the same run, so that a failure can be replayed. */
 import test from 'ava'
 import { faultMixes, nodePlatform } from '@jwp/simulator'
 import { runSeed, Transcript } from '@jwp/simulator/world'
@@ -10,13 +10,13 @@ function storyOf(seed: number): string[] {
 }
 
 for (const seed of [3, 17, 40]) {
-  test(`seed ${seed} tells the same story twice`, (t) => {
+  test(`seed ${seed} gives the same transcript twice`, (t) => {
     const story = storyOf(seed)
     t.true(story.length > 100)
     t.deepEqual(storyOf(seed), story)
   })
 }
 
-test('different seeds tell different stories', (t) => {
+test('different seeds give different transcripts', (t) => {
   t.notDeepEqual(storyOf(3), storyOf(17))
 })

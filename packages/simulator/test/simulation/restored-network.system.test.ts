@@ -1,4 +1,4 @@
-/** A network that was restored from a backup, beside the one that the backup was made of, which has gone on. */
+/** A cluster restored from a backup runs beside the original, which has continued. */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { World, type Observer, type WorldPlan } from '@jwp/simulator/world'
@@ -31,7 +31,7 @@ const plan: WorldPlan = {
   healWithinMs: 0,
 }
 
-/** Questions that one network puts to the other. */
+/** Records the join requests and probes between the two clusters. */
 class Questions implements Observer {
   readonly between: string[] = []
 
@@ -57,7 +57,7 @@ const rootsOf = (world: World): string[] =>
     .filter(({ core }) => core.inspect().role === 'root')
     .map(({ host }) => host)
 
-test('both go on, each for itself, though they know of one another; and newcomers join either', async (t) => {
+test('a restored cluster and its original stay separate although they know each other, and new servers can join either', async (t) => {
   const questions = new Questions()
   const world = new World(plan, nodePlatform, [questions])
   world.advance(3_000)
@@ -78,7 +78,7 @@ test('both go on, each for itself, though they know of one another; and newcomer
   t.true(world.server('s0')!.core.inspect().lastIndex > applied + 500, 'the old one has gone on')
 })
 
-test('a server of the old network that is told to join the new one ends, and says why', async (t) => {
+test('a server of the original cluster that is told to join the restored one exits with the reason', async (t) => {
   const world = new World(plan, nodePlatform, [])
   world.advance(3_000)
   const state = await stateFrom(world.server('s0')!.core.backup())
@@ -90,7 +90,7 @@ test('a server of the old network that is told to join the new one ends, and say
   t.regex(member.endInfo, /^stopped \(4\): cannot join r0:\d+: one cluster was restored/)
 })
 
-test('a server that was away since before the backup has nothing that the new network lacks, and is taken in', async (t) => {
+test('a server that has been down since before the backup can join the restored cluster', async (t) => {
   const world = new World(plan, nodePlatform, [])
   world.advance(2_000)
   world.crash(world.server('s2')!)

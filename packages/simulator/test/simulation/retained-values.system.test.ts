@@ -1,4 +1,4 @@
-/** Strict plans draw clients of retained values. These runs add them to plans of the default mode. */
+/** Only strict-mode plans include clients of expiring retained values. These runs add them in the default mode. */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { drawPlan, faultMixes, runPlan } from '@jwp/simulator/world'

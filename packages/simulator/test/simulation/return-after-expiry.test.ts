@@ -24,7 +24,7 @@ const plan: WorldPlan = {
     { name: 's0', remote: undefined, startAtMs: 0, skewMs: 0 },
     { name: 's1', remote: 's0', startAtMs: 200, skewMs: 0, disk: true },
   ],
-  // The log's own time goes on only with entries, so one of the readers talks.
+  // Log time advances only with new entries, so one subscriber also publishes.
   clients: [
     client('ann', 'library', 's1'),
     client('plain', 'plain', 's0'),

@@ -1,11 +1,11 @@
-/** Two operators change rules in two halves of a network, which stay apart for longer than the log is kept. */
+/** Two operators change ACL rules on the two sides of a partition that outlasts the log's retention. */
 import { verdictOf, type Verdict } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { World } from '@jwp/simulator/world'
 import test from 'ava'
 import { longCutPlan } from '../support/long-cut-plan.js'
 
-test('what either half has said holds in the whole network, and of two changes of one rule the stricter', (t) => {
+test('after a merge, the ACL changes of both sides apply, and the stricter of two conflicting changes wins', (t) => {
   const world = new World(longCutPlan, nodePlatform, [])
   const say = (server: number, verdict: Verdict, filter: string): void => {
     const change = { who: 'everyone', may: 'subscribe', filter, verdict } as const

@@ -1,4 +1,4 @@
-/** What `jwp sim` says and returns, with worlds that hold and worlds that do not. */
+/** The output and exit code of `jwp sim`. */
 import test from 'ava'
 import { runSimulation, type SimulationOptions } from '@jwp/simulator'
 
@@ -8,7 +8,7 @@ async function linesOf(options: SimulationOptions): Promise<{ lines: string[]; e
   return { lines, exitCode }
 }
 
-test.serial('promises that hold make an account and exit code 0', async (t) => {
+test.serial('a simulation without violations prints a summary and returns exit code 0', async (t) => {
   const seeds: number[] = []
   const { lines, exitCode } = await linesOf({
     firstSeed: 5,
@@ -21,14 +21,14 @@ test.serial('promises that hold make an account and exit code 0', async (t) => {
   t.is(lines.at(-1), 'all guarantees held')
 })
 
-test.serial('a trace tells milliseconds, who and what, without heartbeats', async (t) => {
+test.serial('a simulation trace lists time, process and event, and omits heartbeats', async (t) => {
   const { lines } = await linesOf({ firstSeed: 5, seeds: 1, trace: true })
   t.regex(lines[0]!, /^ +0\.0 {2}\S/)
   t.true(lines.some((line) => line.includes('is the root, term 1')))
   t.false(lines.some((line) => line.includes('HEARTBEAT')))
 })
 
-test.serial('with json there is one object and nothing else', async (t) => {
+test.serial('with the json option, a simulation prints one object and nothing else', async (t) => {
   const { lines } = await linesOf({ seeds: 2, json: true, trace: true })
   t.is(lines.length, 1)
   const summary = JSON.parse(lines[0]!) as Record<string, unknown>
@@ -55,7 +55,7 @@ test.serial(
   },
 )
 
-test.serial('an aborted run gives account of what was run', async (t) => {
+test.serial('an aborted simulation summarises the seeds that it has run', async (t) => {
   const abort = new AbortController()
   const { seeds } = await runSimulation({
     seeds: 1_000,

@@ -1,6 +1,6 @@
 /**
- * Worlds in which much is published at a time. That they hold is worth something only if runs are cut in them, and if timestamps
- * come from the reserve.
+ * Simulations with publish bursts. They are meaningful only if they split runs of entries and use prefetched
+ * timestamps.
  */
 import test from 'ava'
 import { faultMixes, nodePlatform, replayCommand } from '@jwp/simulator'
@@ -10,7 +10,7 @@ import { mutantPlanOf } from '../support/mutant-plans.js'
 const worldsPerMix = 8
 
 for (const mix of ['processes', 'all'] as const) {
-  test(`runs are cut, and timestamps kept in reserve, and no promise is broken (${mix})`, (t) => {
+  test(`publish bursts split runs of entries and use prefetched timestamps, and all guarantees hold (${mix})`, (t) => {
     const cuts = { batches: 0, retention: 0 }
     let fromReserve = 0
     let toldEverywhere = 0
@@ -32,7 +32,9 @@ for (const mix of ['processes', 'all'] as const) {
   })
 }
 
-test('a partition that leaves a run in two places lets truncation cut it', (t) => {
-  const plan = mutantPlanOf('what is cut off in the middle of a run is lost') as WorldPlan
+test('a partition during a publish burst causes a truncation in the middle of a run of entries', (t) => {
+  const plan = mutantPlanOf(
+    'a truncation in the middle of a run of entries loses the rest of the run',
+  ) as WorldPlan
   t.true(runPlan(plan, nodePlatform).cutsInRuns.truncation > 0)
 })

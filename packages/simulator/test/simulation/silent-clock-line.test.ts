@@ -1,4 +1,4 @@
-/** The connection to the clock dies without a word, in a small world where nothing else goes wrong. */
+/** The connection to the clock hangs silently, in a small cluster without other faults. */
 import test from 'ava'
 import { nodePlatform } from '@jwp/simulator'
 import { Judge, World, type Observer, type WorldPlan } from '@jwp/simulator/world'
@@ -29,7 +29,7 @@ const plan: WorldPlan = {
   healWithinMs: 0,
 }
 
-test('the root asks over a new connection soon, each time that one hangs, and until then stamps without the clock', (t) => {
+test('each time its clock connection hangs, the root uses hybrid time and soon reconnects', (t) => {
   const judge = new Judge()
   const told: string[] = []
   const watch: Observer = {
@@ -47,7 +47,7 @@ test('the root asks over a new connection soon, each time that one hangs, and un
     world.advance(500)
     t.is(told.length, 2 * time - 1, told.join(' '))
     t.true(world.server('s0')!.core.inspect().lastIndex > before)
-    // Two questions that run out, the second with twice the time, and a third over the new connection.
+    // Two requests time out, the second after twice as long, and the third uses a new connection.
     t.true(
       world.advanceUntil(() => told.length === 2 * time, 1_000),
       told.join(' '),

@@ -1,4 +1,4 @@
-/** A few hundred worlds for every change; `npx jwp sim --seeds 10000` for a night. */
+/** A few hundred simulation runs for every change. For a long run, use `npx jwp sim --seeds 10000`. */
 import { faultMixes, type FaultMix } from '@jwp/simulator'
 import test from 'ava'
 import { keepsItsPromises } from '../support/worlds.js'
@@ -8,25 +8,25 @@ const seedsPerTest = 25
 const blocks = (first: number, count: number): number[] =>
   Array.from({ length: count }, (_, k) => first + k * seedsPerTest)
 
-// sample.test.ts runs seeds 1001 and 1002.
+// sample.test.ts runs seed 1001.
 for (const mix of Object.keys(faultMixes) as FaultMix[])
   test(`all guarantees hold under the fault mix "${mix}", seeds 1003 to 1005`, (t) => {
     for (let seed = 1003; seed <= 1005; seed++) keepsItsPromises(t, seed, mix)
   })
 
 for (const first of blocks(1, 8)) {
-  test(`processes that die, leave and return break no promise, seeds ${first} to ${first + seedsPerTest - 1}`, (t) => {
+  test(`all guarantees hold while processes crash, shut down and restart, seeds ${first} to ${first + seedsPerTest - 1}`, (t) => {
     for (let seed = first; seed < first + seedsPerTest; seed++) keepsItsPromises(t, seed, 'processes')
   })
 }
 
 for (const first of blocks(1, 3)) {
-  test(`neither do networks that part and processes that sleep, seeds ${first} to ${first + seedsPerTest - 1}`, (t) => {
+  test(`all guarantees hold under partitions and pauses, seeds ${first} to ${first + seedsPerTest - 1}`, (t) => {
     for (let seed = first; seed < first + seedsPerTest; seed++) keepsItsPromises(t, seed, 'all')
   })
 }
 
-test('nor do lines that are up to a second long, seeds 1 to 25', (t) => {
+test('all guarantees hold with round trips of up to a second, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'far')
 })
 
@@ -38,7 +38,7 @@ for (const mix of ['outages', 'strict-outages'] as const)
       t.true(checked.some(({ guarantee }) => guarantee.includes(bound)))
   })
 
-test('nor do tokens that expire, seeds 1 to 25', (t) => {
+test('all guarantees hold while login tokens expire, seeds 1 to 25', (t) => {
   for (let seed = 1; seed <= seedsPerTest; seed++) keepsItsPromises(t, seed, 'tokens')
 })
 
@@ -50,11 +50,11 @@ test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   t.true(runs.some(({ gaps }) => gaps > 0))
 })
 
-test("history is a union where only a junior side's history has some messages", (t) => {
+test('after a merge, the history includes messages that only the junior side had archived', (t) => {
   for (const seed of [37, 76]) t.true(keepsItsPromises(t, seed, 'history').history.united > 0)
 })
 
-test('a greedy user leaves room for others, seeds 1 to 25', (t) => {
+test('a greedy user leaves quota for others, seeds 1 to 25', (t) => {
   const runs = Array.from({ length: seedsPerTest }, (_, k) => keepsItsPromises(t, k + 1, 'quotas'))
   t.true(runs.some(({ quotaRefusals }) => quotaRefusals > 0))
 })
@@ -77,7 +77,7 @@ test('consumer groups lose no job, seeds 1 to 25', (t) => {
     )
 })
 
-test('rooms have no ghosts and do not flicker, seeds 1 to 25', (t) => {
+test('rooms keep no dead members and report no spurious leaves, seeds 1 to 25', (t) => {
   const runs = Array.from(
     { length: seedsPerTest },
     (_, k) => keepsItsPromises(t, k + 1, 'rooms').roomPresence,
@@ -85,7 +85,7 @@ test('rooms have no ghosts and do not flicker, seeds 1 to 25', (t) => {
   t.true(runs.some(({ leaves, reconnects }) => leaves > 0 && reconnects > 0))
 })
 
-test('a world without faults is whole at once and shows all clients one order', (t) => {
+test('a simulation without faults converges at once, and all clients see one order', (t) => {
   let moves = 0
   let byTopic = 0
   let places = 0

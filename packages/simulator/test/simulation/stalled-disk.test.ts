@@ -12,7 +12,7 @@ const hang = (name: string, forMs = 6_000): Fault => ({
   target: named(name),
 })
 
-/** @param parents of s1, s2 and so on */
+/** @param parents the parents of s1, s2 and so on */
 function run(parents: readonly string[], more: Partial<WorldPlan>) {
   const servers = [undefined, ...parents].map((remote, k) => ({
     name: `s${k}`,

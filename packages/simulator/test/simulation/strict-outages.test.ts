@@ -26,7 +26,7 @@ function startCluster(count: number, more: Partial<WorldPlan> = {}): World {
   return world
 }
 
-/** @returns the function that heals the cut */
+/** @returns a function that heals the partition */
 const cut = (world: World, host: string, others: readonly string[]): (() => void) =>
   world.network.cut(
     (from, to) => (from === host && others.includes(to)) || (to === host && others.includes(from)),

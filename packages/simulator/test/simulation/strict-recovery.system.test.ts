@@ -17,7 +17,7 @@ const drain = { type: 'drain', isOn: true } as const
 class Cluster {
   readonly world: World
   readonly warnings: string[] = []
-  /** By request; `done` for a success. */
+  /** Operator replies by request id: `done`, or the error text. */
   readonly #answers = new Map<number, string>()
 
   constructor(count: number, more: Partial<WorldPlan> = {}) {
@@ -49,7 +49,7 @@ class Cluster {
     for (const name of names) this.world.server(name)!.crash()
   }
 
-  /** @returns what heals it */
+  /** @returns a function that heals the partition */
   cut(side: readonly string[], others: readonly string[]): () => void {
     const parts = (a: string, b: string): boolean => side.includes(a) && others.includes(b)
     return this.world.network.cut((from, to) => parts(from, to) || parts(to, from))
@@ -83,7 +83,9 @@ class Cluster {
   }
 }
 
-/** s2 and s3 are cut off and leave the set; then the record that lists them returns. */
+/**
+ * s2 and s3 are partitioned and leave the in-sync set. Then the clock's record is rolled back to one that lists them.
+ */
 function rolledBack(): Cluster {
   const cluster = new Cluster(4)
   const { world } = cluster
@@ -98,7 +100,7 @@ function rolledBack(): Cluster {
   return cluster
 }
 
-test('a rolled-back record that a server has seen gives no root, until a promotion', (t) => {
+test('once a server has noticed a rolled-back cluster record, no root is elected until a promotion', (t) => {
   const cluster = rolledBack()
   t.deepEqual(cluster.roots, [])
   for (const name of ['s0', 's1', 's2', 's3'])
@@ -109,7 +111,7 @@ test('a rolled-back record that a server has seen gives no root, until a promoti
   t.is(cluster.troubleOf('s0'), '')
 })
 
-test('a root that has begun from a rolled-back record stops once a server with a newer one sees that', (t) => {
+test('a root elected from a rolled-back record stops once a server with a newer record notices the rollback', (t) => {
   const cluster = new Cluster(5)
   const { world } = cluster
   const old = world.clock.record
@@ -324,7 +326,7 @@ for (const how of ['is drained and leaves', 'crashes'])
   })
 
 for (const name of ['s1', 's2'])
-  test(`of two equal logs, ${name} can be promoted`, (t) => {
+  test(`${name} can be promoted when both survivors have equal logs`, (t) => {
     const cluster = new Cluster(3)
     cluster.world.clock.record = undefined
     cluster.crash('s0')
@@ -375,7 +377,7 @@ test('an emptied root does not wait to join itself', (t) => {
   t.regex(cluster.troubleOf('s0'), /waiting for a member to take over/)
 })
 
-test('when an emptied first server has replaced a lost record, the advice of the others works', (t) => {
+test("when an emptied first server has replaced a lost record, the other servers' recovery advice works", (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   cluster.crash('s0')

@@ -1,4 +1,4 @@
-/** Messages that an operator follows: what servers tell is true, and to be asked changes nothing. */
+/** Message tracing: servers report truthfully, and tracing does not affect the guarantees. */
 import test from 'ava'
 import { faultMixes, nodePlatform, type FaultMix } from '@jwp/simulator'
 import { drawPlan, runPlan, type Observer, type RunResult, type WorldPlan } from '@jwp/simulator/world'
@@ -11,12 +11,12 @@ const plan = (seed: number, faults: FaultMix): WorldPlan => ({
 const broken = ({ violations }: RunResult): string[] =>
   violations.map(({ promise, what }) => `${promise}: ${what}`)
 
-test('without faults all servers follow the same messages, and one of them gives each its place', (t) => {
+test('without faults, all servers trace the same messages, and exactly one reports assigning each log index', (t) => {
   let messages = 0
   for (let seed = 1; seed <= 3; seed++) {
     const tellers = new Map<number, string[]>()
     const placed = new Map<number, number>()
-    /** What is in the snapshot that a server begins with was not seen on its way. */
+    /** A server does not trace the messages in its initial snapshot. */
     const first = new Map<string, number>()
     const collector: Observer = {
       serverTraces: ({ host }, word) => {
@@ -39,7 +39,7 @@ test('without faults all servers follow the same messages, and one of them gives
   t.true(messages > 50, `${messages} messages were followed`)
 })
 
-test('whatever fails, no server tells what has not happened', (t) => {
+test('under all faults, servers report only trace steps that have happened', (t) => {
   let judged = 0
   for (let seed = 1; seed <= 8; seed++) {
     const result = runPlan(plan(seed, 'all'), nodePlatform)

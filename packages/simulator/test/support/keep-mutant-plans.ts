@@ -1,6 +1,7 @@
 /**
- * Looks for a small world for each mutant that has none, or none any more that notices it. Arguments: words of titles; none: all mutants.
- * `node packages/simulator/test/dist/support/keep-mutant-plans.js 'not cut with the log'`
+ * Finds a small plan for each mutant whose stored plan is missing or no longer exposes it. The arguments are parts of
+ * titles; without any, all mutants are checked.
+ * `node packages/simulator/test/dist/support/keep-mutant-plans.js 'not truncated with the log'`
  */
 import { spawnSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'

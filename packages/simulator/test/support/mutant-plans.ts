@@ -1,4 +1,4 @@
-/** Where the small world lies in which a mutant is noticed: packages/simulator/test/mutant-plans, a file for each. */
+/** Reads and writes the small plan that exposes each mutant, in packages/simulator/test/mutant-plans. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import type { WorldPlan } from '@jwp/simulator/world'
 

@@ -19,25 +19,23 @@ import { treeMutants } from './mutants/tree.js'
 
 export type { Mutant }
 
-/** Seeds that a mutant may take to be noticed. */
+/** How many seeds are tried to expose a mutant. */
 export const maxRuns = 300
 
 /**
- * Rules that were taken out and not missed, in 600 worlds or more, and why they stay:
- * - two polls instead of one, and a root without children that waits before it commits alone: they narrow the moment in which two
- *   servers order, which is beyond what is promised (several crashes inside one election);
- * - cutting on attaching: the first LOG of another term, or LOG.cut, cuts as well; it only comes later;
- * - the commit mark of a partial LOG: the child goes no further than its own log, and has no stale tail after attaching;
- * - a root's own disk counts towards the commit: in worlds where all servers have disks, its heirs' disks are enough;
- * - `keep` entries: a publisher that is forgotten while it lives is accounted for by a `skip`; they only spare that;
- * - who wakes up suspects itself first: nothing is lost by accusing, the tree only moves; shown on real processes instead;
- * - not dropping what a child has not got: it gets a snapshot, and its clients a gap that need not have been;
- * - a tree that takes in who holds more than it: a `skip` accounts for what that loses, so receivers are told; it only need not
- *   be lost;
- * - old answers of the clock: none of them can be above the log's last timestamp and be used twice;
- * - streams that stand still while their reader gets what was said before: in these worlds that is written in one turn;
- * shown on a
- *   real server instead (replay-limits.test.ts).
+ * These rules have no mutant, because removing them violated nothing in 600 or more runs. They stay for these reasons:
+ * - Polling twice, and a childless root's wait before it commits alone: both shorten the time with two roots after
+ *   several crashes in one election, which the guarantees exclude.
+ * - Truncating on attaching: the first LOG of another term, or LOG.cut, truncates too, but later.
+ * - The commit index in a partial LOG: a child never commits beyond its own log, and has no stale tail after attaching.
+ * - Counting the root's own disk towards a commit: if all servers have disks, the heirs' disks suffice.
+ * - `keep` entries: they only avoid the `skip` that accounts for a live publisher that has expired.
+ * - A server that wakes from a pause does not time out its peers at once: that would only reshape the tree. Tested with
+ *   real processes.
+ * - Keeping entries that a child still needs: otherwise it gets a snapshot, and its clients an avoidable gap.
+ * - Not attaching a server that has more log than the tree: a `skip` would report the avoidable loss.
+ * - Ignoring stale clock replies: none can be above the log's last timestamp and be used twice.
+ * - Pausing a live stream during a replay: simulated replays finish in one turn. Tested with a real server.
  */
 export const mutants: readonly Mutant[] = [
   ...accountsMutants,

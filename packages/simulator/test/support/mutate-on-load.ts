@@ -1,13 +1,13 @@
 /**
- * A loader hook: the one file that a mutant changes is changed on its way into the process. What is imported with `?mutant` at the end of
- * its address, and all that it imports, is loaded a second time beside the code as it is written.
+ * A module loader hook that applies a mutant to its file. A module imported with the suffix `?mutant` is loaded a
+ * second time with all its imports, beside the unmodified code.
  */
 import type { LoadHook, ResolveHook } from 'node:module'
 import type { Mutant } from './mutants.js'
 
 export interface Mutation {
   readonly mutant: Mutant
-  /** Default: all that is loaded is changed. */
+  /** Mutate only the copy loaded through `?mutant`. Default false. */
   readonly onlyMarked?: boolean
 }
 

@@ -1,4 +1,4 @@
-/** Plays the commands of a transcript in a small world and returns what was told. */
+/** Runs a transcript's script in a small simulated cluster, and returns the resulting transcript. */
 import { Random, type ServerCommand } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { Judge, whyNotConverged, World, type Fault, type WorldPlan } from '@jwp/simulator/world'
@@ -10,11 +10,11 @@ import { shortName, Storyteller, topics, type Topic } from './storyteller.js'
 
 export interface PlayedStory {
   readonly text: string
-  /** Promises broken, and what is not whole at the end: none, whatever the transcript says. */
+  /** Violated guarantees, and any failure to converge. Must be empty, whatever the transcript says. */
   readonly wrong: readonly string[]
 }
 
-/** Every link takes the same 10 ms: a story should not depend on which server is a little nearer. */
+/** Every link takes 10 ms, so that transcripts do not depend on small differences in latency. */
 const quietPlan: WorldPlan = {
   seed: 1,
   servers: [],
@@ -140,7 +140,7 @@ class Stage {
       case 'login':
         return this.#ask(third, first, 'LOGIN', /"(.*)"/.exec(rest)?.[1] ?? '')
       case 'watch':
-        // The world adds the rule after its first second.
+        // Wait for the ACL rule for `$sys/clients`, which the simulation adds after one second.
         return world.advance(1_200)
       case 'purge': {
         const change = { does: 'purge', filter: first, by: 'operator' } as const
@@ -233,7 +233,7 @@ class Stage {
     })
   }
 
-  /** One line of a client without features, and what it is told. */
+  /** Sends one command as a plain client, and records the reply. */
   #ask(at: string, username: string, command: 'LOGIN' | 'REGISTER', secret: string): void {
     const { host, port } = this.#world.addressOf(at)
     this.#world.network.dial(username, `${host}:${port}`, 'client', {
@@ -310,7 +310,7 @@ class Stage {
   }
 }
 
-/** `a > (b > d, c)`. */
+/** Formats the tree, as in `a > (b > d, c)`. */
 function drawTree(servers: readonly ServerProcess[]): string {
   const byId = new Map(servers.map((server) => [server.id, server]))
   const draw = (server: ServerProcess): string => {

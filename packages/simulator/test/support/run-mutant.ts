@@ -19,7 +19,7 @@ import type { Mutation } from './mutate-on-load.js'
 
 const mutant = JSON.parse(process.argv[2]!) as Mutant
 const isKeeping = process.argv[3] === 'keep'
-/** A kept plan is small enough after so many runs. */
+/** The limit on simulation runs for shrinking a plan. */
 const maxShrinkRuns = 80
 
 register('./mutate-on-load.js', import.meta.url, { data: { mutant, onlyMarked: true } satisfies Mutation })
@@ -28,7 +28,10 @@ const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mu
   readonly runPlan: typeof runPlan
 }
 
-/** A small world runs in a moment, and what a change has moved in time often comes again under other chances. */
+/**
+ * Seeds to try with the stored plan. It runs quickly, and other random delays often restore a timing that a code change
+ * has shifted.
+ */
 const maxOtherChances = 400
 
 const smallPlan = mutantPlanOf(mutant.title)

@@ -1,35 +1,35 @@
 /**
- * The small language of transcripts:
+ * The script language of transcripts:
  *
- *   tree     a > b > d > e, a > c     servers, each line of descent separated by commas
+ *   tree     a > b > d > e, a > c     starts servers, as comma-separated paths from parent to child
  *   start    g under a                one more server ("start g alone" founds a tree of its own)
- *   client   x at e                   logs in there; it knows the other servers, too
- *   client   r at e for team/#, a     takes these topics, and what has none
- *   client   w at c to team/red       publishes to this one
- *   join     r lobby                  takes this one, too ("part" is for networks: "unjoin r lobby" ends it)
- *   twin     y of x at c              another program shows the session of x there
+ *   client   x at e                   a client that logs in at e, and knows the other servers, too
+ *   client   r at e for team/#, a     subscribes to these filters, and gets broadcasts
+ *   client   w at c to team/red       publishes to this topic
+ *   join     r lobby                  subscribes to another filter ("unjoin r lobby" unsubscribes)
+ *   twin     y of x at c              a second client resumes x's session at c
  *   say      x "hello"
  *   mqtt     m at b for team/#        an MQTT client, which subscribes at QoS 2 and reconnects to any server
  *   publish  m team/red "hello"       it publishes at QoS 2
  *   worker   w at b for jobs/#        a member of the group "g": a job takes 100 ms, and every third fails both attempts
  *   member   x at a dies after 9ms    joins the room "lobby" and watches it; without "dies", it lives on
  *   watch                             an operator opens $sys/clients to everyone
- *   register ann at b                 as a user of that name would, and hangs up; the secret is "right"
- *   login    ann at e with "right"    so does this
+ *   register ann at b                 registers with the password "right", and disconnects
+ *   login    ann at e with "right"    tries a login with this password, and disconnects
  *   purge    team/# at b              an operator purges these topics
  *   history  team/# at b              an anonymous client reads the newest page
  *   stall    b                        its links to other servers are full: the log waits, short messages pass
- *   unstall                           they are empty again
+ *   unstall                           ends the stall
  *   crash    b                        SIGKILL ("crash b, d": both at once; "crash clock")
- *   restart  b under a                a new run of a dead server ("restart clock")
- *   foreign  b                        where the dead b was, a server of another version listens, and knocks at the others
+ *   restart  b under a                restarts a dead server ("restart clock")
+ *   foreign  b                        an incompatible server replaces the dead b, and tries to join
  *   leave    b                        SIGTERM
- *   drain    b                        an operator is about to stop it ("undrain b": or not)
- *   part     b, d                     these hosts and the others hear nothing of each other
- *   heal                              the network is whole again
+ *   drain    b                        an operator drains b ("undrain b" cancels that)
+ *   part     b, d                     partitions these hosts from all others
+ *   heal                              ends the partition
  *   advance  3000ms
- *   show     polls                    tell more: see the topics in storyteller.ts
- *   seed     3                        another draw of what chance decides, such as which frames a crash loses
+ *   show     polls                    records more: see the topics in storyteller.ts
+ *   seed     3                        sets the random seed, which decides, for example, which frames a crash loses
  */
 export interface Command {
   readonly verb: string
@@ -37,10 +37,10 @@ export interface Command {
 }
 
 export interface TranscriptFile {
-  /** Comments and commands as they are written. */
+  /** The script's source text, including comments. */
   readonly script: string
   readonly commands: readonly Command[]
-  /** What must be told. */
+  /** The expected output. */
   readonly story: string
 }
 

@@ -1,6 +1,6 @@
 /**
- * Tells what happens in a small world, in words that can be read in a review. Left out unless asked for: polls,
- * checks on their way to the root, the log on its way down, and who holds what.
+ * Writes a readable transcript of a small simulation. Polls, join checks, log replication, receipts, heirs and refusals
+ * appear only if the script's `show` command asks for them.
  */
 import type { Address, ClientId, LinkId, PublisherId, ServerCommand, ServerMessage } from '@jwp/protocol'
 import type { mqtt, ServerEvent } from '@jwp/server/core'
@@ -24,7 +24,7 @@ export class Storyteller implements Observer {
   readonly lines: string[] = []
   readonly #shown: ReadonlySet<Topic>
   readonly #clientOf = new Map<string, string>()
-  /** Before the story begins nothing is told. */
+  /** False during setup, which is not recorded. */
   isTelling = false
 
   constructor(shown: ReadonlySet<Topic>) {
@@ -49,7 +49,7 @@ export class Storyteller implements Observer {
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event === 'refused' && !this.#shown.has('refusals')) return
-    // The client tells of it.
+    // These events are recorded on the client's side.
     if (['login', 'disconnect', 'subscription-refused'].includes(event.event)) return
     this.say(shortName(server.id), describeEvent(event, shortName))
   }
@@ -130,12 +130,12 @@ export class Storyteller implements Observer {
   }
 }
 
-/** Every first run of a server goes by its name alone. */
+/** Omits the suffix `#1` of a server's first incarnation. */
 export function shortName(id: string): string {
   return id.replace(/#1$/, '')
 }
 
-/** `undefined`: always told. */
+/** The `show` topic that enables this message, or undefined if it is always shown. */
 function topicOf(message: ServerMessage): Topic | 'never' | undefined {
   switch (message.type) {
     case 'AUTHENTICATE':

@@ -1,9 +1,9 @@
-/** Runs the worlds of some seeds and tells which of them broke a promise. */
+/** A test helper that runs one seed and asserts that all guarantees hold. */
 import type { ExecutionContext } from 'ava'
 import { faultMixes, nodePlatform, replayCommand, type FaultMix } from '@jwp/simulator'
 import { runSeed, type RunResult } from '@jwp/simulator/world'
 
-/** @returns what else that world showed */
+/** @returns the run's result, for further assertions */
 export function keepsItsPromises(t: ExecutionContext, seed: number, faults: FaultMix): RunResult {
   const result = runSeed(seed, faultMixes[faults], nodePlatform)
   const broken = result.violations.map(

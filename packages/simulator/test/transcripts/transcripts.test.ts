@@ -1,7 +1,7 @@
 /**
- * Healing told as stories. When behaviour changes on purpose:
- *   UPDATE_TRANSCRIPTS=1 npx ava packages/simulator/test/dist/transcripts
- * and read the difference; one that surprises is a finding.
+ * Golden-file tests of failover and recovery. After an intended change of behaviour, run
+ * `UPDATE_TRANSCRIPTS=1 npx ava packages/simulator/test/dist/transcripts`
+ * and review the diff: an unexpected change may be a bug.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import test from 'ava'
@@ -19,7 +19,7 @@ for (const file of readdirSync(folder)
   test(title, (t) => {
     const { script, commands, story } = parseTranscript(readFileSync(new URL(file, folder), 'utf8'))
     const played = playStory(commands)
-    // Not up for rewriting: whatever the story says, no promise is broken and all is whole in the end.
+    // Checked even when updating: no guarantee is violated, and the cluster converges.
     t.deepEqual(played.wrong, [])
     if (isUpdating) writeFileSync(new URL(file, folder), formatTranscript(script, played.text))
     else t.is(played.text, story)

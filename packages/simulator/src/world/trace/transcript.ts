@@ -1,4 +1,4 @@
-/** A run told as a story: when, who, what. Heartbeats and other dull things are left out. */
+/** Writes a run's events as lines of time, process and description. Routine traffic such as heartbeats is left out. */
 import type { ClientId, LinkId, ServerCommand, ServerMessage } from '@jwp/protocol'
 import type { mqtt, ServerEvent } from '@jwp/server/core'
 import type { Observer } from '../observers.js'

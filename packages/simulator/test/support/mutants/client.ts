@@ -3,21 +3,21 @@ import type { Mutant } from './mutant.js'
 
 export const clientMutants: readonly Mutant[] = [
   {
-    title: 'a client waits no longer for a connection to a server that has not answered',
+    title: 'a client does not extend its connect timeout after a server failed to answer',
     file: 'client/dist/core/server-search.js',
     from: 'this.#connectLimits.ranOut(phase.endpoint);',
     to: '',
     in: 'a-client-a-second-away.json',
   },
   {
-    title: 'a client leaves the server whose line it cannot take',
+    title: 'a client disconnects from a server that sends an oversized line',
     file: 'client/dist/core/receiving.js',
     from: 'this.#skipUnreadable(place, info);\n    }',
     to: 'search.leave(info);\n    }',
     in: 'processes',
   },
   {
-    title: 'a client says each time that it missed what it cannot take',
+    title: 'a client reports the same oversized message as missed repeatedly',
     file: 'client/dist/core/receiving.js',
     from: 'progress.isNew(place) && !readFlow.hasSkipped',
     to: '!readFlow.hasSkipped',
@@ -32,14 +32,14 @@ export const clientMutants: readonly Mutant[] = [
     breaks: 'requests keep their properties',
   },
   {
-    title: 'a client says its filters once, and not at the next login',
+    title: 'a client does not resend its filters at the next login',
     file: 'client/dist/core/own-filters.js',
     from: 'return [...this.#sent];',
     to: 'return [];',
     in: 'processes',
   },
   {
-    title: 'a subscription begins although what was said before found no room',
+    title: "a subscription goes live although its replay overflowed the client's buffer",
     file: 'client/dist/core/subscribing.js',
     from: 'this.#openings.replayed(!this.#needs.readFlow.hasSkipped)',
     to: 'this.#openings.replayed(true)',

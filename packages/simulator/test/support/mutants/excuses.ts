@@ -1,6 +1,6 @@
 /**
- * Faults just outside the excuses in docs/internals/testing.md. Each plan comes close to the condition of one excuse,
- * so its mutant goes unnoticed if that excuse becomes too wide.
+ * Mutants just outside the checkers' excuses (docs/internals/testing.md). Each plan comes close to the condition of one
+ * excuse, so its mutant goes unnoticed if that excuse becomes too wide.
  */
 import type { Mutant } from './mutant.js'
 
@@ -74,7 +74,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'I3 one order',
   },
   {
-    title: 'held is acknowledged with one copy, between a partition and a second crash',
+    title: 'a message is acknowledged as held with one copy, between a partition and a second crash',
     file: 'server/dist/core/replication/log/uplink.js',
     from: 'this.needs.wallClock.published(run.publisher, run.firstN);',
     to: 'this.needs.wallClock.published(run.publisher, run.firstN); this.needs.host.publishers.held([run.publisher, run.firstN, run.count]);',

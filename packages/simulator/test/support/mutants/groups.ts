@@ -24,7 +24,7 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'groups',
   },
   {
-    title: 'a part of the filter is enough to join a group',
+    title: 'permission for a part of the filter is enough to join a group',
     file: 'server/dist/core/broker/groups/group-rights.js',
     from: 'rules.opens(subject, each)',
     to: '!rules.shuts(subject, each)',
@@ -52,7 +52,7 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'a-drain-moves-a-busy-worker.json',
   },
   {
-    title: 'suspects that run alone never give way to new jobs',
+    title: 'jobs suspected of crashing workers never give way to new jobs',
     file: 'server/dist/core/broker/groups/dispatcher.js',
     from: 'this.#owesTurn.add(group);',
     to: '',

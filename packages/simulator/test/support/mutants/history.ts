@@ -101,7 +101,7 @@ export const historyMutants: readonly Mutant[] = [
     in: 'history',
   },
   {
-    title: 'a denial is forgotten once it has left the log',
+    title: 'a deny rule is forgotten once it has left the log',
     file: 'server/dist/core/broker/acl/earlier-verdicts.js',
     from: "row.may !== 'subscribe'",
     to: 'true',

@@ -36,7 +36,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: "MQTT: an old holder's release closes its successor's id",
+    title: "MQTT: a PUBREL from an old connection releases its successor's packet id",
     file: sessions,
     from: "isHolder || this.get(key, 'i', operation.id)?.stamp === stamp",
     to: 'true',
@@ -86,7 +86,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: every copy of a will counts',
+    title: 'MQTT: duplicate log entries of a will are all delivered',
     file: sessions,
     from: '? this.#takeWill(index, session, stamp, publisherAt(run, k))',
     to: '? this.#takeWill(index, session, stamp, publisherAt(run, k)) || true',
@@ -125,7 +125,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: a session that changes hands forgets the watermark',
+    title: 'MQTT: a session takeover forgets the delivery watermark',
     file: sessions,
     from: '{ mark: this.markOf(key),',
     to: "{ mark: this.get(key, 'p').mark,",

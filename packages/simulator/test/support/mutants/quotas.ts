@@ -12,7 +12,7 @@ export const quotaMutants: readonly Mutant[] = [
     in: 'quotas',
   },
   {
-    title: 'quotas: requests in flight claim no room',
+    title: 'quotas: requests in flight reserve no capacity',
     file: quota,
     from: 'this.limit < Infinity && amount > this.usage.claimed(key)',
     to: 'false',
@@ -26,7 +26,7 @@ export const quotaMutants: readonly Mutant[] = [
     in: 'quotas',
   },
   {
-    title: 'quotas: what a full MQTT queue has not taken is not read again',
+    title: 'quotas: messages that did not fit into a full MQTT queue are not read again',
     file: 'server/dist/core/protocols/mqtt/queueing.js',
     from: 'streams.rewind(id, this.#stoppedAt)',
     to: 'void 0',

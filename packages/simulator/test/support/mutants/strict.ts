@@ -40,7 +40,7 @@ export const strictMutants: readonly Mutant[] = [
     in: 'strict-processes',
   },
   {
-    title: 'a request without an answer counts as not applied',
+    title: 'an unanswered write of the cluster record counts as not applied',
     file: `${folder}/strict/member-set.js`,
     from: 'record.version >= this.#pending.version',
     to: '(record.version >= this.#pending.version || arbiter.nextDeadlineMs() === undefined)',
