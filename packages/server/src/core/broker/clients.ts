@@ -21,7 +21,7 @@ interface ClientsNeeds extends Logins {
   readonly consumers: Pick<Consumers, 'consume' | 'settle' | 'unconsume'>
 }
 
-/** Besides `publish`, these can add log entries as fast as a client sends them. */
+/** The commands, besides `publish`, that can add log entries as fast as a client sends them. */
 const changesTables = new Set<Command['type']>(['login', 'subscribe', 'unsubscribe', 'consume', 'unconsume'])
 
 const notAServer = {
@@ -102,7 +102,7 @@ export class Clients {
     if (state !== undefined) readFlow.resume(state, 'not-reading')
   }
 
-  /** Its silence meanwhile is the server's doing, and ends neither the connection nor a lease. */
+  /** While a client is throttled, the server causes its silence, so neither its connection nor its leases time out. */
   throttled(client: ClientId, isOn: boolean): void {
     const { sessions, readFlow } = this.needs
     const state = sessions.get(client)

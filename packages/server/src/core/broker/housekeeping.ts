@@ -30,7 +30,8 @@ export class Housekeeping {
     provisioning.advance()
     capacity.advance()
     takeovers.flush()
-    // After the takeovers: a session's former server must let go before it sees its members published elsewhere.
+    // Runs after the takeovers, so that a session's former server releases its room members before it sees them
+    // published elsewhere.
     this.needs.roomMembers.flush()
     eventsTopic.flush()
     this.needs.clientsTopic.flush()
@@ -50,7 +51,10 @@ export class Housekeeping {
     idleEnd.advance()
   }
 
-  /** Strict mode: no other server is known to be better off, so the clients look for one themselves. */
+  /**
+   * In strict mode, disconnects the clients while this server cannot commit. No better server is known, so they are not
+   * redirected.
+   */
   #closeIfStalled(): void {
     const { strict, sessions } = this.needs
     if (strict?.availability.service !== 'off') return
@@ -58,7 +62,7 @@ export class Housekeeping {
       if (client.member !== undefined) sessions.close(client, { reason: 'server-unavailable' })
   }
 
-  /** Something came too late to be published in this turn. */
+  /** Whether some work arrived too late to be published in this turn. */
   get hasMore(): boolean {
     const { takeovers, eventsTopic, clientsTopic, roomMembers } = this.needs
     return takeovers.hasPending || eventsTopic.hasMore || clientsTopic.hasMore || roomMembers.hasPending

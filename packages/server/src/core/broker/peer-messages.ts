@@ -12,7 +12,7 @@ export interface PeerMessagesNeeds extends Placement {
   readonly status: () => ServerStatus
 }
 
-/** Messages that only one side may send. */
+/** The message types that only a child, or only a parent, may send. */
 const senderOf: Partial<Record<ServerMessage['type'], 'child' | 'parent'>> = {
   LOST: 'child',
   ROLL_ANSWER: 'child',

@@ -53,7 +53,8 @@ function localPublishersOf(broker: BrokerComponents): ReplicationHost['publisher
 
 /**
  * The order matters. Clients learn of a truncation before the tables change. The presence tracker comes after
- * `ownEntries`: when a snapshot has a login and its end, it must know that the login was logged before it repeats it.
+ * `ownEntries`: if a snapshot contains both a login and its end, the tracker must know that the login was logged before
+ * republishing it.
  */
 function projectionsOf(broker: BrokerComponents): ReplicationHost['projections'] {
   const { outbox, sessionDeadlines } = broker

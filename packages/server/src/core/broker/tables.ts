@@ -1,4 +1,4 @@
-/** The list of the broker's projections that have a table under the retained log. */
+/** Lists the broker's projections whose tables outlive the retained log. */
 import { MalformedMessage, type LogIndex, type LogRun, type TableRecord } from '@jwp/protocol'
 import type { TableChanges, Tables } from '../replication/services.js'
 import { accountsTable } from './accounts/amendments.js'

@@ -2,10 +2,10 @@
 import type { SessionRule } from '@jwp/protocol'
 
 export interface AccountQuestion {
-  /** As given by the client; undefined: taken from the token. */
+  /** The user name that the client gave, or undefined to take it from the token. */
   readonly username: string | undefined
   readonly secret: string | undefined
-  /** Replaces the password. */
+  /** A token that the client presents instead of a password. */
   readonly token: string | undefined
   /** The client's address (for IPv6, its network), if known. */
   readonly address: string | undefined

@@ -51,7 +51,7 @@ export class Amendments implements TableProjection {
 
   constructor(private readonly needs: Pick<CommonParts, 'platform'>) {}
 
-  /** Undefined: unchanged since registration. */
+  /** The changes to an account, or undefined if it is unchanged since registration. */
   of({ username, account, salt }: RegisterBody): AccountRow | undefined {
     return this.rowOf({ username, account: accountOf({ account, salt }) })
   }
@@ -141,7 +141,7 @@ export class Amendments implements TableProjection {
     if (row !== before) this.#table.put(index, accountKeyOf(row), row)
   }
 
-  /** At least one of the two is defined. */
+  /** Updates the indexes of bans and deletions. At least one of `old` and `row` is defined. */
   #written(old: AccountRow | undefined, row: AccountRow | undefined): void {
     const { username, account } = (row ?? old)!
     if (row?.ban !== undefined) this.#everBanned.add(username)

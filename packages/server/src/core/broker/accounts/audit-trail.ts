@@ -20,7 +20,7 @@ export class AuditTrail implements TableProjection {
 
   constructor(private readonly needs: Pick<CommonParts, 'platform'>) {}
 
-  /** As it was at `index`. */
+  /** The audit trail as it was at `index`. */
   rowsAt(index: LogIndex): readonly AuditRow[] {
     return this.#rows.filter((row) => row.index <= index).slice(-maxAuditRows)
   }

@@ -69,7 +69,7 @@ export const usersTable: StoredTable<RegisterBody> = {
 }
 
 export class Directory implements TableProjection {
-  /** Rises whenever a name may have become known. */
+  /** A counter that increases whenever a user name may have been added. */
   additions = 0
   readonly #users = new Map<string, Registered>()
   /** Accounts deleted within the retained log, oldest first. */
@@ -155,7 +155,7 @@ export class Directory implements TableProjection {
   }
 
   truncateTo(end: LogIndex): void {
-    // Another entry will get its index.
+    // The truncated entry's index will be reused.
     this.#freed = undefined
     this.additions++
     for (const [name, user] of this.#users) if (user.index > end) this.#users.delete(name)
@@ -169,7 +169,7 @@ export class Directory implements TableProjection {
     return this.#usersBetween(-1, index)
   }
 
-  /** Registered in (`after`, `index`] and not deleted in that range. */
+  /** The users registered in (`after`, `index`] and not deleted in that range. */
   #usersBetween(after: LogIndex, index: LogIndex): RegisterBody[] {
     const users: RegisterBody[] = []
     const add = (user: Registered): void => {
@@ -229,7 +229,7 @@ export class Directory implements TableProjection {
     if (user !== undefined && this.needs.amendments.isDeleted(user)) this.#free(user, index)
   }
 
-  /** An external user that has taken a deleted name gives way to an account. Feature level 5. */
+  /** From feature level 5, a new account displaces an external user that has taken over a deleted name. */
   #freeIfExternal(body: RegisterBody, index: LogIndex): void {
     const user = this.#users.get(body.username)
     if (user === undefined || accountOf(user) !== outsideAccount || accountOf(body) === outsideAccount) return

@@ -13,7 +13,7 @@ export interface MemberRightsNeeds {
 export class MemberRights {
   constructor(private readonly needs: MemberRightsNeeds) {}
 
-  /** The reason shown to the user; undefined: still valid. */
+  /** The refusal to send to the user, or undefined if the login is still valid. */
   whyNot({ username, account, verifier }: Member): Refusal | undefined {
     if (username === anonymous || account === undefined) return undefined
     const { directory, amendments } = this.needs

@@ -5,7 +5,7 @@
  */
 import type { RegisterBody } from '@jwp/protocol'
 
-/** At most about 300 bytes each. An evicted account is looked up again. */
+/** An account takes at most about 300 bytes. An evicted account is looked up again. */
 const maxAccounts = 1_024
 
 export class ProvisionalAccounts {
@@ -30,8 +30,8 @@ export class ProvisionalAccounts {
   }
 
   /**
-   * Call when the log has decided on this name, or should have.
-   * @returns whether it was cached
+   * Call when the log has, or should have, assigned the name to an account.
+   * @returns whether the account was cached
    */
   drop(username: string): boolean {
     return this.#accounts.delete(username)

@@ -19,7 +19,7 @@ export function registrationIn(
     return undefined
   }
   const { username, salt, verifier, account, after } = said ?? {}
-  // It must be valid in a snapshot.
+  // The registration must also pass validation when it is part of a snapshot.
   if (typeof username !== 'string' || username === '' || username.length > maxUsernameBytes) return undefined
   if (!isShortText(salt) || !isShortText(verifier)) return undefined
   return {

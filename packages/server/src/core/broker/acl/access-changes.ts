@@ -34,7 +34,7 @@ export class AccessChanges {
    */
   keep(before: readonly AccessRow[]): void {
     if (!before.some((row) => this.#isMissing(row))) return
-    // The log after the snapshot may contain them, or changes that supersede them.
+    // Wait for the log after the snapshot, which may contain or supersede the missing changes.
     this.needs.ownEntries.publish('barrier', new Uint8Array(0), () => {
       for (const row of before.filter((each) => this.#isMissing(each))) {
         const { who, may, filter, hasPlaceholders, knows } = row
@@ -68,7 +68,7 @@ export class AccessChanges {
     })
   }
 
-  /** A reset means the literal rule if only that one exists, as it does for releases without placeholders. */
+  /** A reset targets the literal rule if no placeholder rule exists, as in releases without placeholders. */
   #keyOf(change: AccessChange): AccessKey {
     const [key, literal] = [storedKeyOf(change), storedKeyOf({ ...change, literal: true })]
     const isLiteral = this.#verdictOf(key) === 'default' && this.#verdictOf(literal) !== 'default'

@@ -26,7 +26,7 @@ import { filtersOf, ruleOf, type Rule, type Subject } from './rule.js'
 import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../common/stored-rules.js'
 import { firstWhere } from '../common/first-where.js'
 
-/** A name stands for that user without a client id or rules of its own. */
+/** A string is a user name, and stands for a login without a client id or per-login rules. */
 type Who = Subject | string
 
 interface Filters {
@@ -41,12 +41,12 @@ export interface ReadBounds {
 }
 
 export class AccessRules {
-  /** The number of changes since its index was built, or a log index in a timeline. */
+  /** The number of changes since the rule index was built. In a `timeline`, the version is a log index. */
   version = 0
-  /** Later versions share these two. The map has the rules of the latest, by key. */
+  /** Later versions share `#rules` and `#latest`. `#latest` has the rules of the newest version, by key. */
   #rules = { publish: new RuleIndex(), subscribe: new RuleIndex(), group: new RuleIndex() }
   #latest = new Map<string, VersionedRule>()
-  /** Rules that deny each action, that allow subscribing to each system topic, and that reserve all group names. */
+  /** Counts of the rules that deny each action, allow subscribing to each system topic, or reserve all group names. */
   #counts = { publish: 0, subscribe: 0, group: 0, events: 0, clients: 0, allNames: 0 }
 
   /** @param isOpen allow when no rule matches */
@@ -57,7 +57,9 @@ export class AccessRules {
     for (const row of rows) this.#add(row)
   }
 
-  /** Gives the subscribe rules at any index up to that of these rows. All results share one rule index. */
+  /**
+   * Returns a lookup of the subscribe rules at any past log index that `rows` cover. All results share one rule index.
+   */
   static timeline(rows: readonly AccessRow[], isOpen: boolean): (index: LogIndex) => AccessRules {
     const all = new AccessRules([], isOpen)
     for (const row of rows) {
@@ -88,7 +90,7 @@ export class AccessRules {
     return this.#counts.clients > 0
   }
 
-  /** The rules after this row has replaced that of its key. Call it once, on the latest version. */
+  /** Returns the next version, in which `row` replaces the rule with the same key. Call once, on the latest version. */
   with(row: AccessRow): AccessRules {
     const next = this.#at(this.version + 1)
     const before = this.#latest.get(accessKeyOf(row))
@@ -128,7 +130,7 @@ export class AccessRules {
 
   /** Whether any access of this kind may be denied. @param own the rules of a login */
   restricts(may: AccessKind, own?: readonly SessionRule[]): boolean {
-    // `$sys/events` stays forbidden to all other users.
+    // A rule that opens `$sys/events` to some users leaves it forbidden to the others.
     if (may === 'subscribe' && this.opensEvents) return true
     return !this.isOpen || this.#counts[may] > 0 || ownRules(own, may).some(isDenying)
   }
@@ -149,13 +151,12 @@ export class AccessRules {
     ])
       for (const rule of rules)
         if (filtersOf(rule, subject).some((filter) => matches(filter, name))) about.push(rule)
-    // If that topic was too long to keep, only a rule can allow it.
+    // If a dead letter's original topic was too long to keep, only an explicit rule can allow access.
     return !about.some(isDenying) && (about.length > 0 || (origin !== '' && this.#isOpenFor(name)))
   }
 
   /**
-   * Without rules of its login, a client can read this topic only if its user name or client id is among these.
-   * Undefined: any client might.
+   * The user names and client ids that might read this topic, ignoring per-login rules. Undefined if any client might.
    */
   readerNamesOf(topic: string): readonly string[] | undefined {
     if (this.isOpen || isReservedTopic(topic)) return undefined
@@ -192,7 +193,7 @@ export class AccessRules {
     return !denied.includes(storedPresenceFilter) && (this.isOpen || allowed.includes(storedPresenceFilter))
   }
 
-  /** A name that no allow rule of the cluster mentions is free, also in a closed cluster. */
+  /** Any client may use a group name that no allow rule of the cluster mentions, even if the default is to deny. */
   allowsGroup(subject: Subject, name: string): boolean {
     const { allowed, denied } = this.#filtersFor(subject, 'group')
     const isAbout = (filter: string): boolean => filter === name || isAnyName(filter)
@@ -265,11 +266,15 @@ export const isAllowedByLogin = (subject: Subject, topic: string): boolean =>
 
 const noClusterRules = new AccessRules([], false)
 
-/** The subscribe rules of a login with their placeholders filled in, which servers of every level read alike. */
+/**
+ * The subscribe rules of a login with their placeholders filled in, so that servers of every feature level read them
+ * alike.
+ */
 export function expandedRules(subject: Subject): SessionRule[] | undefined {
   if (subject.rules === undefined) return undefined
   return ownRules(subject.rules, 'subscribe').flatMap((rule): SessionRule[] => {
-    // The root only chooses a member, whose server checks each job. So a deny rule may be left out or cut short.
+    // The root uses these rules only to choose a group member, whose server checks each job again. A deny rule may
+    // therefore be omitted or narrowed.
     const [filter] = filtersOf(rule, subject)
     if (filter === undefined || filter === clientsTopic || whyNoRuleFilter(filter) !== undefined) return []
     return [{ may: 'subscribe', filter, verdict: rule.isDenying ? 'deny' : 'allow' }]

@@ -4,7 +4,10 @@
  */
 import { verdictOf, verdicts, type AccessRow, type LogIndex } from '@jwp/protocol'
 
-/** Per rule. Beyond this, the two oldest periods merge under the stricter verdict, so that no denial is forgotten. */
+/**
+ * The limit per rule. Beyond it, the two oldest periods merge under the stricter verdict, so that no denial is
+ * forgotten.
+ */
 const maxEarlierVerdicts = 1_024
 
 /** Adds the history to a row that replaces `before` at this index. */

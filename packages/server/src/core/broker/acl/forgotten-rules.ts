@@ -1,6 +1,7 @@
 /**
- * A reset rule keeps its row, so that it wins against a concurrent "allow" and against a stale copy after a merge. From
- * feature level 4 on, the oldest such rows are forgotten, and one row keeps the newest changes that they knew.
+ * A reset rule keeps its row as a tombstone, which wins against a concurrent "allow" and against a stale copy after a
+ * merge. From feature level 4, the oldest tombstones are forgotten, and one summary row keeps their merged version
+ * vectors.
  */
 import {
   accessKeyOf,
@@ -16,12 +17,12 @@ import {
   type PublisherMark,
 } from '@jwp/protocol'
 
-/** Reset rules that are kept at least. */
+/** The minimum number of reset rules to keep. */
 export const keptResets = maxAccessRules
-/** Rules that one entry forgets. With 64 marks each they still fit an entry. */
+/** The number of rules that one log entry forgets. They fit in an entry even with 64 publisher marks each. */
 export const forgottenPerEntry = 16
 
-/** The key of that row. As a rule it would apply to no user and no inbox. */
+/** The key of the summary row for forgotten rules. Read as a rule, it would apply to no user and no inbox. */
 export const forgottenKey: AccessKey = {
   who: 'user:anonymous',
   may: 'publish',
@@ -37,13 +38,15 @@ export const forgetBodyShape: Check<ForgetBody> = record({ forget: list(accessRo
 
 export const isReset = (row: AccessRow): boolean => row.heads.length > 0 && verdictOf(row) === 'default'
 
-/** Whether `knows` includes this change. */
+/** Whether the version vector `knows` includes this change. */
 export const isKnown = (
   [by, n]: readonly [...PublisherMark, ...unknown[]],
   knows: readonly PublisherMark[],
 ): boolean => knows.some(([other, last]) => other === by && last >= n)
 
-/** A rule that has changed since the entry was published stays. */
+/**
+ * Returns the new summary row and the keys to delete. A rule that has changed since the entry was published is kept.
+ */
 export function afterForgetting(
   table: ReadonlyMap<string, AccessRow>,
   { forget }: ForgetBody,

@@ -1,4 +1,4 @@
-/** Indexes the local sessions by what ACLs depend on: their names, and rules of their own. */
+/** Indexes the local clients by the inputs of ACL checks: user name, client id and per-login rules. */
 import { whyNoRule, type ClientId, type SessionRule } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
@@ -15,12 +15,15 @@ export class OwnRules implements SessionListener {
 
   constructor(private readonly needs: Pick<CommonParts, 'outbox'>) {}
 
-  /** Without any, subscribers of an unrestricted cluster need no individual checks. */
+  /**
+   * Whether any client has per-login rules. If none has, subscribers of an unrestricted cluster need no individual
+   * checks.
+   */
   get exist(): boolean {
     return this.#clients.size > 0
   }
 
-  /** The clients that have one of these names, or rules of their own. */
+  /** The clients that have one of these names, or per-login rules. */
   namedOrOwning(names: readonly string[]): ReadonlySet<ClientId>[] {
     return [this.#clients, ...names.flatMap((name) => this.#byName.get(name) ?? [])]
   }
@@ -48,7 +51,10 @@ export class OwnRules implements SessionListener {
     this.#names.delete(id)
   }
 
-  /** Warns once. The rule stays as it is, since a provider may mean it literally. */
+  /**
+   * Warns once about a rule that looks mistyped. The rule is kept, since the authentication provider may mean it
+   * literally.
+   */
   #warnOfLookalikes(rules: readonly SessionRule[]): void {
     for (const rule of rules) {
       const hint = this.#hasWarned ? undefined : whyNoRule({ who: 'everyone', ...rule }, false)

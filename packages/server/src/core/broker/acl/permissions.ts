@@ -33,13 +33,13 @@ export interface PermissionsNeeds {
 
 interface Step {
   readonly index: LogIndex
-  /** The rule from that index on. */
+  /** The rule from `index` on. */
   readonly row: AccessRow
-  /** The keys of the rows that end there. */
+  /** The keys of the rows that this step deletes. */
   readonly forgotten?: readonly string[]
 }
 
-/** After this many changes the index is built anew, without the rules that have ended. */
+/** After this many changes, the rule index is rebuilt without the superseded rules. */
 const maxVersions = 256
 
 export const accessTable: StoredTable<readonly AccessRow[]> = {
@@ -54,13 +54,13 @@ export const accessTable: StoredTable<readonly AccessRow[]> = {
 export class Permissions implements TableProjection {
   /** The rules at the start of the retained log. */
   readonly #base = new Map<string, AccessRow>()
-  /** The rules before that. Built on demand. */
+  /** Looks up the rules at an index before the retained log. Built on demand. */
   #timeline: ((index: LogIndex) => AccessRules) | undefined
-  /** Later changes, in log order. */
+  /** The changes within the retained log, in log order. */
   #steps: Step[] = []
   /** The start of the retained log. */
   #settled: LogIndex = 0
-  /** After all steps. */
+  /** The current rules: `#base` with all steps applied. */
   #table = new Map<string, AccessRow>()
   #now: AccessRules | undefined
   /** The rules before each of the last steps. */
@@ -89,7 +89,7 @@ export class Permissions implements TableProjection {
     return [...this.#table.values()].filter(isReset)
   }
 
-  /** Of each server, the last change that is known to have ended in a forgotten reset. */
+  /** For each server, its last change that is known to be superseded by a reset that has since been forgotten. */
   get forgottenUpTo(): readonly PublisherMark[] {
     return this.rowOf(forgottenKey)?.knows ?? []
   }
@@ -99,7 +99,10 @@ export class Permissions implements TableProjection {
     return this.#steps.length > 0 || this.now.restricts('subscribe')
   }
 
-  /** As `forMessageAt`, but no earlier than the retained log: streams are told only of the changes in it. */
+  /**
+   * Like `forMessageAt`, but clamps `index` to the retained log, since streams are notified only of the ACL changes in
+   * that log.
+   */
   at(index: LogIndex): AccessRules {
     return this.forMessageAt(Math.max(index, this.#settled))
   }
@@ -166,7 +169,7 @@ export class Permissions implements TableProjection {
     applyStep(this.#table, step)
     const before = this.#now
     this.#recent = before === undefined ? [] : [...this.#recent.slice(1 - maxVersions), before]
-    // Only resets are forgotten, and they are no rules.
+    // Forgotten rows are all resets, which are not in the rule index, so only `row` matters.
     this.#now = before !== undefined && before.version < maxVersions ? before.with(row) : undefined
   }
 
@@ -233,7 +236,7 @@ export class Permissions implements TableProjection {
 function applyStep(table: Map<string, AccessRow>, { row, forgotten = [] }: Step): void {
   const key = accessKeyOf(row)
   for (const each of forgotten) table.delete(each)
-  // Resets stand in the order in which they were made.
+  // Reinsert a reset, so that the map lists resets in chronological order.
   if (isReset(row)) table.delete(key)
   table.set(key, row)
 }

@@ -20,7 +20,7 @@ export interface ReadingRightsNeeds {
   readonly sessions: Pick<Sessions, 'get'>
 }
 
-/** For more subscribers than this, those that could be allowed are looked up by name. */
+/** Above this number of subscribers, candidates are looked up by name instead of being checked one by one. */
 const fewSubscribers = 16
 
 const notLoggedIn: Subject = { username: anonymous }
@@ -37,7 +37,7 @@ export class ReadingRights {
     this.onRenewal(() => this.#revision++)
   }
 
-  /** Changes whenever a client's current rights may have. */
+  /** A counter that increases whenever a client's current permissions may have changed. */
   get revision(): number {
     if (this.#revised !== this.needs.permissions.now) this.#revision++
     this.#revised = this.needs.permissions.now
@@ -89,7 +89,7 @@ export class ReadingRights {
     return !isToFormerOwner && this.#mayRead(client, topic, permissions.now)
   }
 
-  /** As `among`, for one client that is behind. */
+  /** Like `among`, for one client that is reading its backlog. */
   mayReadBacklog(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
     const { permissions } = this.needs
     return [permissions.now, permissions.forMessageAt(index)].every((rules) =>
@@ -97,7 +97,7 @@ export class ReadingRights {
     )
   }
 
-  /** By the current ACLs, which every past message must pass. */
+  /** The client's allowed and denied filters under the current ACLs, which every past message must pass. */
   boundsOf(client: ClientId): ReadBounds {
     const { permissions, sessions } = this.needs
     return permissions.now.readBoundsOf(sessions.get(client)?.member ?? notLoggedIn)
@@ -130,12 +130,15 @@ export class ReadingRights {
             allowed.add(client)
     }
     if (allowed.size === clients.size) return 'all'
-    // Messages for the same set are grouped without a merge.
+    // Reuse the original set, so that messages for the same subscribers are grouped without a merge.
     if (subscribers.length === 1 && allowed.size === (subscribers[0] as Readers).size) return subscribers
     return allowed.size === 0 ? [] : [allowed]
   }
 
-  /** A fleet that subscribes to `dev/#` under a rule for `dev/{user}/#` then costs one check per message. */
+  /**
+   * Narrows the subscribers to those that the rules could allow. A fleet that subscribes to `dev/#` under a rule for
+   * `dev/{user}/#` then costs one check per message.
+   */
   #narrowed(subscribers: Readers, topic: string | undefined, rules: AccessRules): readonly Readers[] {
     const names =
       subscribers.size > fewSubscribers && topic !== undefined ? rules.readerNamesOf(topic) : undefined

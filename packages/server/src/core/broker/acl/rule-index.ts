@@ -8,7 +8,7 @@ import type { Rule } from './rule.js'
 
 export interface VersionedRule extends Rule {
   readonly from: number
-  /** Exclusive. */
+  /** The first version in which the rule no longer applies. */
   until: number
 }
 
@@ -22,7 +22,7 @@ function append(rules: Rule[], some: readonly VersionedRule[] | undefined, versi
 }
 
 class BySubject {
-  /** By `everyone`, `anonymous` and `users`. */
+  /** The rules for the user classes `everyone`, `anonymous` and `users`. */
   readonly ofClasses = new Map<string, VersionedRule[]>()
   readonly ofUsers = new Map<string, VersionedRule[]>()
 
@@ -77,7 +77,7 @@ export class RuleIndex {
     return rules
   }
 
-  /** Whether a rule with exactly this filter allows it to any subject. */
+  /** Whether any subject has an allow rule with exactly this filter. */
   allowsSome(filter: string, version: number): boolean {
     const { ofClasses, ofUsers } = this.#byFilter.get(filter) ?? {}
     for (const map of [ofClasses, ofUsers])
@@ -86,8 +86,8 @@ export class RuleIndex {
   }
 
   /**
-   * The users whose own rules match the topic, in any version; undefined: a rule without placeholders allows it to a whole
-   * class.
+   * The users whose own rules match the topic, in any version. Undefined if a rule without placeholders allows the
+   * topic to a whole class of users.
    */
   usersOf(topic: string, version: number): string[] | undefined {
     const matches = this.#matchesOf(topic)

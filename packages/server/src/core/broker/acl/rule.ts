@@ -2,21 +2,21 @@
 import { anonymous, inboxOf, type SessionRule } from '@jwp/protocol'
 import { isPlaceholder, withoutSysPrefix } from '../common/stored-rules.js'
 
-/** Whose access is decided. */
+/** The identity whose access is checked. */
 export interface Subject {
   readonly username: string
   /** The MQTT client id or the device name. */
   readonly clientId?: string | undefined
-  /** The client id is not known here, so the answer is the most generous one for any id. */
+  /** The client id is unknown here, so checks give the most permissive result for any id. */
   readonly isAnyClient?: boolean
-  /** The ACLs of its login. */
+  /** Additional ACL rules from the subject's login. */
   readonly rules?: readonly SessionRule[] | undefined
 }
 
 export interface Rule {
   readonly filter: string
   readonly isDenying: boolean
-  /** Of a filter with placeholders. */
+  /** The filter's levels, or undefined if it has no placeholders. */
   readonly levels: readonly string[] | undefined
 }
 
@@ -29,8 +29,8 @@ export function ruleOf(stored: string, verdict: SessionRule['verdict'], hasPlace
 const oneLevel = /^[^$/+#][^/+#]*$/
 
 /**
- * A value that is missing, or is no ordinary level, fails closed: an allow rule stands for nothing, and a deny rule for
- * every value, and for the levels that the value spells.
+ * Fills in a rule's placeholders. A value that is missing or is not one ordinary level fails closed: an allow rule then
+ * matches nothing, and a deny rule matches both `+` and the literal value.
  */
 export function filtersOf({ filter, isDenying, levels }: Rule, subject: Subject): readonly string[] {
   if (levels === undefined) return [filter]
@@ -39,7 +39,7 @@ export function filtersOf({ filter, isDenying, levels }: Rule, subject: Subject)
     const texts = isPlaceholder(level) ? textsFor(levels, k, isDenying, subject) : [level]
     const slash = k === 0 ? '' : '/'
     if (texts.length === 0) return []
-    // One filter has all wildcards and the other all spelt values, however many placeholders there are.
+    // There are at most two filters: one with a wildcard for every unsafe value, and one with the literal values.
     if (texts.length > filters.length) filters = [filters[0]!, filters[0]!]
     for (let i = 0; i < filters.length; i++) filters[i] += slash + (texts[i] ?? texts[0]!)
   }

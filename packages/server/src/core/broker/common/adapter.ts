@@ -14,28 +14,30 @@ export interface DefaultAdapter<Effect> extends SessionListener {
 
 export interface Reliable {
   readonly filters: readonly string[]
-  /** Other rules apply to later messages, so no gap may span this index. */
+  /** Different filters may apply to messages after this index, so no gap may span it. */
   readonly upTo: LogIndex
-  /** Ascending: the only messages up to there that the client still needs. Undefined: it needs all. */
+  /** The only messages up to `upTo` that the client still needs, in ascending order. Undefined if it needs all. */
   readonly awaited?: readonly LogIndex[]
 }
 
-/** Keeps state per client in the core, and so gets its clients' output itself. */
+/** An adapter that keeps per-client state in the core, and therefore receives the output for its clients directly. */
 export interface Adapter extends SessionListener {
-  /** The number of its clients. */
+  /** The number of clients that the adapter owns. */
   readonly count: number
   owns(client: ClientId): boolean
   send(client: ClientId, event: ClientEvent): void
   deliver(clients: readonly ClientId[], events: readonly StreamItem[]): void
-  /** What its client must not lose after this index; undefined: it is not one of its clients. */
+  /** The messages after `index` that the client must not lose. Undefined if the adapter does not own the client. */
   reliableAfter(client: ClientId, index: LogIndex): Reliable | undefined
-  /** Undefined: it is not one of its clients, or has no session yet. */
+  /**
+   * The client's delivery state. Undefined if the adapter does not own the client, or the client has no session yet.
+   */
   viewOf(client: ClientId): ClientView | undefined
-  /** Its clients that have messages in their send queues. */
+  /** The adapter's clients that have messages in their send queues. */
   backlogged(): Iterable<ClientId>
   /** The client's socket has closed. @returns true: the adapter closes the client once it has handled its input */
   lingers(client: ClientId): boolean
-  /** The client has output to send, or its socket takes data again. */
+  /** Called when there is output for the client, or its socket is writable again. */
   wake(client: ClientId): void
   /** Applied entries after this index were truncated, or replaced by a snapshot. */
   truncateTo(end: LogIndex): void

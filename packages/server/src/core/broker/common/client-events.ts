@@ -1,4 +1,6 @@
-/** What the broker tells a client. Its protocol adapter decides whether and how that goes on the wire. */
+/**
+ * The events that the broker sends to a client. The client's protocol adapter decides whether and how to encode them.
+ */
 import type * as Jwp from '@jwp/protocol'
 import type { Epoch, LogIndex } from '@jwp/protocol'
 
@@ -53,7 +55,7 @@ export interface SubscriptionChange {
   info?: string
 }
 
-/** What streams carry between messages. */
+/** The notices that a delivery stream carries between messages. */
 export type StreamNotice =
   | ({ type: 'epoch-started' | 'position-reached' } & Position)
   | ({

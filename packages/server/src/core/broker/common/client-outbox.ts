@@ -9,9 +9,11 @@ import type { Departure } from './session-listener.js'
 import type { StreamItem } from './stream-event.js'
 
 export type ClientEffect =
-  /** Close after what was sent has left. Nothing of this client is reported any more. */
+  /** Close the connection once pending output is flushed. The shell reports no further input from this client. */
   | { readonly type: 'close-client'; readonly client: ClientId; readonly dropsUnsent?: boolean }
-  /** For the log and metrics, before the connection is closed. The client has been told. */
+  /**
+   * Reports a refusal for logging and metrics, after the client has been notified and before its connection is closed.
+   */
   | ({ readonly type: 'client-refused'; readonly client: ClientId } & ClientRefusal)
   /**
    * Stop reading this client's socket: its last command is still being decided, or the cluster is slower than its
@@ -20,7 +22,7 @@ export type ClientEffect =
   | { readonly type: 'pause-client'; readonly client: ClientId }
   | { readonly type: 'resume-client'; readonly client: ClientId }
 
-/** What a client was refused, or that it has broken the protocol. Holds no password or token. */
+/** A refused request or a protocol violation. Contains no password or token. */
 export interface ClientRefusal {
   readonly kind: 'login' | 'registration' | 'renewal' | 'password change' | 'protocol'
   readonly code: RefusalCode
@@ -30,7 +32,7 @@ export interface ClientRefusal {
 }
 
 export class ClientOutbox<Effect = never> extends Outbox<Effect | ClientEffect> {
-  /** Gets the output for its own clients. */
+  /** The stateful adapter, if any. It receives the output for the clients that it owns. */
   adapter: Adapter | undefined
 
   constructor(
@@ -78,5 +80,5 @@ export class ClientOutbox<Effect = never> extends Outbox<Effect | ClientEffect> 
   }
 }
 
-/** What a component of the broker sees of it. */
+/** The part of the outbox that broker components use. */
 export type ClientOutput<Effect = never> = Omit<ClientOutbox<Effect>, 'take'>

@@ -14,11 +14,13 @@ import type { StoredMessage } from './message-codec.js'
 
 export interface Member {
   readonly username: string
-  /** As the client gave it, to compare with what a message repeats; undefined for anonymous. */
+  /**
+   * The password as the client gave it, for comparison with credentials repeated in messages. Undefined for anonymous.
+   */
   readonly secret: string | undefined
   /** The account's verifier at login. A different one means that the name was lost in a merge. */
   readonly verifier: string | undefined
-  /** Which account of this name it is (`accountOf`); absent for anonymous. */
+  /** The account id (`accountOf`), which distinguishes successive owners of a name. Absent for anonymous. */
   readonly account?: string | undefined
   /** The user's device, if named. */
   readonly device?: string
@@ -28,7 +30,7 @@ export interface Member {
   readonly rules?: readonly SessionRule[]
   /** When the login expires; absent: never. */
   readonly untilMs?: number
-  /** Its credentials expire this long before `untilMs`. */
+  /** The credentials expire this long before `untilMs`. */
   readonly graceMs?: number
 }
 
@@ -47,14 +49,20 @@ export interface NumberedSession {
   readonly token: SessionToken
   /** The public session id. */
   readonly id: SessionId
-  /** Whether the client names its holder: then the numbers belong to that holder. */
+  /**
+   * The publisher id that the sequence numbers belong to. It is specific to the session's holder if the client names
+   * one.
+   */
   readonly publisher: PublisherId
   readonly ackLevel: AckLevel
-  /** The mark of the holder that the client names; else of this connection alone. */
+  /** Identifies the session's holder: the client instance if the client names one, otherwise this connection. */
   readonly mark: string
-  /** The stamp of its resumption here; 0: it started here. */
+  /** The stamp that orders this resumption among the session's others, or 0 if the session started here. */
   readonly stamp: number
-  /** The log index that records this; 0: none, which suffices without a competing holder; undefined: pending. */
+  /**
+   * The log index that records the resumption. 0 if no entry is needed, since no other holder competes; undefined while
+   * pending.
+   */
   toldAt: LogIndex | undefined
   /** Highest id received without a gap. */
   receivedUpTo: number
@@ -76,40 +84,43 @@ export interface ClientOpening {
   /** The local address that the client connected to, if known. */
   readonly reachedAt?: string
   readonly certificate?: ClientCertificate | undefined
-  /** The heap that its HTTP headers take. */
+  /** The heap used by the connection's HTTP headers. */
   readonly heldBytes?: number | undefined
   /** 128 random bits in hex, for a new session. */
   readonly freshToken: SessionToken
 }
 
-/** What an adapter declares of a connection. The rest is negotiated at login, as `features`. */
+/** The properties that an adapter declares for a connection. Others are negotiated at login, as `features`. */
 export interface Capabilities {
-  /** False: it only publishes, and its user does not count as present. */
+  /** False if the client only publishes. Its user then does not count as present. */
   readonly receivesMessages: boolean
-  /** False: it is never moved for balance. */
+  /** If false, the client is never moved for load balancing. */
   readonly followsRedirects: boolean
 }
 
-/** What a client has until its login. An adapter turns on the features that its client supports. */
+/** A client's features before login. An adapter turns on those that its client supports. */
 export const noFeatures = {
-  /** It answers pings, and expects `redirected` instead of `logged-in`, which repeats the adapter's `names`. */
+  /**
+   * The client answers pings, and expects `redirected` instead of `logged-in`, not after it. `logged-in` echoes the
+   * features in `names`.
+   */
   isNegotiated: false,
   names: [] as readonly Feature[],
-  /** Its messages have sequence numbers, which are acknowledged. */
+  /** The client's messages have sequence numbers, which are acknowledged. */
   numbersMessages: false,
   /** Acknowledgements include log positions. */
   wantsPositions: false,
   /** A rejected message does not close the connection. */
   acceptsRefusals: false,
-  /** It reads log positions, confirms them, and resumes from them. */
+  /** The client reads log positions, confirms them, and resumes from them. */
   confirmsDelivery: false,
-  /** It confirms each durable subscription separately. */
+  /** The client confirms each durable subscription separately. */
   tracksCursors: false,
-  /** It is told of gaps without `confirmsDelivery`, rather than disconnected. */
+  /** Even without `confirmsDelivery`, the client is notified of gaps rather than disconnected. */
   acceptsGaps: false,
   usesTopics: false,
   readsHistory: false,
-  /** It reads retained messages, and is told when one is removed without a message. */
+  /** The client reads retained messages, and is notified when one is removed other than by a publish. */
   readsRetained: false,
   joinsGroups: false,
   joinsRooms: false,
@@ -117,9 +128,9 @@ export const noFeatures = {
   wantsServers: false,
   wantsTickets: false,
   renewsLogin: false,
-  /** After its logout it waits to be told that its offset is committed. */
+  /** After logging out, the client waits for confirmation that its offset is committed. */
   awaitsLogout: false,
-  /** If its user name is not registered, it is `anonymous`. */
+  /** If the user name is not registered, the client is logged in as `anonymous`. */
   fallsBackToAnonymous: false,
 }
 export type ClientFeatures = Readonly<typeof noFeatures>
@@ -130,34 +141,34 @@ export interface ClientState {
   readonly capabilities: Capabilities
   readonly protocol?: ClientProtocol | undefined
   readonly remoteHost?: string | undefined
-  /** The address that limits count it by; undefined: it is not counted. */
+  /** The key for per-address limits, or undefined if the client is exempt. */
   readonly addressGroup: string | undefined
   /** The address is shared: failures are counted per username. */
   readonly isTrusted?: boolean
   /** The local address that a remote client connected to; undefined: a loopback client. */
   readonly reachedAt: string | undefined
   readonly certificate?: ClientCertificate | undefined
-  /** The heap that its protocol keeps of the request that opened it. */
+  /** The heap retained from the request that opened the connection. */
   heldBytes?: number | undefined
   /** Time of the last input, or of resuming reads. */
   heardMs: number
-  /** A ping has been sent since. */
+  /** A ping has been sent since `heardMs`. */
   isAsked: boolean
   readonly openedMs: number
   member: Member | undefined
-  /** Registered on this connection, not logged in yet. */
+  /** The user that has registered on this connection but has not logged in yet. */
   registered: Member | undefined
   /** The member with its requested password, until the change commits. */
   renewed?: Member | undefined
-  /** The ticket that it would present at another server. */
+  /** The login ticket that the client would present to another server. */
   ticket?: TicketRow | undefined
   features: ClientFeatures
   session: NumberedSession | undefined
-  /** The persistent session that it holds. */
+  /** The persistent session that this connection owns. */
   holds?: { readonly clientId: string; readonly stamp: number } | undefined
-  /** Its client id as operators see it, if that is abbreviated. */
+  /** The abbreviated client id that operators see, if it differs from the real one. */
   shownId?: string | undefined
-  /** The last subscriptions that it was refused, for operators. */
+  /** The client's most recently refused subscriptions, shown to operators. */
   refusedFilters?: readonly RefusedSubscription[] | undefined
   /** The client has half-closed the connection. */
   hasEnded: boolean

@@ -8,21 +8,23 @@ export interface FilterRange {
   readonly filter: string
   readonly after: LogIndex
   readonly upTo: LogIndex
-  /** Only those that are kept for an offline MQTT session: above QoS 0, and not expired. */
+  /** Covers only messages that are kept for an offline MQTT session: above QoS 0, and not expired. */
   readonly isReliableOnly?: boolean
 }
 
 export interface ClientView {
   readonly subscriptions: readonly SubscriptionReport[]
-  /** Its lag is this number plus the messages in `unsent`. Negative: some of those are acknowledged already. */
+  /**
+   * The client's lag is this number plus the messages in `unsent`. Negative if some of those are already acknowledged.
+   */
   readonly queued: number
   readonly unsent: readonly FilterRange[]
-  /** Likewise for its messages in flight. */
+  /** The client's in-flight count is this number plus the messages in `unconfirmed`. */
   readonly inFlight: number
   readonly unconfirmed?: readonly FilterRange[]
   readonly window?: number | undefined
   readonly isWindowFull?: boolean
-  /** Its user's quota limits what is queued and in flight. */
+  /** The user's quota is limiting the client's queued and in-flight messages. */
   readonly isOverQuota?: boolean
   readonly mqtt?: MqttReport
   readonly will?:
@@ -35,7 +37,7 @@ export interface ClientView {
     | undefined
 }
 
-/** For an MQTT subscription, which may be `$share/NAME/FILTER`. */
+/** Builds the report for an MQTT subscription, whose name may be `$share/NAME/FILTER`. */
 export function mqttSubscriptionOf(
   name: string,
   { qos, noLocal }: { readonly qos: number; readonly noLocal?: boolean | undefined },

@@ -1,28 +1,28 @@
-/** What a protocol adapter asks of the broker for a client. */
+/** The commands that a protocol adapter sends to the broker on behalf of a client. */
 import type { LogIndex, MessageMeta, ReplayStart } from '@jwp/protocol'
 import type { MessageProperties } from '@jwp/protocol/internal'
 import type { ClientState } from './client-state.js'
 import type { LoginCredentials, LoginRequest } from './login-request.js'
 import type { Decoded } from './invalid-command.js'
 
-/** As `Message.replaces`: the topic must have a retained message, whichever it is. */
+/** A value for `Message.replaces` that matches any retained message, but fails if the topic has none. */
 export const anyRetained = -1
 
 export interface Message {
   /** The members of a JSON object in UTF-8, without its braces; with `isRaw`, any bytes. */
   readonly payload: Uint8Array
   readonly isRaw?: boolean
-  /** With `isRaw`: stored beside the payload. */
+  /** Metadata to store beside a raw payload. Used only with `isRaw`. */
   readonly meta?: MessageMeta
-  /** Those of a JSON client. MQTT's arrive encoded, in `meta`. */
+  /** The properties from a JSON client. MQTT properties arrive already encoded, in `meta`. */
   readonly properties?: MessageProperties | undefined
-  /** A request: how long its caller still waits. */
+  /** For a request message, how much longer the caller will wait for a reply. */
   readonly timeoutMs?: number | undefined
   /** Compare-and-set: the timestamp that the topic's retained message must have; 0: there must be none. */
   readonly replaces?: number | undefined
-  /** That of a JSON or HTTP client. MQTT's arrives in `meta`. */
+  /** The expiry interval from a JSON or HTTP client. An MQTT client's interval arrives in `meta`. */
   readonly expirySeconds?: number | undefined
-  /** Undefined: a broadcast. */
+  /** The topic, or undefined for a broadcast. */
   readonly topic: string | undefined
   readonly isRetained: boolean
 }
@@ -35,18 +35,21 @@ export interface ConsumeRequest {
   readonly capacity: number
   readonly maxAttempts?: number | undefined
   readonly backoffMs?: number | undefined
-  /** Absent: its jobs never time out. */
+  /** How long the member may hold a job. If absent, jobs never time out. */
   readonly leaseMs?: number | undefined
-  /** Names the member within its session, and orders its memberships. Absent: it cannot resume. */
+  /**
+   * Identifies the member within its session, and orders its successive memberships. Without it, the member cannot
+   * resume.
+   */
   readonly consumer?: { readonly number: number; readonly generation: number } | undefined
-  /** How many jobs of an earlier membership it takes back before it is confirmed. */
+  /** The number of jobs that the member reclaims from its earlier membership before the join is confirmed. */
   readonly resumes?: number | undefined
 }
 
 /** A request to join a room, to change a member's state, or to leave. */
 export interface RoomRequest {
   readonly room: string
-  /** As `Message.payload`. Undefined: it leaves. */
+  /** The member's state, encoded like `Message.payload`, or undefined to leave the room. */
   readonly payload: Uint8Array | undefined
 }
 
@@ -76,7 +79,7 @@ export type Command =
       readonly type: 'subscribe'
       readonly filters: readonly string[]
       readonly from?: ReplayStart | undefined
-      /** Repeated in the answers. */
+      /** The request id, which the responses echo. */
       readonly id?: number | undefined
       readonly isDurable?: boolean
       readonly replaysBroadcasts?: boolean
@@ -115,7 +118,7 @@ export type Command =
       readonly type: 'confirm'
       readonly index: LogIndex
       readonly epoch: string | undefined
-      /** Durable filters that are at another position. */
+      /** The durable filters whose confirmed position differs from `index`. */
       readonly cursors?: Decoded<readonly (readonly [filter: string, index: LogIndex, epoch?: unknown])[]>
     }
   /** Returns credit to the client's flow-control window. */
@@ -125,7 +128,7 @@ export type Command =
   | { readonly type: 'pong' | 'logout' | 'impersonate' }
 
 /**
- * Called just before the input runs, since an earlier login decides the features.
+ * Decodes an input just before it runs, since a login queued before it determines the client's features.
  * @throws InvalidCommand
  */
 export type Decoder<Input> = (input: Input, client: Pick<ClientState, 'certificate' | 'features'>) => Command

@@ -6,10 +6,10 @@ export interface ConnectionChange {
   readonly username: string
   /** The MQTT client id or the device name. */
   readonly clientId: string | undefined
-  /** The key of its MQTT session; undefined: it is a connection of a named user, which presence tracks. */
+  /** The key of the MQTT session, or undefined for a named user's connection that the presence table tracks. */
   readonly session: string | undefined
   readonly server: PublisherId
-  /** Why it has ended; undefined: it has begun. */
+  /** The reason for a disconnect, or undefined for a connect. */
   readonly reason: string | undefined
   /** The client has a connection after this entry. */
   readonly isOnline: boolean
@@ -17,9 +17,9 @@ export interface ConnectionChange {
 
 export type ConnectionListener = (change: ConnectionChange) => void
 
-/** Reports, events and session rows have this much of a client id. */
+/** The maximum length of a client id in reports, events and session rows. */
 export const maxShownId = 256
 
-/** A longer id ends in its hash, so that two clients never look the same. */
+/** Abbreviates a long client id. The result ends in a hash, so that two clients never look the same. */
 export const shownIdOf = (platform: Pick<Platform, 'sha256Hex'>, id: string): string =>
   id.length <= maxShownId ? id : `${id.slice(0, maxShownId - 17)}~${platform.sha256Hex(id).slice(-16)}`

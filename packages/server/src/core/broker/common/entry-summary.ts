@@ -123,7 +123,7 @@ function accountSummary(change: AccountBody): string {
   }
 }
 
-/** The rest of these bodies concerns passwords. */
+/** Extracts only the user name, since the rest of these entry bodies is password data. */
 function nameIn(text: string): string {
   try {
     const { username } = JSON.parse(text) as { readonly username?: unknown }

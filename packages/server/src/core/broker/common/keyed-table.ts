@@ -49,7 +49,7 @@ export abstract class KeyedTable<Row> implements TableProjection {
 
   abstract apply(entry: LogEntry, index: LogIndex): void
 
-  /** In no particular order. */
+  /** The current rows, in no particular order. */
   get rows(): ReadonlyMap<string, Row> {
     return this.#map.rows
   }
@@ -118,7 +118,9 @@ export function bodyOf<Body>(
   }
 }
 
-/** A body of operations: each has the `common` fields, and those of what it `does`. */
+/**
+ * Validates an entry body that lists operations. Each has the `common` fields, plus the fields for its kind (`does`).
+ */
 export function operationList<Operation extends { readonly does: string }>(
   common: Check<object>,
   fieldsOf: Readonly<Record<Operation['does'], Check<object>>>,

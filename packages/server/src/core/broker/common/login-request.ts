@@ -5,7 +5,7 @@ import type { ClientFeatures } from './client-state.js'
 /** A client's initial subscriptions. */
 export interface TopicChoice {
   readonly filters: readonly string[]
-  /** Durable filters among them that the client needs only after these indexes. */
+  /** For durable filters in `filters`, the log index after which the client needs messages. */
   readonly cursors?: ReadonlyMap<string, number>
   /** Also receive messages without a topic. */
   readonly broadcasts: boolean
@@ -14,24 +14,24 @@ export interface TopicChoice {
 }
 
 export interface LoginCredentials {
-  /** Empty: taken from the token. */
+  /** The user name, or empty to take it from the token. */
   readonly username: string
   /** Undefined for `anonymous`, whose password is ignored. */
   readonly secret: string | undefined
-  /** From an external provider; undefined for a password login. */
+  /** A token from an external provider, or undefined for a password login. */
   readonly token: string | undefined
   /** A provider's cached answer must be younger than this. */
   readonly maxAgeMs?: number | undefined
 }
 
 export interface LoginRequest extends LoginCredentials {
-  /** From an earlier login with this password, at any server. */
+  /** A ticket that any server issued at an earlier login with this password. */
   readonly ticket: string | undefined
   readonly features: ClientFeatures
   readonly ackLevel: AckLevel
-  /** Undefined: a new session, or none. */
+  /** The session to resume. Undefined if the client starts a new session or uses none. */
   readonly resume: Resume | undefined
-  /** The client's id as holder of the session; empty if not given. */
+  /** Identifies the client instance that holds the session. Empty if not given. */
   readonly holder: string
   /** The client knows the log positions of its messages up to this id; undefined: it needs no earlier ones. */
   readonly placedUpTo: number | undefined
@@ -39,7 +39,7 @@ export interface LoginRequest extends LoginCredentials {
   readonly choice: TopicChoice | undefined
   /** The device whose backlog is used; empty: the one shared by unnamed devices. Needs `usesTopics`. */
   readonly device: string
-  /** The MQTT client id, or else the device; empty: neither. */
+  /** The MQTT client id or the device name. Empty if the client has neither. */
   readonly clientId: string
   /** The client's protocol versions, and the negotiated one (undefined: none in common). */
   readonly versions: VersionRange

@@ -23,7 +23,7 @@ export interface Loss {
   readonly name?: string | undefined
 }
 
-/** For the folders below `history/`, which counts the messages. */
+/** Lets the folders below `history/` report discarded backlogs to it, so that it can count the lost messages. */
 export interface BacklogEnds {
   expire(cursors: Iterable<readonly [filter: string, after: LogIndex, ...unknown[]]>): void
   purge(filter: string): void
@@ -32,12 +32,12 @@ export interface BacklogEnds {
 interface Row {
   total: number
   lastMs: number
-  /** What is not logged yet, with the first name of it. */
+  /** The losses that have not been logged yet, under the topic or group name of the first. */
   unlogged: Loss
   logsFromMs: number
 }
 
-/** Each kind and cause is logged at once, and then summed over this period. */
+/** The first loss of each kind and cause is logged at once. Further losses are summed over this period. */
 const logEveryMs = 60_000
 const maxNameLength = 128
 
@@ -59,7 +59,7 @@ export class LossLedger {
     }))
   }
 
-  /** Takes over the `status` of the previous run, which ended that long ago. */
+  /** Restores the counts from the `status` of the previous run, which ended `elapsedMs` ago. */
   resume(losses: readonly LossStatus[], elapsedMs: number): void {
     for (const { kind, cause, count, agoMs } of losses) {
       const row = this.#rowOf({ kind, cause, count } as Loss)

@@ -26,10 +26,13 @@ export interface StoredMessage {
   readonly retain: RetainMark | undefined
 }
 
-/** Where a conditional message stays unless its condition holds: the inbox of a session that cannot exist. */
+/**
+ * The topic that a conditional message is logged under unless its condition holds: the inbox of a session that cannot
+ * exist.
+ */
 export const conflictsTopic = '$session/$conflict'
 
-/** Only its publication ends a will, so a denied one goes to the inbox of a session that cannot exist. */
+/** A will stays pending until it is published, so a will that the ACLs deny is published to this unreadable inbox. */
 export const deniedWillsTopic = '$session/$denied-will'
 
 interface User {
@@ -59,7 +62,10 @@ const projectionMarks: readonly string[] = [
 
 export class MessageCodec {
   readonly #suffixes = new WeakMap<User, Uint8Array>()
-  /** A fleet often has one user, and then needs no entry per connection. */
+  /**
+   * Caches the last user's suffix. A fleet of devices often shares one user, and then needs no map entry per
+   * connection.
+   */
   readonly #last: { username: string | undefined; suffix: Uint8Array } = {
     username: undefined,
     suffix: new Uint8Array(0),
@@ -72,18 +78,20 @@ export class MessageCodec {
     return stored.finishLine(payload, this.#suffixOf(user))
   }
 
-  /** For a payload of any bytes. The result may share a pool. Undefined: it is too large. */
+  /** Builds the body for a binary payload, possibly in a pooled buffer. Returns undefined if it is too large. */
   buildRaw(user: User, payload: Uint8Array, meta: MessageMeta): Uint8Array | undefined {
     return writeRecord(payload, meta, this.#suffixOf(user), this.platform, pooledBytes)
   }
 
-  /** As `build`, with a `meta` if one is given. Undefined: it is too large. */
+  /** Like `build`, but adds `meta` if given. Returns undefined if the result is too large. */
   buildWithMeta(user: User, payload: Uint8Array, meta: MessageMeta | undefined): Uint8Array | undefined {
     const body = this.build(user, payload)
     return meta === undefined ? body : withMeta(body, meta, this.platform)
   }
 
-  /** For a retained message from `build`. Undefined: it is too large. */
+  /**
+   * Adds a compare-and-set condition to a retained message from `build`. Returns undefined if the result is too large.
+   */
   conditional({ body, topic, retain }: StoredMessage, replaces: number): StoredMessage | undefined {
     const marked = withMeta(
       body,
@@ -98,7 +106,7 @@ export class MessageCodec {
     return stored.metaOf(body, this.platform).ifLast?.[1]
   }
 
-  /** For a room member's message from `build`, which is far below the size limit. */
+  /** Adds `replaces` to a room member's message from `build`. Such messages are far below the size limit. */
   replacing(body: Uint8Array, replaces: NonNullable<MessageMeta['replaces']>): Uint8Array {
     return withMeta(body, { replaces }, this.platform)!
   }
@@ -114,8 +122,9 @@ export class MessageCodec {
   }
 
   /**
-   * The same message without the marks by which a session's messages are judged.
-   * @param dead makes it a dead letter, which expires with its original. One of the largest size has room for less.
+   * The same message without the metadata that ties it to its publisher's session.
+   * @param dead makes it a dead letter, which expires with its original. Details are omitted if they exceed the size
+   * limit.
    */
   forRepublishing(body: Uint8Array, dead?: DeadLetter): Uint8Array {
     const all = Object.entries(stored.metaOf(body, this.platform))
@@ -132,7 +141,7 @@ export class MessageCodec {
     return build(dead) ?? build(dead && { ...dead, error: '…' }) ?? build(undefined) ?? body
   }
 
-  /** The same message without its payload and properties. It keeps its user, and the marks that projections read. */
+  /** The same message without its payload and properties. It keeps its user, and the metadata that projections read. */
   withoutPayload(body: Uint8Array): Uint8Array {
     const all = Object.entries(stored.metaOf(body, this.platform))
     const meta: MessageMeta = Object.fromEntries(all.filter(([name]) => projectionMarks.includes(name)))
@@ -140,7 +149,7 @@ export class MessageCodec {
     return withMeta(empty, meta, this.platform)!
   }
 
-  /** Undefined: it is no dead letter, or one of an earlier release. */
+  /** The dead-letter details. Undefined for an ordinary message, or a dead letter from an earlier release. */
   deadLetterOf(body: Uint8Array): DeadLetter | undefined {
     return deadLetterIn(stored.metaOf(body, this.platform))
   }
@@ -149,7 +158,7 @@ export class MessageCodec {
     return stored.finishLines(payloads, this.#suffixOf(user))
   }
 
-  /** Undefined: a payload of this size fits. */
+  /** The error for an oversized payload, or undefined if a payload of this size fits. */
   whyTooLong(user: User, payloadBytes: number): string | undefined {
     return stored.whyTooLong(payloadBytes, this.#suffixOf(user).length)
   }

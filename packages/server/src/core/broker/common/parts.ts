@@ -1,4 +1,7 @@
-/** What every folder of the broker builds on. Each further `parts.ts` adds the folders up to its own. */
+/**
+ * The dependencies available to every folder of the broker. Each higher `parts.ts` adds the components up to its own
+ * folder.
+ */
 import type { Shared } from '../../base/shared.js'
 import type { ClientOutput } from './client-outbox.js'
 import type { LossLedger } from './loss-ledger.js'

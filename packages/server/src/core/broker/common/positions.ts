@@ -1,4 +1,4 @@
-/** Positions that stay meaningful when a merge moves the entry that names them. */
+/** Resolves log positions, which stay valid when a partition merge moves the entry that contains them. */
 import type { LogIndex, LogPosition } from '@jwp/protocol'
 import type { LogView } from '../../replication/services.js'
 

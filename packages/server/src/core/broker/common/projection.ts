@@ -15,9 +15,12 @@ import type { UnmergedChanges } from './retained-change.js'
 type RequiredHooks = Required<Pick<LogProjection, 'apply' | 'truncateTo' | 'settle' | 'restart'>>
 
 export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks>, RequiredHooks {
-  /** Its part of a snapshot at `index`. */
+  /** This table's part of a snapshot at `index`. */
   snapshotAt(index: LogIndex): Partial<Tables>
-  /** Its part of the change for the disk: what was not stored yet, and what dropping these entries adds. */
+  /**
+   * This table's changes to write to disk: those in `unstored`, plus the effects of the entries being dropped from the
+   * log.
+   */
   changesFor(dropped: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges>
   /**
    * The merge rule. Called before a snapshot replaces the table; the result is called afterwards and republishes what
@@ -47,7 +50,7 @@ export interface Republish {
 
 /** A projection's table as key-value records. */
 export interface StoredTable<Value = unknown> {
-  /** Its name in the data folder. */
+  /** The table's name in the data folder. */
   readonly name: string
   /**
    * `value`: one record, whose key is the table's name. `map`: a record per key. `sequence`: records in insertion order,
@@ -61,7 +64,7 @@ export interface StoredTable<Value = unknown> {
   check(value: unknown, key: string): Value
   toRecords(tables: Tables): Iterable<readonly [key: string, value: Value]>
   fromRecords(records: readonly (readonly [key: string, value: Value])[]): Partial<Tables>
-  /** In order. An undefined value deletes the record. */
+  /** The records to write, in order. An undefined value deletes the record. */
   writes(changes: TableChanges): Iterable<readonly [key: string, value: Value | undefined]>
 }
 
@@ -71,7 +74,7 @@ export function joinParts<Whole extends Pick<Tables, 'records'>>(parts: readonly
   return Object.assign({}, ...parts, records.length === 0 ? {} : { records }) as Whole
 }
 
-/** Lazy, since a table may have a million rows. */
+/** Pairs rows with their keys lazily, since a table may have a million rows. */
 export function* keyed<Row>(
   rows: Iterable<Row>,
   keyOf: (row: Row) => string,

@@ -5,9 +5,9 @@ import type { ClientState } from './client-state.js'
 
 /** Why a connection ends, for operators and connection events. */
 export interface Cause {
-  /** Absent: the socket has closed. */
+  /** Absent if the socket simply closed. */
   readonly reason?: DisconnectReason | undefined
-  /** Says more than the reason's own description. */
+  /** Details beyond the standard description of `reason`. */
   readonly info?: string | undefined
 }
 
@@ -15,9 +15,9 @@ export interface Cause {
 export interface Departure extends Cause {
   /** The connection was reset: the last writes may be unread. */
   readonly isReset?: boolean
-  /** It was sent to another server, or is there already. */
+  /** The client was redirected to another server, or has already connected there. */
   readonly isMoving?: boolean
-  /** An operator has banned, kicked or deleted its user. */
+  /** An operator has banned, kicked or deleted the client's user. */
   readonly isDismissed?: boolean
   /** The server is closing the connection. `client-closed` reports later whether it closed cleanly. */
   readonly isEnding?: boolean
@@ -43,7 +43,7 @@ const reasonsByCode: Partial<Record<RefusalCode, DisconnectReason>> = {
   'not-logged-in': 'protocol-error',
 }
 
-/** For a refusal that closes the connection. */
+/** The disconnect cause for a refusal that closes the connection. */
 export const causeOf = ({ code, info }: Refusal): Cause => ({
   reason: reasonsByCode[code] ?? 'login-ended',
   info,

@@ -8,10 +8,12 @@ import { isSysFilter } from '@jwp/protocol/internal'
  */
 export const storedPresenceFilter = '$session/$presence'
 
-/** Filters under `$SYS` are logged behind this prefix, for the same reason. */
+/** Filters under `$SYS` are logged with this prefix, so that older servers accept them as session inboxes. */
 const sysPrefix = '$session/'
 
-/** They are evaluated without it, so that a rule for `$session/#` does not cover them. */
+/**
+ * Strips the storage prefix from a `$SYS` filter before evaluation, so that a rule for `$session/#` does not cover it.
+ */
 export const withoutSysPrefix = (filter: string): string =>
   filter.startsWith(sysPrefix) && isSysFilter(filter.slice(sysPrefix.length))
     ? filter.slice(sysPrefix.length)
@@ -27,7 +29,7 @@ export interface ShownRule {
   readonly may: AccessKind
   readonly filter: string
   readonly verdict: Verdict
-  /** Its levels `{user}` and `{client}` are text. */
+  /** `{user}` and `{client}` in the filter are literal text, not placeholders. */
   readonly literal?: boolean | undefined
 }
 

@@ -16,7 +16,7 @@ export interface MessageBatch {
   /** The log index of the first message. */
   readonly first: LogIndex
   readonly format: StreamFormat
-  /** Undefined: live messages. */
+  /** Where past messages come from, or undefined for live messages. */
   readonly past: PastMark | 'history' | 'job' | undefined
 }
 

@@ -5,7 +5,7 @@
 import { isReservedTopic } from '@jwp/protocol'
 
 interface Node<Value> {
-  /** The levels between this node's key and its content, each behind a slash. */
+  /** The compressed path: the levels that follow this node's key, each preceded by a slash. */
   tail: string
   value: Value | undefined
   next: Map<string, Node<Value>> | undefined

@@ -11,7 +11,7 @@ interface Step<Key, Row> {
 
 export class UndoMap<Key, Row> {
   readonly #rows = new Map<Key, Row>()
-  /** Oldest first. */
+  /** The undo log, oldest change first. */
   #steps: Step<Key, Row>[] = []
 
   /** @param onWrite called after each change of a row, also an undone one, for tables that keep an index */
@@ -47,7 +47,7 @@ export class UndoMap<Key, Row> {
     return new Map(this.#steps.slice(0, this.#stepsUpTo(index)).map(({ key, row }) => [key, row]))
   }
 
-  /** Infinity if there is none. */
+  /** The index of the first change after `index`, or Infinity if there is none. */
   firstChangeAfter(index: LogIndex): LogIndex {
     return this.#steps[this.#stepsUpTo(index)]?.index ?? Infinity
   }

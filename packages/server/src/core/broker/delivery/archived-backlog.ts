@@ -11,7 +11,10 @@ export type ArchivedBacklogNeeds = Pick<HistoryParts, 'log' | 'openReader'>
 /** The budget for finding the next message of a backlog. */
 export const searchBytes = 32 * stepBytes
 
-/** Durable subscriptions also wait for absent servers, which may have what this one has evicted. */
+/**
+ * Opens a reader for a backlog. For durable subscriptions it also waits for unreachable servers, which may have
+ * messages that this server has evicted.
+ */
 export const openBacklog = (
   { openReader, log }: ArchivedBacklogNeeds,
   subscriber: Omit<ReadRequest, 'end' | 'start'>,
@@ -28,7 +31,7 @@ export const openBacklog = (
   })
 }
 
-/** For an MQTT session, which may lose its QoS 0 messages. */
+/** Reader options for an MQTT session, which is allowed to lose its QoS 0 messages. */
 export const onlyReliable = (durable: readonly string[]) =>
   ({ durable, away: [[0, Infinity]], reliableOnly: true }) as const
 
@@ -76,7 +79,7 @@ export function clipToKept(
   const first = archived.position
   if (!features.confirmsDelivery) archived.skipTo(archived.missedUpTo)
   const start = archived.position
-  // It also misses the stored messages between those losses.
+  // A plain client also misses the stored messages that lie between the skipped losses.
   const passed = countBacklog({ ...backlog, after: first }, start, (from, to) =>
     needs.log.activitiesBetween(from, to),
   )

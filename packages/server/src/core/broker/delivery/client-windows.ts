@@ -1,6 +1,6 @@
 /**
- * Credit-based flow control for clients that cannot pause a socket, such as browsers. A window limits the
- * messages in flight, and returns credit for those it has received.
+ * Credit-based flow control for clients that cannot pause a socket, such as browsers. A window limits the messages in
+ * flight, and the client returns credit for those that it has received.
  */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'

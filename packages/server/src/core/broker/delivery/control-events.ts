@@ -81,7 +81,9 @@ export class ControlEvents {
   }
 }
 
-/** A power of two, so that a change of it delays no client for longer than an interval. */
+/**
+ * The number of slices is a power of two, so that a change in that number delays no client by more than one interval.
+ */
 function slicesOf({ clients }: Stream): number {
   let slices = 1
   while (clients.size > slices * clientsPerSlice && slices < maxSlices) slices *= 2

@@ -9,25 +9,25 @@ import { settledAfterMs } from '../common/stream-event.js'
 const spacingMs = 100
 
 interface Moment {
-  /** Everything up to here was written by then. */
+  /** All entries up to this index had been written by `atMs`. */
   index: LogIndex
   atMs: number
 }
 
 export class DeliveryTimes {
-  /** Ascending; the first is the start of delivery or the settled index. */
+  /** Writes in ascending order. The first marks the start of delivery, or the last write that counts as delivered. */
   #moments: Moment[]
 
   constructor(beganAt: LogIndex) {
     this.#moments = [{ index: beganAt, atMs: -Infinity }]
   }
 
-  /** Everything up to here is written now. */
+  /** Records that all entries up to `index` have been written. */
   wrote(index: LogIndex, nowMs: number): void {
     const moments = this.#moments
     const last = moments.at(-1)!
     if (index <= last.index) return
-    // A time that is recorded too late only settles it later.
+    // Merging is safe: a later time only delays when the write counts as delivered.
     if (moments.length > 1 && nowMs - moments.at(-2)!.atMs < spacingMs) {
       last.index = index
       last.atMs = nowMs
@@ -35,7 +35,7 @@ export class DeliveryTimes {
     while (moments.length > 1 && moments[1]!.atMs <= nowMs - settledAfterMs) moments.shift()
   }
 
-  /** Everything up to here was written long enough ago. */
+  /** The index up to which writes are old enough to count as delivered. */
   settledAt(nowMs: number): LogIndex {
     return this.#moments.findLast(({ atMs }) => atMs <= nowMs - settledAfterMs)?.index ?? 0
   }
@@ -51,7 +51,7 @@ export class DeliveryTimes {
     return copy
   }
 
-  /** These times, followed by the others from the given time on. */
+  /** A copy of these write times, extended by the writes in `others` after `fromMs`. */
   followedBy(others: DeliveryTimes, fromMs: number): DeliveryTimes {
     const all = this.copy()
     for (const { index, atMs } of others.#moments)

@@ -85,7 +85,7 @@ export class EventBuffer {
   }
 }
 
-/** Clients with the same matching filters in this turn: those of `before`, and one more. */
+/** Clients that match the same filters in this turn: the filters of the group `before`, plus one more. */
 class Group {
   /** All subscribers of one filter are visited before those of the next, so only the latest branch is asked for again. */
   #latest: Group | undefined
@@ -102,7 +102,7 @@ class Group {
 
 const eventIn = ({ event }: Chosen): StreamItem => event
 
-/** In log order, each once. */
+/** The events for a group, in log order and without duplicates. */
 function chosenFor(group: Group): readonly Chosen[] {
   if (group.before!.chosen === undefined) return group.chosen!
   const all: Chosen[] = []

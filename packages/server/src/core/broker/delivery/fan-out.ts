@@ -17,7 +17,7 @@ export interface FanOutNeeds extends DeliveryParts {
 export class FanOut {
   #hasMore = false
   #nextDeliveryMs = 0
-  /** At the previous delivery. */
+  /** The applied index at the previous delivery. */
   #appliedBefore = 0
 
   constructor(private readonly needs: FanOutNeeds) {}

@@ -37,7 +37,10 @@ export class Gaps {
     if (missed > 0) this.#tellMissed(stream, stream.cursor, missed)
   }
 
-  /** From this position to the stream's cursor. */
+  /**
+   * Reports a gap from `from` to the stream's cursor. A client that has missed messages and cannot accept gaps is
+   * disconnected.
+   */
   #tellMissed(stream: Stream, from: LogIndex, missed: number): void {
     const { outbox, sessions, log } = this.needs
     const to = stream.cursor

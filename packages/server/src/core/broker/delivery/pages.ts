@@ -24,14 +24,14 @@ import { RetainedReads, type RetainedRead } from './retained-reads.js'
 interface Request {
   readonly command: CommandOf<'history'>
   readonly isBackward: boolean
-  /** Exclusive, as is the position. */
+  /** The timestamp at which the scan starts. Both `start` and `position` are exclusive. */
   readonly start: Timestamp
   /** Removals up to here do not make the request's cursor stale. */
   readonly knownGoneUpTo: Timestamp
-  /** Until then it waits for a lagging log or a copy. */
+  /** Until this time, the request may wait for a lagging log or for history to be copied from another server. */
   readonly deadlineMs: number
   position: Timestamp
-  /** In scan order. */
+  /** The messages found so far, in scan order. */
   slices: Slice[]
   count: number
   bytes: number
@@ -39,7 +39,7 @@ interface Request {
   /** The applied timestamp when the scan reached the end of the log; later messages are not on the page. */
   newest?: Timestamp
   isWaiting: boolean
-  /** Its last scan needs a copy of what lies between these timestamps. */
+  /** The range of timestamps that must be copied from another server before the scan is repeated. */
   awaited?: readonly [after: Timestamp, before: Timestamp]
 }
 
@@ -111,7 +111,7 @@ export class Pages implements SessionListener {
     const budget = { bytes: turnBytes }
     for (const [client, requests] of [...this.#pending]) {
       if (budget.bytes <= 0) {
-        // Its wait may be over, and no other turn may come.
+        // The request may be ready by now, so make sure that another turn is scheduled for it.
         requests[0]!.isWaiting = false
         continue
       }
@@ -143,7 +143,7 @@ export class Pages implements SessionListener {
     return next === undefined ? log.lastTimestamp : (log.at(commit.applied)?.timestamp ?? next.timestamp - 1)
   }
 
-  /** @returns whether it was answered */
+  /** @returns whether the request was answered */
   #advance(client: ClientId, request: Request, budget: Budget): boolean {
     const { time, log, openReader } = this.needs
     const { command, isBackward, start } = request
@@ -160,7 +160,7 @@ export class Pages implements SessionListener {
     if (request.isWaiting) return false
     if (request.position === start || !isBackward) request.newest = this.#newest
     const more = collect(request, reader, budget)
-    // The next page must not take removals that have happened by now for new ones.
+    // Record the removals so far in the cursor, so that the next page does not report them as new.
     request.hiddenUpTo = Math.max(request.hiddenUpTo, reader.hiddenUpTo(more === true && !isBackward))
     if (more === undefined) return false
     const end = more ? request.position : isBackward ? 0 : Infinity
@@ -189,8 +189,8 @@ export class Pages implements SessionListener {
     const before =
       slices[0]?.run.firstTimestamp ??
       (isBackward ? Math.min(start, newest + 1) : Math.min(start, newest) + 1)
-    // A poll continues from what this server has looked at, however old the last match is. At a lagging server it
-    // stays where it was.
+    // The next poll continues from the end of the scan, however old the last match is. A lagging server leaves the
+    // cursor unchanged.
     const reached = slices.at(-1)?.run.lastTimestamp ?? (typeof command.after === 'string' ? start : 0)
     const after = isBackward
       ? Math.min(start - 1, newest)

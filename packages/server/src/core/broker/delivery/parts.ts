@@ -1,4 +1,4 @@
-/** What the folders above `delivery/` build on. */
+/** The dependencies available to the folders above `delivery/`. */
 import type { ClientWindows } from './client-windows.js'
 import type { Streams } from './streams.js'
 import type { HistoryParts } from '../history/parts.js'

@@ -6,7 +6,10 @@ import type { SessionListener } from '../common/session-listener.js'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { DeliveryParts } from './parts.js'
 
-/** Replaces the list. `onlineMore` keeps libraries that do not know `presenceDenied` from taking it for complete. */
+/**
+ * Sent instead of the online list. `onlineMore` stops libraries that do not know `presenceDenied` from treating it as
+ * complete.
+ */
 export const deniedList = { online: [], onlineMore: true, presenceDenied: true } as const
 
 export class PresenceRights implements LogProjection, SessionListener {

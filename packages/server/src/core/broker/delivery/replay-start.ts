@@ -20,7 +20,7 @@ export interface ReplayBeginning extends Pick<
 > {
   /** Fields for the reply. */
   readonly answer: {
-    /** Messages past retention, of all topics. */
+    /** The number of messages that are past retention, counted across all topics. */
     readonly missed?: number
     /** Why the replay is incomplete. */
     readonly info?: string
@@ -97,7 +97,10 @@ function beginningAfter(
   return { after, reportedUpTo, answer: missed === 0 ? {} : { missed } }
 }
 
-/** @param knownGoneUpTo of a cursor. Its reader expects every successor, so the end of a policy is reported too. */
+/**
+ * @param knownGoneUpTo set when resuming from a cursor: the removals that the client already knows of. Such a client
+ * expects every later message, so removals by a retention policy are reported too.
+ */
 function beginningAt(
   needs: ReplayStartNeeds,
   since: Timestamp,

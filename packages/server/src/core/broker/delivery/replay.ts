@@ -27,7 +27,7 @@ export class Replay {
   readonly reader: Reader
   /** The subscription has been confirmed. */
   isStarted = false
-  /** The steps that it has taken, and the earliest time for the next. */
+  /** The number of steps that the replay has taken, and the earliest time for the next. */
   readonly pace = { steps: 0, nextMs: 0 }
   /** Matches that the backward scan has yet to find. */
   #toFind: number
@@ -37,7 +37,7 @@ export class Replay {
   readonly #replayed = new Map<string, LogIndex>()
   #missed = 0
   #retained: RetainedReader | undefined
-  /** Delivered together at the end of `advance`. */
+  /** Buffered batches, which are delivered together at the end of `advance`. */
   #events: MessageBatch[] = []
   #unsentLines = 0
 
@@ -58,7 +58,7 @@ export class Replay {
       start: last > 0 ? this.#after + 1 : this.#after,
       end,
       isBackward: last > 0,
-      // What follows a position resumes a subscription, whose backlog outlasts the policies.
+      // A replay from a position resumes a subscription, and retention policies do not limit that backlog.
       policiesUpTo: request.policiesUpTo ?? (after === undefined ? Infinity : this.#after),
     })
   }
@@ -121,7 +121,7 @@ export class Replay {
     }
   }
 
-  /** @returns whether all have been sent */
+  /** @returns whether all retained messages have been sent */
   #sendRetained(budget: Budget, end: LogIndex): boolean {
     if (this.#retained === undefined) {
       this.#retained = new RetainedReader(this.needs.retained, this.filters)
@@ -147,7 +147,7 @@ export class Replay {
     if (bytes > 0) this.needs.connectionUsage.add(this.client, sign * bytes)
   }
 
-  /** Or the stream will deliver it. */
+  /** Whether this retained message was part of the replayed history, or will be delivered by the live stream. */
   #wasReplayed({ topic, index, isMerged }: RetainedRow): boolean {
     if (isMerged === true || isMemberTopic(topic)) return false
     return index > this.end || (index > this.#after && index <= (this.#replayed.get(topic) ?? 0))

@@ -15,7 +15,10 @@ import type { DeliveryParts } from './parts.js'
 
 /** Budget per turn for all clients. A higher value speeds up replays and delays heartbeats. */
 const turnBytes = 1_048_576
-/** A client's budget in the round robin, and its pause after it. Without pauses, live messages wait for a processor. */
+/**
+ * A client's byte budget per round-robin step, and the pause after each step. The pauses leave CPU time for live
+ * messages.
+ */
 const paces = {
   alone: { clientBytes: 262_144, restMs: 0 },
   besideLive: { clientBytes: 40_960, restMs: 1 },
@@ -32,9 +35,9 @@ export interface BegunReplay {
 export class Replays implements LogProjection, SessionListener {
   /** A FIFO queue per client; the longest-waiting client comes first. */
   readonly #waiting = new Map<ClientId, Replay[]>()
-  /** What each counts against its user's quota. */
+  /** The bytes that each replay counts against its user's quota. */
   readonly #costs = new WeakMap<Replay, number>()
-  /** When a client can take more; undefined: none can. */
+  /** The earliest time at which a replay can advance, or undefined if none can. */
   nextStepMs: number | undefined
 
   constructor(private readonly needs: DeliveryParts) {}

@@ -10,10 +10,13 @@ export class RetainedReader {
   #rows: Iterator<RetainedRow>
   #orders: number
   #last: LogIndex = 0
-  /** Room members as of one moment, newest first. One that changes meanwhile must not seem to have left. */
+  /**
+   * A snapshot of the room members, newest first, so that a member that changes during the iteration does not seem to
+   * have left.
+   */
   readonly #members: RetainedRow[]
   readonly memberCount: number
-  /** The next other row, while members precede it. */
+  /** The next non-member row, held back while member rows precede it. */
   #ahead: RetainedRow | undefined
 
   constructor(
@@ -35,7 +38,10 @@ export class RetainedReader {
     this.#ahead = undefined
   }
 
-  /** The next row up to `end`, or member. `'other'`: a row was skipped, call again. Undefined: done. */
+  /**
+   * Returns the next room member, or the next row up to `end`. Returns `'other'` if it skipped a row and must be called
+   * again, and undefined at the end.
+   */
   next(end: LogIndex): RetainedRow | 'other' | undefined {
     if (this.#orders !== this.table.orders) {
       this.#rows = this.#otherRows()

@@ -11,17 +11,20 @@ import type { DeliveryParts } from './parts.js'
 export interface RetainedRead {
   readonly client: ClientState
   readonly command: CommandOf<'retained'>
-  /** The number of the barrier that it waits for. */
+  /** The number of the barrier entry that the read waits for. */
   readonly barrier: number
-  /** The last message of the client's session that it must see. */
+  /** The last message of the client's session that the read must reflect. */
   readonly afterId: number
   pollsLeft: number
   isWaiting: boolean
-  /** When to try again while it waits. */
+  /** When to retry a waiting read. */
   deadlineMs: number
 }
 
-/** Messages do not wake a read. They rarely come after its barrier, so it polls for them, for up to 30 s. */
+/**
+ * Applying a message does not wake a read. A session's messages rarely arrive after the read's barrier, so the read
+ * polls for them, for up to 30 s.
+ */
 const pollMs = 20
 const maxPolls = 1_500
 
@@ -42,7 +45,7 @@ export class RetainedReads {
 
   /**
    * @param now the timestamp up to which the log is applied
-   * @returns whether it was answered
+   * @returns whether the read was answered
    */
   advance(read: RetainedRead, now: Timestamp, budget: Budget): boolean {
     const { time } = this.needs
@@ -73,7 +76,10 @@ export class RetainedReads {
     })
   }
 
-  /** The barrier has another publisher, so it can overtake messages that were acknowledged as `held`, or are resent. */
+  /**
+   * Whether the session's earlier messages are applied. The barrier has a different publisher, so it can overtake
+   * messages that were acknowledged as `held` or are being resent.
+   */
   #hasOwnMessages({ client: { session }, afterId }: RetainedRead): boolean {
     const { sessions, log, queue } = this.needs
     if (session === undefined || sessions.appliedNumber(session.publisher) >= afterId) return true

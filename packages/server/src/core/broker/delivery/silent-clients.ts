@@ -7,7 +7,7 @@ import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { DeliveryParts } from './parts.js'
 
-/** How many times per limit all clients are checked. */
+/** How many times all clients are checked per heartbeat timeout. */
 const looksPerLimit = 4
 
 export class SilentClients {
@@ -33,7 +33,7 @@ export class SilentClients {
     const { time } = this.needs
     if (dueMs === undefined || time.nowMs < dueMs) return
     this.#nextLookMs = time.nowMs + this.#everyMs
-    // Their input may be unread in the sockets.
+    // If this process has stalled, the clients' input may still be unread in the sockets.
     const wasLate = time.nowMs - dueMs > this.#everyMs / 2
     for (const id of this.#watched) {
       const client = this.needs.sessions.get(id)

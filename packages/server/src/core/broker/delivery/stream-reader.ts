@@ -31,12 +31,17 @@ type Recipients = 'all' | readonly Readers[]
  * Cost in bytes of skipping a run without subscribers, so that a lagging client cannot use a whole turn for scanning.
  */
 const passedRunBytes = 64
-/** The same for an entry that the topic index lets it skip, and the most of those at once. */
+/**
+ * The cost in bytes of an entry that is skipped using the topic index. `maxSkipped` limits the entries skipped at once.
+ */
 const skippedEntryBytes = 16
 const maxSkipped = 16_384
-/** With more filters, nearly every page of that index may match. */
+/** With more filters than this, nearly every page of the topic index may match, so its sketches are not consulted. */
 const maxSketchedFilters = 16
-/** Read from the history per stream and turn. Higher: faster backlogs, and slower live delivery beside them. */
+/**
+ * Bytes read from the history per stream and turn. A higher value speeds up backlogs, but slows concurrent live
+ * delivery.
+ */
 const archiveBytes = 65_536
 
 export class StreamReader implements LogProjection {
@@ -46,7 +51,9 @@ export class StreamReader implements LogProjection {
 
   constructor(private readonly needs: StreamReaderNeeds) {}
 
-  /** A reader ends where the log began, and a snapshot may begin earlier. */
+  /**
+   * Discards the backlog readers. Each ends at the old start of the log, and the log of a snapshot may start earlier.
+   */
   restart(): void {
     this.#backlogs = new WeakMap()
   }
@@ -137,7 +144,7 @@ export class StreamReader implements LogProjection {
             : addRemovalNotice(this.needs, buffer, stream.clients, stream.cursor)
         maySkip = isBehind
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
-        // After a failover, each of thousands of streams passes thousands of logins.
+        // Skip the whole run at once: after a failover, each of thousands of streams passes thousands of logins.
         stream.cursor += end - k
         maySkip = isBehind
       } else {
@@ -179,7 +186,7 @@ export class StreamReader implements LogProjection {
     return stream.cursor - cursor
   }
 
-  /** How many messages are left out at the start. Of a room's member, only the current state is delivered. */
+  /** The number of messages to omit at the start of the run. For a room member, only the current state is delivered. */
   #hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
     const { history, retained } = this.needs
     if (run.retain === undefined || !isMemberTopic(run.topic!)) return history.hiddenIn(run, first, isBehind)
@@ -252,7 +259,10 @@ export class StreamReader implements LogProjection {
     return !backlog.isWaiting
   }
 
-  /** An adapter applies expiry itself, since it must resend what was in flight. */
+  /**
+   * Whether the stream's only client belongs to a stateful adapter. That adapter applies expiry itself, since it must
+   * resend in-flight messages.
+   */
   #isAdapters({ clients }: Stream): boolean {
     const [only] = clients
     return clients.size === 1 && this.needs.outbox.adapter?.owns(only!) === true
@@ -272,7 +282,8 @@ export class StreamReader implements LogProjection {
   }
 
   /**
-   * Passes at least one message, and at most `room` messages or `maxBytes`. It adds all but the first `hidden`.
+   * Advances the stream by at least one message, and by at most `room` messages or `maxBytes`. Buffers all but the
+   * first `hidden`.
    * @returns their size in bytes
    */
   #add(
@@ -330,7 +341,10 @@ export class StreamReader implements LogProjection {
   }
 }
 
-/** Until then, the stream has left out that filter's messages, which an earlier run has confirmed. */
+/**
+ * Whether the last step reached the start of a durable filter. Before that point, the stream omitted the filter's
+ * messages, which the device had already confirmed.
+ */
 const hasReachedDurableStart = ({ durableBacklog, before, cursor }: Stream): boolean =>
   durableBacklog?.durable.some(([, start]) => before < start && start <= cursor) === true
 

@@ -9,7 +9,7 @@ export type Taken = 'broadcasts' | 'topics' | 'both'
 
 export interface Subscription {
   readonly format: StreamFormat
-  /** Default: broadcasts. */
+  /** The kinds of message to deliver. Default: broadcasts. */
   readonly taken?: Taken
   /** Presence is sent for changes after this position; undefined: it is not sent. */
   readonly presenceAfter?: LogIndex | undefined
@@ -57,7 +57,9 @@ export interface Stream {
   blocked: boolean
   /** Paused while its only client gets a replay. */
   isHeld: boolean
-  /** The most to read in its next step. It is small after a rewind, and doubles with each step. */
+  /**
+   * The most bytes to read in the stream's next step. The limit is small after a rewind, and doubles with each step.
+   */
   stepBytes: number
   readonly times: DeliveryTimes
 }

@@ -86,7 +86,10 @@ export class Streams implements SessionListener {
     return this.#byClient.get(client)?.cursor
   }
 
-  /** The position of the largest of these streams, and the clients of those that are behind it. */
+  /**
+   * Among the streams of this kind, returns the position of the one with the most clients, and the clients that lag
+   * behind it.
+   */
   spreadOf(taken: Taken): { position: LogIndex; behind: ClientId[] } {
     const streams = this.#all.filter((stream) => stream.taken === taken)
     let [position, most] = [0, 0]
@@ -99,13 +102,19 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** The client's position, or its device's cursor while the stream is behind that to deliver a held filter. */
+  /**
+   * Where a new durable filter starts: the client's position, or the device's cursor if the stream is still delivering
+   * an older backlog.
+   */
   startOfNewDurable(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     return Math.max(stream?.cursor ?? 0, stream?.durableBacklog?.confirmedUpTo ?? 0)
   }
 
-  /** These filters apply like those of the login, even before the index at which they became durable. */
+  /**
+   * Makes replayed filters behave like those given at login: they also match before the index at which they became
+   * durable.
+   */
   continueAfterReplay(client: ClientId, filters: readonly string[]): void {
     const stream = this.#byClient.get(client)
     if (stream?.durableBacklog === undefined) return
@@ -176,7 +185,7 @@ export class Streams implements SessionListener {
     if (stream !== undefined) this.#part(client, stream).isHeld = true
   }
 
-  /** The client has not taken what this turn delivered after `index`, and gets it again. */
+  /** Moves the client's cursor back to `index`, to redeliver messages that the client did not accept in this turn. */
   rewind(client: ClientId, index: LogIndex): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
@@ -187,7 +196,7 @@ export class Streams implements SessionListener {
     own.times.truncateTo(index)
   }
 
-  /** Its stream leaves out messages that it had delivered before a truncation. */
+  /** Whether the client's stream is omitting messages that it delivered before a log truncation. */
   isDeduplicating(client: ClientId): boolean {
     return this.#byClient.get(client)?.had !== undefined
   }
@@ -205,7 +214,7 @@ export class Streams implements SessionListener {
     return stream.blocked || (stream.isWindowed && this.roomIn(stream) === 0)
   }
 
-  /** Free window slots. Clients that share a stream have room for all applied entries. */
+  /** Free slots in the flow-control window. Clients share a stream only if their windows fit all applied entries. */
   roomIn({ isWindowed, clients }: Stream): number {
     if (!isWindowed || clients.size !== 1) return Infinity
     const [only] = clients
@@ -223,7 +232,7 @@ export class Streams implements SessionListener {
     }
   }
 
-  /** The history is searched per client, so those behind this index share no stream. */
+  /** Gives each client behind `base` its own stream, since the history is searched per client. */
   partThoseBehind(base: LogIndex): void {
     for (const stream of this.#all)
       if (stream.cursor < base) for (const client of [...stream.clients].slice(1)) this.#part(client, stream)

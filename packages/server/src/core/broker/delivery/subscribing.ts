@@ -52,7 +52,7 @@ export class Subscribing implements SessionListener {
     const { topicReaders, permissions } = this.needs
     topicReaders.forget(client.id)
     const durable = this.#durableOf(client)
-    // Filters that were allowed at that index stay until delivery reaches the ACL change.
+    // Filters that were allowed at `wholeAfter` stay until delivery reaches the ACL change.
     const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
     topicReaders.add(
       client.id,
@@ -79,7 +79,7 @@ export class Subscribing implements SessionListener {
     }
   }
 
-  /** A renewed login has brought other rules than `before`. */
+  /** Ends the subscriptions that a renewed login's rules deny, but that the rules in `before` allowed. */
   sessionRulesChanged(client: ClientState, before: readonly SessionRule[] | undefined): void {
     const { topicReaders, permissions, streams } = this.needs
     const { now } = permissions
@@ -90,7 +90,10 @@ export class Subscribing implements SessionListener {
     if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
   }
 
-  /** As `isAskingFor`, or the stream has yet to reach the cursor, so that it would deliver what precedes it. */
+  /**
+   * Whether the subscription must wait: other servers are being asked for its replay, or the client's stream is behind
+   * the requested cursor and would deliver earlier messages.
+   */
   isAsking(
     client: ClientState,
     { filters, from, replaysBroadcasts = false }: CommandOf<'subscribe'>,
@@ -153,7 +156,7 @@ export class Subscribing implements SessionListener {
     if (past !== undefined) replays.begin(client, { ...id, ...past.request }).start()
   }
 
-  /** Filters that the client already has need no room. */
+  /** The quota error for this subscription, if any. Filters that the client already has are not counted again. */
   #whyNoRoom(
     client: ClientState,
     filters: readonly string[],
@@ -171,7 +174,7 @@ export class Subscribing implements SessionListener {
   }
 
   /**
-   * Undefined: nothing to replay.
+   * Prepares the replay for a subscription, or returns undefined if there is nothing to replay.
    * @throws InvalidCommand
    */
   #pastFor(

@@ -14,27 +14,27 @@ export interface AbsentDevicesNeeds extends CommonParts {
   readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
 }
 
-/** Per entry, since their waiting messages are counted. */
+/** The limit of durable filters per `gone` entry, since the pending messages of each filter must be counted. */
 const maxFilters = 64
 
 interface Absence {
-  /** In log time. */
+  /** When the device went offline, in log time. */
   readonly since: Timestamp
-  /** On the monotonic clock, so that a wall clock jump cannot expire all devices. */
+  /** When the device went offline, on the monotonic clock, so that a wall clock jump cannot expire all devices. */
   readonly atMs: number
-  /** It began before this server's start, which is its `atMs`. */
+  /** The device went offline before this server started, and `atMs` is the server's start time. */
   readonly isRestored?: boolean
 }
 
 export class AbsentDevices {
-  /** Longest offline first. */
+  /** The offline devices, longest offline first. */
   readonly #away = new Map<string, Absence>()
   /** Timeout of the entry in flight. */
   #busyUntilMs = 0
 
   constructor(private readonly needs: AbsentDevicesNeeds) {}
 
-  /** The rows from the disk were loaded before the monotonic clock was known. */
+  /** Sets `atMs` for the rows from disk, which were loaded before the monotonic clock was available. */
   start(): void {
     const restored = [...this.#away].sort(([, a], [, b]) => a.since - b.since)
     this.#away.clear()
@@ -81,7 +81,7 @@ export class AbsentDevices {
       const row = presence.row(device)
       if (row?.durable === undefined) continue
       droppedBacklogs.expire(durableCursors(row))
-      // For `ForgottenDevices`. If the level cannot rise, the device goes without a trace.
+      // `ForgottenDevices` needs level 5. If the level cannot be raised, no record of the device is kept.
       this.needs.levelGate.open(levelFive)
     }
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs

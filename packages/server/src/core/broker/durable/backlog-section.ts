@@ -13,7 +13,10 @@ export interface DurableBacklog {
   readonly awayRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
   /** End of the backlog; the current filters apply after it. */
   readonly upTo: LogIndex
-  /** Earlier runs of the device have confirmed up to here, except for held filters. New durable filters start here. */
+  /**
+   * The device's earlier connections have confirmed up to here, except for filters with their own cursor. New durable
+   * filters start here.
+   */
   readonly confirmedUpTo?: LogIndex
   /** Ascending indexes of retained messages that precede the start of a new filter. All current filters apply to them. */
   readonly retainedAt?: readonly LogIndex[]

@@ -8,15 +8,15 @@ export interface Backlog {
   readonly after: LogIndex
   /** Messages that match the device's durable filters are delivered from the skipped ranges too. */
   readonly isDurable?: boolean
-  /** Where each durable filter begins, if some are held. */
+  /** Where each durable filter begins. Set only if some filters are held at their own cursors. */
   readonly cursors?: readonly DurableFilter[]
-  /** The device's cursor, if some filters are held. Delivery may begin before it. */
+  /** The device's cursor, set only if some filters are held at their own cursors. Delivery may begin before it. */
   readonly confirmedUpTo?: LogIndex
   readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
 }
 
 export interface DeliveryStart extends Backlog {
-  /** It is a user's backlog, whose losses are reported at login. */
+  /** Delivery starts with a user's backlog, whose losses are reported at login. */
   readonly isOfUser?: boolean
   /** Set if part of the backlog has expired. */
   readonly lost?: {
@@ -111,7 +111,7 @@ export function backlogStart({ windows, cursor }: PresenceRow, policy: OfflinePo
 }
 
 export interface OldestBacklog {
-  /** Infinity: there is none. */
+  /** The index at which the oldest backlog starts, or Infinity if there is none. */
   readonly from: LogIndex
   readonly recipient: string | undefined
 }

@@ -56,14 +56,14 @@ export function applyDelivered(
   })
 }
 
-/** For a connection that the table does not list, because its server was wrongly declared gone. */
+/** Advances the cursor for a connection that the table does not list, because its server was wrongly declared gone. */
 export function advanceCursor({ state, setRow }: OffsetEdit, recipient: string, delivered: LogIndex): void {
   const row = state.row(recipient)
   if (row === undefined || row.cursor >= delivered) return
   setRow(recipient, { ...row, cursor: delivered, windows: windowsAfter(row.windows, delivered) })
 }
 
-/** The windows with undelivered entries. */
+/** The online periods that still contain undelivered entries. */
 export function windowsAfter(windows: Windows, cursor: LogIndex): Windows {
   return windows.filter(([, upTo]) => upTo === openEnd || upTo > cursor)
 }

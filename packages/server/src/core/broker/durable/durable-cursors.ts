@@ -30,11 +30,11 @@ interface Cursor {
 const maxPending = 64
 
 export class DurableCursors {
-  /** By device: entries that are published and not applied, oldest first. */
+  /** The cursor entries that are published but not yet applied, by device, oldest first. */
   readonly #pending = new Map<string, (readonly Cursor[])[]>()
   /**
-   * The filters that a connection gets from their cursors on. `reported`: the client lists one that is held. `implied`:
-   * if it does not, the filter is at the client's own position.
+   * The filters that each connection receives from their cursors onwards. `reported`: the client confirms a held filter
+   * explicitly. `implied`: a filter that the client does not list is at the client's own position.
    */
   readonly #served = new WeakMap<ClientState, Map<string, 'implied' | 'reported'>>()
   /** The last confirmation of each client that reports no cursors. */
@@ -42,14 +42,15 @@ export class DurableCursors {
 
   constructor(private readonly needs: DurableCursorsNeeds) {}
 
-  /** The device's row lacks cursors that this server has published. */
+  /** Whether this server has published cursors that the device's row does not show yet. */
   isPending(device: string): boolean {
     return this.#pending.has(device)
   }
 
   /**
-   * The client has logged in with these filters, and gets the device's durable ones too.
-   * @param isResumed its earlier connections may have passed a filter that another run created
+   * Call at login. The client receives the `asked` filters and the device's durable ones.
+   * @param isResumed the session's earlier connections may have skipped a filter that another instance of the device
+   * created
    */
   begin(client: ClientState, asked: readonly string[], isResumed: boolean): void {
     const { tracksCursors } = client.features
@@ -70,12 +71,12 @@ export class DurableCursors {
     )
   }
 
-  /** The client has unsubscribed from these. */
+  /** Call when the client unsubscribes from these filters. */
   end(client: ClientState, filters: readonly string[]): void {
     for (const filter of filters) this.#served.get(client)?.delete(filter)
   }
 
-  /** The client fetches these filters from a position of its choice. */
+  /** Call when the client replays these filters from a position of its choice. */
   replays(client: ClientState, filters: readonly string[]): void {
     if (!client.features.tracksCursors) return
     const durable = new Map(this.#rowOf(client)?.durable)
@@ -98,8 +99,8 @@ export class DurableCursors {
   }
 
   /**
-   * The entry is applied, and the client has been getting these filters after `at`.
-   * @returns the cursors of those that another connection created earlier
+   * Call once the entry that creates these filters is applied. The client has been receiving them since `at`.
+   * @returns the cursors of the filters that another connection created earlier
    */
   created(client: ClientState, filters: readonly string[], at: LogIndex): readonly DurableFilter[] {
     // Another connection may have logged in meanwhile.
@@ -111,7 +112,8 @@ export class DurableCursors {
     )
     for (const [filter] of behind) asked.delete(filter)
     this.#serve(client, asked, 'implied')
-    // A confirmation that came while the entry was in flight has not moved the hold, and may be the client's last.
+    // A confirmation that arrived while the entry was in flight has not moved the filter's cursor, and may be the
+    // client's last.
     const [index = 0, epoch] = this.#confirmed.get(client) ?? []
     if (index > at && this.needs.log.epochAt(index) === epoch) this.#hold(client, index, [])
     return behind
@@ -140,7 +142,9 @@ export class DurableCursors {
     return Math.min(...unserved.map(([, after]) => after))
   }
 
-  /** @returns as `confirmed`, for the filters that this connection gets */
+  /**
+   * Logs cursor changes for the filters that this connection receives. @returns how far the device's cursor may move
+   */
   #hold(client: ClientState, index: LogIndex, listed: readonly DurableFilter[]): LogIndex {
     const row = this.#rowOf(client)
     const served = this.#served.get(client)
@@ -150,7 +154,8 @@ export class DurableCursors {
       else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
     if (positions.size === 0) return index
     const known = this.#known(client)
-    // The table ignores a release behind the device's cursor, and later confirmations would not repeat it.
+    // The table ignores the release of a held filter that is behind the device's cursor, and later confirmations would
+    // not repeat the release.
     const staysHeld = (filter: string, after: LogIndex): boolean =>
       row?.held?.includes(filter) === true && after < row.cursor
     const changes = [...positions]
@@ -165,7 +170,7 @@ export class DurableCursors {
         if (before === undefined) return isHeld
         if (isHeld !== before.isHeld) return true
         if (!isHeld) return after > Math.max(before.after, index)
-        // A hold that moved over its own entry would never let the log fall silent.
+        // Move a held cursor only past messages. Otherwise each cursor entry would trigger another, endlessly.
         return after > before.after && this.needs.log.activitiesBetween(before.after, after) > 0
       })
     if (changes.length === 0) return index
@@ -223,8 +228,9 @@ export class DurableCursors {
 const isShared = (row: PresenceRow | undefined): boolean => (row?.connections.length ?? 0) > 1
 
 /**
- * Runs of one device may overlap. One that has ended since a live one began has handled every filter that follows the
- * device's cursor up to there, so a hold by the live run must not move the filter back.
+ * The index up to which other instances of the device have handled this filter. An instance that disconnected while
+ * this one was online has handled every unheld filter up to the device's cursor, so holding the filter must not move it
+ * back.
  */
 function handledByOthers(row: PresenceRow | undefined, filter: string): LogIndex {
   if (row === undefined || row.held?.includes(filter) === true) return 0

@@ -49,7 +49,7 @@ export class DurableSubscriptions implements SessionListener {
     return this.needs.quotas.devices.whyNot(client.member!.username, this.#bytesOfNew(client, filters))
   }
 
-  /** As of the applied log. */
+  /** The client's durable filters, as of the applied log. */
   of(client: ClientState): readonly DurableFilter[] {
     return deviceRowOf(this.needs.presence, client)?.durable ?? none
   }

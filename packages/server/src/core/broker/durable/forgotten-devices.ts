@@ -26,16 +26,19 @@ export interface ForgottenDevicesNeeds extends Pick<CommonParts, 'log' | 'platfo
   readonly presence: DeviceRows
 }
 
-/** Beyond this, those with the oldest cursors are dropped, in batches. */
+/** Beyond this number, the devices with the oldest cursors are dropped, in batches. */
 const keptDevices = 10_000
 
-/** By device: the lowest cursor of its subscriptions. It must be applied before the presence table. */
+/**
+ * Maps each forgotten device to the lowest cursor of its subscriptions. Entries must be applied here before the
+ * presence table.
+ */
 export class ForgottenDevices extends KeyedTable<LogIndex> {
   constructor(private readonly needs: ForgottenDevicesNeeds) {
     super(forgottenDevicesTable)
   }
 
-  /** An upper bound, since it counts the messages of all topics. */
+  /** The number of messages that a forgotten device has missed. This is an upper bound, since it counts all topics. */
   missedBy(username: string, device: string | undefined, upTo: LogIndex): number {
     const after = this.rows.get(recipientOf(username, device)) ?? upTo
     return after < upTo ? this.needs.log.activitiesBetween(after, upTo) : 0
@@ -46,7 +49,7 @@ export class ForgottenDevices extends KeyedTable<LogIndex> {
     if (entry.kind === 'gone' && clusterLevel.inLog >= levelFive)
       this.#forget(bodyOf(entry, goneBodyShape, platform)?.devices ?? [], index)
     if (this.rows.size === 0) return
-    // Either follows a login, at which the device was told.
+    // Both kinds of entry follow a login, at which the device was notified of its loss.
     const told =
       entry.kind === 'durable'
         ? bodyOf(entry, durableBodyShape, platform)?.device

@@ -6,8 +6,8 @@ import type { DurableBacklog } from './backlog-section.js'
 import { durableCursors } from './rows.js'
 
 /**
- * The filters that are not at the start of delivery, for a client that tracks cursors.
- * @param lostAfter the backlog after this index has expired: each subscription is told so when it is opened
+ * The filters whose cursors differ from the start of delivery, for a client that tracks cursors.
+ * @param lostAfter the backlog after this index has expired, which each subscription reports when it is opened
  */
 export function cursorsAtLogin(
   row: PresenceRow | undefined,
@@ -35,7 +35,8 @@ export function durableBacklogOf(
   row: PresenceRow | undefined,
 ): DurableBacklog {
   const asked = new Set(choice?.filters)
-  // If another run has moved a filter further since this client opened it, this client still needs those messages.
+  // If another instance of the device has advanced a filter since this client opened it, this client still needs the
+  // messages in between.
   for (const [filter, start] of cursors ?? durable)
     if (start <= (choice?.cursors?.get(filter) ?? -1)) asked.delete(filter)
   return {

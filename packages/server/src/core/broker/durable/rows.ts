@@ -14,12 +14,12 @@ import {
 } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 
-/** The presence table, which stores them. */
+/** The presence table, which stores the durable subscriptions. */
 export interface DeviceRows {
   row(recipient: string): PresenceRow | undefined
 }
 
-/** Undefined: the client has logged in without a device. */
+/** The key of the client's device in the presence table, or undefined if it has logged in without a device. */
 export const deviceOf = ({ member }: ClientState): string | undefined =>
   member?.device === undefined ? undefined : recipientOf(member.username, member.device)
 
@@ -31,10 +31,10 @@ export function deviceRowOf(presence: DeviceRows, client: ClientState): Presence
   return device === undefined ? undefined : presence.row(device)
 }
 
-/** The index up to which this log has the entries of a position. */
+/** Maps a position to the last index that this log shares with it. */
 type Resolve = (position: LogPosition) => LogIndex
 
-/** For spreading into an updated row. */
+/** A row's durable-subscription fields, for spreading into an updated row. */
 export function durableOf({ durable, held }: PresenceRow): Pick<PresenceRow, 'durable' | 'held'> {
   return { ...(durable === undefined ? {} : { durable }), ...(held === undefined ? {} : { held }) }
 }

@@ -10,9 +10,9 @@ import { Membership, type Worker } from './membership.js'
 import type { GroupParts } from './parts.js'
 
 export class Consumers implements SessionListener {
-  /** By the client's own ids. */
+  /** Each client's memberships, by the id that the client chose. */
   readonly #memberships = new Map<ClientId, Map<number, Membership>>()
-  /** In the order of their pending entries. */
+  /** Memberships whose leave entry is not committed yet, in the order of those entries. */
   readonly #leaving: (readonly [PendingEntry, ClientId, id: number])[] = []
 
   constructor(private readonly needs: GroupParts & { readonly members: Members }) {}
@@ -66,7 +66,10 @@ export class Consumers implements SessionListener {
     }
   }
 
-  /** @param canResume it names its consumer. Earlier clients know neither leases nor missed jobs. */
+  /**
+   * @param canResume the client has sent a consumer id. Older clients support neither leases nor notices of missed
+   * jobs.
+   */
   #workerFor(client: ClientId, id: number, canResume: boolean): Worker {
     const { outbox } = this.needs
     return {

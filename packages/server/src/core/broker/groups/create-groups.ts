@@ -1,4 +1,4 @@
-/** Builds what works on the projection of consumer groups. */
+/** Builds the components that operate on the consumer groups' projection. */
 import { OperationBatcher } from '../mqtt-sessions/operation-batcher.js'
 import { Consumers } from './consumers.js'
 import { Dispatcher } from './dispatcher.js'
@@ -14,7 +14,8 @@ export function createGroups(
   },
 ) {
   const groupOperations = new OperationBatcher<Operation>(needs, 'group', operationsShape)
-  // A stored shared subscription would keep an unused group, with its old jobs, for the member that joins.
+  // Log group operations first. Otherwise a new stored shared subscription would keep an unused group alive, and the
+  // joining member would get its old jobs.
   needs.sessionOperations.follows = groupOperations
   const base = { ...needs, groupOperations }
   const members = new Members(base)

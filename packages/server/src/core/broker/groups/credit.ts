@@ -8,26 +8,32 @@ interface Taker {
   readonly key: string
   readonly row: MemberRow
   load: number
-  /** Its jobs that may crash it, and how many of them the strictest allows. */
+  /**
+   * The number of the member's jobs that are suspected of crashing workers. `maxSuspects` is the strictest limit among
+   * them.
+   */
   suspects: number
   maxSuspects: number
-  /** It holds a job that has no attempt to spare. */
+  /** The member holds a retried job that is on its last attempt. */
   hasLast: boolean
 }
 
 /** What decides which members can take a job. */
 export interface Job extends Pick<LeaseRow, 'attempt' | 'isSuspect' | 'lackedBy'> {
-  /** Undefined: not read yet. */
+  /** The job's topic, or undefined if its message has not been read yet. */
   readonly topic?: string | undefined
 }
 
-/** Earlier attempts are unrestricted, since most members are lost for reasons that have nothing to do with their jobs. */
+/**
+ * The attempt from which suspect jobs are isolated. Earlier ones are unrestricted, since most members are lost for
+ * reasons unrelated to their jobs.
+ */
 const firstSuspectAttempt = 3
 
 export class Credit {
-  /** The next to take a job comes first. */
+  /** The members with free capacity, in the order in which they get jobs. */
   readonly #takers: Taker[] = []
-  /** How many more jobs the members take together. */
+  /** The total free capacity of the members, in jobs. */
   free = 0
 
   /** @param rotation varies the order of equally loaded members */
@@ -50,7 +56,7 @@ export class Credit {
     this.#takers.sort((a, b) => a.load / a.row.capacity - b.load / b.row.capacity)
   }
 
-  /** A suspect's last attempt runs with no other job, so that a message that kills workers takes no other along. */
+  /** A suspect job's last attempt runs alone, so that a message that crashes workers cannot make other jobs fail. */
   runsAlone(job: Job): boolean {
     return job.isSuspect === true && this.#isLast(job)
   }
@@ -74,7 +80,10 @@ export class Credit {
     return taker.key
   }
 
-  /** Reserves a whole member. @returns it if it is idle; otherwise it gets no job until it is */
+  /**
+   * Reserves a whole member for one job. @returns the member's key if it is idle; a busy member gets no more jobs, so
+   * that it drains
+   */
   takeAlone(job: Job): string | undefined {
     const taker =
       this.#next((each) => each.load === 0 && this.#canTake(each, job)) ??
@@ -107,8 +116,8 @@ export class Credit {
   }
 
   /**
-   * How many suspects may share a member with this one, itself included: half its capacity, and half again with each
-   * attempt, down to one before the last. The remaining capacity is for other jobs. Infinity: it is unrestricted.
+   * How many suspect jobs, including this one, may share a member: half its capacity, halved again with each attempt,
+   * down to one on the second-last attempt. Other jobs use the remaining capacity. Infinity if the job is unrestricted.
    */
   #maxSuspects({ capacity }: MemberRow, { isSuspect, attempt }: Job): number {
     const { maxAttempts } = this.group.row

@@ -19,33 +19,39 @@ const lingerMs = 10_000
 const sweepEveryMs = 30_000
 /** How often a group whose jobs have left the log is checked for losses while no member takes them. */
 const lossesEveryMs = 1_000
-/** How long an absent member keeps its jobs, as a part of the time that a redirected client has to arrive. */
+/**
+ * How long an absent member keeps its jobs, as a fraction of `movedWithinMs`, the time that a redirected client has to
+ * reconnect.
+ */
 const graceOf: Readonly<Record<Absence, number>> = { moved: 1, 'server-lost': 0.5, disconnected: 0.2 }
-/** The longest backoff without a limit of attempts. Devices lose connections often, and MQTT expects a prompt resend. */
+/**
+ * The longest backoff in a group with unlimited attempts. Devices lose connections often, and MQTT expects a prompt
+ * resend.
+ */
 const maxSharedDelayMs = 1_000
 /** How soon to look again for messages that are being copied. */
 const pollMs = 200
 /** A group takes no new jobs while this many wait for a retry or for a permitted member. */
 const maxWaiting = 10_000
-/** Leases whose messages are read per group and turn. */
+/** The most leases whose messages are read for a retry, per group and turn. */
 const maxRetries = 256
 /** Jobs that a group may have in leases whatever its owner's quota, so that it makes progress. */
 const leastJobs = 8
-/** At most: a lease may have a single job. */
+/** An upper bound of the heap per leased job, reached when a lease has a single job. */
 const leasedJobBytes = heapCosts.groupLease + heapCosts.groupJob
 
 export class Dispatcher {
   readonly #settledAhead: SettledAhead
   readonly #deadlines: LogDeadlines
   readonly #changed = new Set<string>()
-  /** When each group needs another look without a change. */
+  /** When each group must be dispatched again even if it has not changed. */
   readonly #timers = new Map<string, number>()
   readonly #lateDeadLetters: LateDeadLetters
   /** When this root first saw each absent member. Time without a root does not count, since none could resume then. */
   #absentMs = new WeakMap<MemberRow, number>()
-  /** Each group's count of missed jobs, as far as the operator has been told. */
+  /** Each group's count of missed jobs that are already in the loss ledger. */
   #recorded = new WeakMap<Group, number>()
-  /** Groups in which a suspect has just had a member to itself, so that the other jobs come first. */
+  /** Groups in which a suspect job has just run alone on a member. Their other jobs go first next time. */
   readonly #owesTurn = new WeakSet<Group>()
   #dueMs = Infinity
   #lossesMs = 0
@@ -54,7 +60,7 @@ export class Dispatcher {
   #rules: AccessRules | undefined
   #rotation = 0
   #remoteRevision = 0
-  /** What it logged last. Until that is committed, the table shows those jobs as unassigned. */
+  /** The last entry that the dispatcher logged. Until it is committed, the table shows its jobs as unassigned. */
   #pending = noWait
 
   constructor(private readonly needs: GroupParts) {
@@ -66,7 +72,7 @@ export class Dispatcher {
     })
   }
 
-  /** After each turn's entries have been applied. */
+  /** Call after each turn's entries have been applied. */
   flush(): void {
     const { groups, time, log, permissions } = this.needs
     if (groups.all.size + this.#timers.size + this.#changed.size === 0 || !this.#isReady) return
@@ -104,7 +110,7 @@ export class Dispatcher {
     return this.#dueMs < Infinity && this.#isReady ? this.#dueMs : undefined
   }
 
-  /** It is the root, and has applied the start of its term and all its own operations. */
+  /** Whether this server is the root, and has applied the start of its term and all its own group operations. */
   get #isReady(): boolean {
     const { groups, role, log, commit, groupOperations } = this.needs
     if (groups.all.size === 0 || !role.isRoot) return false
@@ -149,7 +155,10 @@ export class Dispatcher {
     return cursor < this.needs.log.base || missedAhead > 0
   }
 
-  /** The cursor stops at the first job that is left, but jobs of other topics may be gone after it. */
+  /**
+   * Logs the count of lost jobs ahead of the cursor. The cursor stops at the first surviving job, but later jobs of
+   * other topics may be gone.
+   */
   #survey({ id, row }: Group): void {
     const { levelGate } = this.needs
     const missed = lossesAhead(this.needs, row)
@@ -170,7 +179,7 @@ export class Dispatcher {
     }
   }
 
-  /** @returns false: there are more than one turn reads */
+  /** @returns false if more leases are due than one turn may read */
   #retryAll(group: Group, credit: Credit, waiting: readonly (readonly [string, LeaseRow])[]): boolean {
     const { id, row } = group
     const latest =
@@ -195,13 +204,13 @@ export class Dispatcher {
     return true
   }
 
-  /** How many more jobs fit its owner's quota. The others wait in the backlog. */
+  /** How many more jobs fit the quota of the group's owner. Further jobs wait in the backlog. */
   #roomOf({ owner, leaseBytes }: Group): number {
     const room = this.needs.quotas.groupMemory.roomOf(owner)
     return Math.floor(Math.max(room / leasedJobBytes, leastJobs - leaseBytes / leasedJobBytes, 0))
   }
 
-  /** @returns the number of jobs that it has taken */
+  /** @returns the number of jobs taken from the backlog */
   #assign(group: Group, credit: Credit, limit: number, { isSweep = false, isRevived = false }): number {
     const { log, time, quotas } = this.needs
     const { id, row } = group
@@ -240,15 +249,15 @@ export class Dispatcher {
   }
 
   /**
-   * As any MQTT subscription, a shared one leaves out what its sessions may not read. But while a denied member leaves,
-   * an offline session may still be waiting for the job.
+   * Like any MQTT subscription, a shared one skips messages that its sessions may not read. The job is kept if a
+   * persistent session is subscribed, since that session may be offline and allowed to read it.
    */
   #skipsUnreadable({ lifetime, name, filter }: GroupRow): boolean {
     if (lifetime !== 'shared') return false
     return isDeadLetterTopic(filter) || !this.needs.persistent.hasShare(`$share/${name}/${filter}`)
   }
 
-  /** @param credit undefined: its attempts are used up */
+  /** @param credit undefined if the lease has used up its attempts, so that its jobs become dead letters */
   #retry(group: Group, lease: LeaseRow, credit: Credit | undefined): Shares {
     const { codec, levelGate, ownEntries, time } = this.needs
     const { attempt, isSuspect, lackedBy, isRevived, reason = 'unknown', error } = lease
@@ -267,7 +276,8 @@ export class Dispatcher {
       const topic = run.topic!
       const job = { topic, attempt, isSuspect, lackedBy }
       if (credit === undefined) {
-        // Before the operation that ends the job, so that a crash between them only repeats the dead letter.
+        // Publish the dead letter before the operation that ends the job, so that a crash in between only duplicates
+        // the dead letter.
         const original = { topic, publisher: run.publisher, n: run.firstN, timestamp: run.firstTimestamp }
         const why = { reason, ...(error !== undefined && { error }), attempts: attempt - 1 }
         const body = codec.forRepublishing(run.bodyAt(0), { ...why, ...original })
@@ -288,7 +298,7 @@ export class Dispatcher {
     return shares
   }
 
-  /** Sets the group's timer if that time has not come. */
+  /** Whether `delayMs` has passed since the timestamp `since`. If not, sets the group's timer. */
   #isDue(id: string, row: object, since: Timestamp, delayMs = 0): boolean {
     const dueMs = since === 0 ? 0 : this.#deadlines.of(row, since, delayMs)
     if (dueMs > this.needs.time.nowMs) this.#lookAgain(id, dueMs)

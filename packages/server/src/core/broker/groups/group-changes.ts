@@ -24,7 +24,7 @@ export class GroupChanges {
     })
   }
 
-  /** Runs the dead letters again that no earlier call has covered. The answer counts them. */
+  /** Requeues the dead letters that no earlier call has requeued. The answer reports their number. */
   retry(request: number, name: string, by?: string): void {
     const { ownEntries, outbox, levelGate, log, remoteReads } = this.needs
     this.#withGroups(request, name, 'retried', (named) => {
@@ -33,7 +33,7 @@ export class GroupChanges {
       const after = Math.max(...named.map(({ row }) => row.deadUpTo ?? 0))
       const reader = openJobs(this.needs, deadLettersOf({ name }), after, Infinity)
       const kept = reader.count().count
-      // Another server may have those that this one has evicted.
+      // Another server may still have dead letters that this server has evicted.
       const elsewhere = remoteReads.isPossible(true) ? reader.lostIn(after, log.base) : 0
       const total = named.reduce((sum, { row }) => sum + row.deadLetters, 0)
       const count = Math.max(kept, Math.min(total, kept + elsewhere))

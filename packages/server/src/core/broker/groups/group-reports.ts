@@ -59,12 +59,12 @@ export class GroupReports {
     return { name, filter, isDurable: lifetime === 'durable', members, lag, inFlight, deadLetters, missed }
   }
 
-  /** Losses join `missed` only when the cursor passes them. */
+  /** The number of lost jobs ahead of the cursor. They are added to `missed` only when the cursor passes them. */
   #missedAhead(group: Group): number {
     const { remoteReads, log } = this.needs
     // The root's count is an upper bound, which it corrects only once a second.
     if (group.row.cursor >= log.base) return 0
-    // Only other servers could tell, and a report does not wait: the root has asked them.
+    // A report cannot wait for other servers, so use the count of the root, which has asked them.
     const lost = remoteReads.isPossible(true) ? group.row.missedAhead : lossesAhead(this.needs, group.row)
     return lost ?? 0
   }
@@ -78,8 +78,9 @@ export class GroupReports {
   }
 
   /**
-   * Counted once from the indexes; the projection keeps the count current.
-   * @param lost an upper bound of those that no server has
+   * The number of jobs after the cursor. They are counted once from the indexes, and the projection then keeps the
+   * count current.
+   * @param lost an upper bound of the jobs that no server has
    */
   #unassigned(group: Group, lost = 0): number {
     const { groups, openReader, log, remoteReads } = this.needs

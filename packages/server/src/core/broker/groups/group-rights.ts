@@ -1,11 +1,14 @@
-/** Who may be a member of a group. A member takes jobs from the others, so a part of the filter is not enough. */
+/**
+ * ACL checks for joining a group. A member takes jobs away from the others, so it needs permission for the whole
+ * filter.
+ */
 import { filtersOverlap, isDeadLetterTopic, refusal, type Refusal } from '@jwp/protocol'
 import type { AccessRules } from '../acl/access-rules.js'
 import type { Subject } from '../acl/rule.js'
 import type { Groups } from './groups.js'
 import type { GroupRow } from './rows.js'
 
-/** Undefined: the ACLs allow it. */
+/** The refusal for joining a group, or undefined if the ACLs allow it. */
 export function whyNoMember(
   rules: AccessRules,
   groups: Pick<Groups, 'all'>,
@@ -28,7 +31,7 @@ function originsOf(filter: string, groups: Pick<Groups, 'all'>): string[] {
   })
 }
 
-/** What two overlapping filters both match. */
+/** The intersection of two overlapping filters. */
 function common(one: string, other: string): string {
   const [first, second] = [one.split('/'), other.split('/')]
   const levels: string[] = []

@@ -7,7 +7,7 @@ import { unknownOwner, Usage } from '../quotas/usage.js'
 import { TopicTree } from '../common/topic-tree.js'
 import * as rows from './rows.js'
 
-/** A part's name is one of these letters and a key. */
+/** The row types of a group, by the letter that begins the `PART` of their key. */
 interface Parts {
   readonly g: rows.GroupRow
   readonly m: rows.MemberRow
@@ -35,16 +35,16 @@ const bytesOfLease = (lease: rows.LeaseRow | undefined): number =>
     : heapCosts.groupLease + heapCosts.groupJob * lease.indexes.length + 2 * (lease.error?.length ?? 0)
 
 export class Group {
-  /** Undefined only while its rows are being restored or deleted. */
+  /** The group's own row. Undefined only while the group is being restored or deleted. */
   stored: rows.GroupRow | undefined
   readonly members = new Map<string, rows.MemberRow>()
   /** The number of connected members at each server that has any. */
   readonly homes = new Map<PublisherId, number>()
   readonly leases = new Map<string, rows.LeaseRow>()
-  /** Leases by member; the empty key has those that wait. */
+  /** Leases by member. Unassigned leases are under the empty key. */
   readonly #held = new Map<string, Map<string, rows.LeaseRow>>()
 
-  /** The heap that its leases take, which counts against its owner. */
+  /** The heap used by the group's leases, which counts against its owner's quota. */
   leaseBytes = 0
 
   constructor(readonly id: string) {}
@@ -57,7 +57,7 @@ export class Group {
     return this.stored!
   }
 
-  /** @param member undefined: the leases that wait */
+  /** @param member undefined for the unassigned leases */
   leasesOf(member: string | undefined): ReadonlyMap<string, rows.LeaseRow> {
     return this.#held.get(member ?? '') ?? none
   }
@@ -75,7 +75,7 @@ export class Group {
     return undefined
   }
 
-  /** It has members, and none of their servers has these jobs. */
+  /** Whether the group has connected members, but none of their servers has this lease's messages. */
   isOutOfReach({ lackedBy }: rows.LeaseRow): boolean {
     if (lackedBy === undefined || this.homes.size === 0) return false
     return [...this.homes.keys()].every((home) => lackedBy.includes(home))
@@ -109,7 +109,9 @@ export class Group {
 }
 
 export abstract class GroupRows extends KeyedTable<unknown> {
-  /** Groups by owner, and the heap that members and leases take. Claims are keyed like rows. */
+  /**
+   * Quota usage: groups per owner, and the heap used by members and leases. Quota claims have the same keys as rows.
+   */
   readonly usage = { count: new Usage(), memory: new Usage() }
   readonly #groups = new Map<string, Group>()
   #byFilter: TopicTree<Group[]> | undefined
@@ -161,7 +163,7 @@ export abstract class GroupRows extends KeyedTable<unknown> {
     for (const listener of this.listeners) listener(id)
   }
 
-  /** Adds or removes one of the group's members, or else the group and its leases. */
+  /** Adds or subtracts the quota usage of the member `key`, or without a key that of the group and its leases. */
   #account({ owner, stored, leaseBytes, members }: Group, key: string | undefined, sign: 1 | -1): void {
     const { count, memory } = this.usage
     if (key === undefined) {

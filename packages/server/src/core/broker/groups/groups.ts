@@ -37,30 +37,33 @@ import type { PendingFilter } from '../mqtt-sessions/rows.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
 export interface GroupsNeeds extends Pick<TableParts, 'log' | 'persistent' | 'platform'> {
-  /** A member at this server was logged. */
+  /** Called with a member's server when its join is applied. */
   readonly onJoined: (home: PublisherId) => void
 }
 
 interface At {
   readonly index: LogIndex
   readonly entry: LogEntry
-  /** The leases that this entry has made. */
+  /** The number of leases that this entry has created so far. */
   leases: number
 }
 
 /** Backoff doubles up to this, unless the group's first delay is longer. */
 const maxBackoffMs = 60_000
-/** Attempts are unlimited there, so they must not follow each other at once. */
+/** Shared subscriptions have unlimited attempts, so their retries need a delay. */
 const sharedBackoffMs = 50
-/** A root with another `--access` would choose the same member again at once. */
+/**
+ * The delay after a member's server has denied a job. A root with a different `--access` would otherwise choose that
+ * member again at once.
+ */
 const deniedBackoffMs = 1_000
 
 export class Groups extends GroupRows {
   /** The number of jobs after each group's cursor, where `GroupReports` has counted them. */
   readonly unassigned = new WeakMap<Group, number>()
-  /** Those that `GroupReports` has yet to look at. */
+  /** The groups whose unassigned jobs `GroupReports` has yet to count. */
   readonly uncounted = new Set<Group>()
-  /** A running total of the leases that undo steps hold. */
+  /** A running total of the bytes of the leases copied into undo steps. */
   copiedBytes = 0
   /** Rises whenever dead letters are applied. */
   deadRevision = 0
@@ -71,7 +74,7 @@ export class Groups extends GroupRows {
     super()
   }
 
-  /** As in MQTT, a name with another filter is another group. */
+  /** As in MQTT, the same name with a different filter is a different group. */
   idOf({ name, filter }: Pick<GroupRow, 'filter' | 'name'>): string {
     return this.needs.platform.sha256Hex(`${name}/${filter}`).slice(-16).replaceAll('/', '_')
   }
@@ -95,12 +98,12 @@ export class Groups extends GroupRows {
       : refusal('no-room', `a group has at most ${maxGroupMembers} members`)
   }
 
-  /** It has neither a member nor an offline MQTT session. */
+  /** Whether the group has neither a member nor an offline MQTT session. */
   isUnused({ members, row }: Group): boolean {
     return members.size === 0 && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
   }
 
-  /** Only MQTT clients have joined it, and all of them have unsubscribed. Some may still hold jobs. */
+  /** Whether only MQTT clients have joined the group, and all have unsubscribed. Some may still hold jobs. */
   isUnsubscribed({ members, row }: Group): boolean {
     for (const { capacity } of members.values()) if (capacity > 0) return false
     return row.lifetime === 'shared' && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
@@ -116,7 +119,9 @@ export class Groups extends GroupRows {
     return false
   }
 
-  /** The filters that wait for messages up to this index. Dead letters wait for an operator. */
+  /**
+   * The filters whose messages up to `upTo` must be kept for a group. Dead letters are kept for an operator to retry.
+   */
   *pending(upTo: LogIndex): Generator<PendingFilter> {
     for (const { row, leases } of this.all.values()) {
       const leased = [...leases.values()].flatMap(({ indexes, isRevived }) =>
@@ -155,7 +160,8 @@ export class Groups extends GroupRows {
     else if (entry.kind === 'skip') this.#skipped(index)
     else if (entry.kind === 'gone' && this.all.size > 0) {
       const { server, term } = bodyOf(entry, goneBodyShape, platform) ?? {}
-      // A server that was cut off has declared all others gone, and a merge appends that again.
+      // Ignore entries from another term: a partitioned server declares all others gone, and a merge appends those
+      // entries again.
       if (term !== entry.epoch) return
       for (const group of [...this.all.values()])
         for (const [member, { home }] of [...group.members])
@@ -168,7 +174,9 @@ export class Groups extends GroupRows {
     this.#forgetCounts()
   }
 
-  /** A merge has lost these messages. Their topics are unknown, so each may have been a job of any group. */
+  /**
+   * Counts the messages of a `skip` entry, lost in a merge, as missed by every group, since their topics are unknown.
+   */
   #skipped(index: LogIndex): void {
     const lost = this.needs.log
       .skippedAt(index)
@@ -225,7 +233,7 @@ export class Groups extends GroupRows {
     const { group: id, name, filter, username, rules, capacity, consumer, generation } = join
     const old = this.all.get(id)
     const [previous, held] = old?.holderOf(consumer) ?? []
-    // A merge appends old joins again.
+    // Ignore a stale join, which a partition merge has appended again.
     if ((held?.generation ?? 0) > (generation ?? 0)) return
     if (old?.row.lifetime === 'shared' && this.isUnused(old)) this.#delete(old, index)
     if (this.whyNotJoin(join) !== undefined) return
@@ -265,7 +273,7 @@ export class Groups extends GroupRows {
     const leases = [...group.leasesOf(member)]
     if (away !== undefined && row.consumer !== undefined && leases.length > 0) {
       const absent = { ...row, capacity: 0, away, awayAt: entry.timestamp }
-      // The loss of its server does not turn a planned move into a failure.
+      // Losing the member's server does not turn a planned move into a failure.
       if (row.away === undefined || away === 'moved') this.set(index, group.id, ['m', member], absent)
       return
     }
@@ -346,7 +354,7 @@ export class Groups extends GroupRows {
     this.#add(group, { indexes, attempt, isSuspect, lackedBy, isRevived, member, topic }, at)
   }
 
-  /** Removes jobs from a lease. @returns those that it had */
+  /** Removes jobs from a lease. @returns the jobs that the lease contained */
   #take(group: Group, key: string, indexes: readonly LogIndex[], { index }: At): LogIndex[] {
     const lease = group.leases.get(key)
     if (lease === undefined) return []
@@ -357,7 +365,10 @@ export class Groups extends GroupRows {
     return lease.indexes.filter((job) => wanted.has(job))
   }
 
-  /** The key names the term, since both sides of a partition may give the same index to one member. */
+  /**
+   * Adds a lease. Its key includes the epoch, since both sides of a partition may create a lease for one member at the
+   * same index.
+   */
   #add(group: Group, lease: LeaseRow, at: At): void {
     if (lease.indexes.length > 0)
       this.set(at.index, group.id, ['l', `${at.index}.${at.leases++} ${at.entry.epoch}`], lease)

@@ -19,19 +19,19 @@ export interface NextJobs {
   readonly jobs: readonly { readonly index: LogIndex; readonly topic: string }[]
   /** Expired messages and requests, and the dead letters of another group of this name. */
   readonly skipped: readonly LogIndex[]
-  /** There is no other job after `from` and up to `to`. */
+  /** The search has covered the range (`from`, `to`], which contains no other jobs. */
   readonly from: LogIndex
   readonly to: LogIndex
   /** The search has stopped before its end. */
   readonly hasMore: boolean
-  /** An upper bound of the jobs that are gone from that range. */
+  /** An upper bound of the jobs lost from the searched range. */
   readonly missed: number
 }
 
 /** The budget of one search, which keeps turns short. */
 const searchBytes = 1_048_576
 
-/** Up to `limit` jobs after the cursor. @param isRevived among the dead letters that are to run again */
+/** Up to `limit` jobs after the cursor. @param isRevived search the requeued dead letters instead */
 export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRevived: boolean): NextJobs {
   const { filter, cursor, deadCursor = 0, deadUpTo = 0 } = row
   const [from, end] = isRevived ? [deadCursor, deadUpTo] : [cursor, needs.commit.applied]
@@ -57,7 +57,8 @@ export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRe
 }
 
 /**
- * An upper bound of the jobs that are gone after the cursor and this index. Those that an absent server may have are not.
+ * An upper bound of the jobs lost after both the cursor and `after`. Jobs that an unreachable server may have do not
+ * count as lost.
  * @returns undefined while other servers are being asked
  */
 export function lossesAhead(needs: HistoryParts, row: GroupRow, after = 0): number | undefined {
@@ -68,7 +69,7 @@ export function lossesAhead(needs: HistoryParts, row: GroupRow, after = 0): numb
   return reader.lossesAre === 'final' ? reader.lostIn(start, end) : 0
 }
 
-/** As `Reader.pick`. Revived dead letters come as their originals. */
+/** Reads a lease's messages, like `Reader.pick`. Requeued dead letters are returned as their original messages. */
 export function readJobs(
   needs: HistoryParts,
   row: GroupRow,
@@ -119,7 +120,10 @@ export const deadLettersOf = (row: Pick<GroupRow, 'name'>): Source => ({
   lifetime: 'durable',
 })
 
-/** `Groups` counts each `skip` entry when it is applied. A group of MQTT sessions may lose QoS 0 messages. */
+/**
+ * Opens a reader for a group's jobs. It ignores `skip` entries, which `Groups` counts. A group of MQTT sessions may
+ * lose QoS 0 messages.
+ */
 export const openJobs = (
   { openReader }: HistoryParts,
   { filter, lifetime }: Source,

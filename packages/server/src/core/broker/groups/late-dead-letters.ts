@@ -1,7 +1,7 @@
 /**
- * A purge covers the dead letters up to its own timestamp. A purged job can still become one while the purge is on its
- * way, or on the other side of a partition. The root finds those in its log, and purges them too. So it does with
- * dead letters whose topic was too long to name the original's.
+ * A purge covers the dead letters up to its own timestamp. A purged job can still become a dead letter while the purge
+ * is in flight, or on the other side of a partition. The root finds such dead letters and purges them too, as well as
+ * those whose topic was too long to include the original topic.
  */
 import { filterMatches, type LogIndex, type LogRun, type PurgeBody, type Timestamp } from '@jwp/protocol'
 import type { Slice } from '../history/storage/chunks.js'
@@ -12,7 +12,10 @@ export class LateDeadLetters {
   #purges = ''
   #deadRevision = 0
   #checkedUpTo = 0
-  /** Its own purges. Until they are applied, it would find the same dead letters again. */
+  /**
+   * The number of purges published here and not yet applied. Until they are, a search would find the same dead letters
+   * again.
+   */
   #unapplied = 0
 
   constructor(private readonly needs: GroupParts) {}
@@ -43,7 +46,10 @@ export class LateDeadLetters {
       if (this.#isPurged(run)) late.set(run.topic!, run.firstTimestamp)
   }
 
-  /** A purge takes the topic's earlier dead letters along. Those that have been run again are no longer needed. */
+  /**
+   * A purge also removes the topic's earlier dead letters, so republish them, except those that have already been
+   * retried.
+   */
   #republishOthers(topic: string, before: Timestamp): void {
     const { groups, commit, ownEntries } = this.needs
     const named = [...groups.all.values()].filter(
@@ -65,7 +71,7 @@ export class LateDeadLetters {
     return original !== undefined && original.timestamp <= this.needs.policies.purgedUpTo(original.topic)
   }
 
-  /** One message each. */
+  /** Yields the matching dead letters, one per slice. */
   *#letters(filter: string, start: LogIndex, end: LogIndex): Generator<Slice> {
     const reader = this.needs.openReader({
       filters: [filter],

@@ -24,7 +24,10 @@ import { deadFilterOf, type Leaving } from './rows.js'
 import { levelFive } from '../common/level-five.js'
 
 const maxPerClient = 256
-/** A timer that is later than this follows a stall, after which renewals may be unread in the sockets. */
+/**
+ * A timer that fires this late indicates a process stall, after which lease renewals may still be unread in the
+ * sockets.
+ */
 const stallMs = 500
 const superseded = refusal('unavailable', 'this consumer has joined again with a higher id')
 const forbidden = refusal('forbidden', 'no permission to read this filter')
@@ -32,12 +35,12 @@ const forbidden = refusal('forbidden', 'no permission to read this filter')
 export class Members implements SessionListener {
   readonly #byGroup = new Map<string, Set<Membership>>()
   readonly #byClient = new Map<ClientId, Set<Membership>>()
-  /** Those that may have something to be told. */
+  /** The memberships that may have a confirmation, jobs or a notice to receive. */
   readonly #due = new Set<Membership>()
   readonly #changed = new Set<string>()
   /** Clients whose logins were renewed in this turn. */
   readonly #renewed = new Set<ClientId>()
-  /** See `whenRulesChange`. */
+  /** The callbacks registered with `whenRulesChange`, by client. */
   readonly #waiting = new Map<ClientId, () => void>()
   #rules: AccessRules | undefined
   #serial = 0
@@ -67,7 +70,7 @@ export class Members implements SessionListener {
   join(client: ClientState, request: ConsumeRequest, worker: Worker): Membership | Refusal {
     const { groups, groupOperations, levelGate, readingRights } = this.needs
     if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
-    // Their dead letters would be public.
+    // Reserved topics are refused, because their dead letters would be public.
     if (isReservedTopic(request.filter) && !isDeadLetterTopic(request.filter))
       return refusal(
         'malformed',
@@ -141,7 +144,7 @@ export class Members implements SessionListener {
       this.leave(each, { isLost: !isPlanned, away: each.consumer === undefined ? undefined : absence })
   }
 
-  /** After each turn's entries have been applied. */
+  /** Call after each turn's entries have been applied. */
   flush(): void {
     if (this.#byGroup.size + this.#waiting.size + this.#renewed.size === 0) return
     this.#followRules()
@@ -202,7 +205,7 @@ export class Members implements SessionListener {
     return groups.whyNotJoin(request, (filter) => permissions.now.opens(member!, filter))
   }
 
-  /** @returns why the user has no room for this membership, or for a new group */
+  /** Claims quota for the membership, and for the group if it is new. @returns the error if a quota is exceeded */
   #takeRoom({ username, rules }: Member, id: string, serial: number): string | undefined {
     const { groups, quotas, self } = this.needs
     const members = groups.all.get(id)?.members
@@ -232,14 +235,15 @@ export class Members implements SessionListener {
       const isSuperseded =
         (group?.holderOf(consumer)?.[1].generation ?? 0) > (request.consumer?.generation ?? 0)
       const whyNot = isSuperseded ? superseded : this.#whyNotJoin(client, request)
-      // Without a reason, this server was wrongly declared gone, or a snapshot has replaced the table.
+      // The membership is missing from the table but not refused, so this server was wrongly declared gone or a
+      // snapshot has replaced the table. Join again.
       if (whyNot === undefined) this.#logJoin(membership)
       else this.#end(membership, whyNot)
       return false
     }
     if (membership.isRetiring) return this.#advanceRetiring(membership, group)
     if (!membership.isConfirmed) {
-      // The confirmation tells a member that resumes that it has no other jobs left to settle.
+      // Hand over reclaimed jobs first: the confirmation tells a resuming member that it has no others left to settle.
       const { resumes } = request
       if (resumes !== undefined && this.#hand(membership, group, resumes) === 'waiting') return false
       membership.isConfirmed = true
@@ -251,16 +255,16 @@ export class Members implements SessionListener {
     return isComplete
   }
 
-  /** @returns whether it has left */
+  /** @returns whether the member has left the group */
   #advanceRetiring(membership: Membership, group: Group): boolean {
     const { handed, jobs, worker } = membership
-    // It must not keep a shared subscription collecting messages once all members have unsubscribed.
+    // A retiring member must not keep a shared subscription collecting messages once all members have unsubscribed.
     if (jobs.size === 0 || this.needs.groups.isUnsubscribed(group)) {
       this.leave(membership, { isLost: false })
       worker.retired?.()
       return true
     }
-    // The root has assigned these before it knew of the retirement.
+    // Return the jobs that the root assigned before it knew of the retirement.
     for (const [lease, { indexes }] of group.leasesOf(this.#keyOf(membership))) {
       if (!handed.has(lease)) for (const index of indexes) membership.report(lease, index, 'returned')
       handed.add(lease)
@@ -277,13 +281,14 @@ export class Members implements SessionListener {
     for (const [key, lease] of leases) {
       if (handed.has(key)) continue
       const { indexes, attempt } = lease
-      // It may still run jobs whose leases a merge or a wrong `gone` has taken from it.
+      // The worker may still be running jobs whose leases it lost in a merge, or when its server was wrongly declared
+      // gone.
       if (jobs.size > 0 && jobs.size + indexes.length > capacity) return 'full'
       if (streams.isBlocked(client.id)) return 'waiting'
       const found = readJobs(this.needs, group.row, lease, client.id)
       if (found === undefined) return 'waiting'
       handed.add(key)
-      // A renewed token has other ACLs than those by which the root chooses.
+      // A renewed token may have changed the login's ACLs. Log them again, since the root uses them to choose members.
       if (found.missing.size > 0 && membership.rules !== client.member!.rules) this.#logJoin(membership)
       for (const [index, why] of found.missing) membership.report(key, index, why === 'purged' ? 'done' : why)
       const slices = found.slices.filter(({ run, index }) => {

@@ -7,17 +7,17 @@ import type { ClientState } from '../common/client-state.js'
 import type { GroupRow, Operation, Settlement } from './rows.js'
 import type { ConsumeRequest, Outcome } from '../common/commands.js'
 
-/** A protocol's side of a membership. It is called at the end of a turn. */
+/** The protocol adapter's callbacks for a membership. They are called at the end of a turn. */
 export interface Worker {
-  /** Its membership is committed. */
+  /** Called when the membership is committed. */
   joined(): void
   /** @param slices one message each, with the job numbers from `first` on */
   take(slices: readonly Slice[], first: number, attempt: number, lease: string): void
-  /** The group has missed jobs, or more of them. @param before the group when the member asked to join */
+  /** The group's count of missed jobs has increased. @param before the group's row when the member asked to join */
   missed(row: GroupRow, before: GroupRow | undefined): void
   /** The server has refused or ended the membership. */
   ended(why: Refusal): void
-  /** It has left after `Members.retire`. */
+  /** Called when the member has left after `Members.retire`. */
   retired?(): void
 }
 
@@ -34,27 +34,27 @@ export class Membership {
   readonly handed = new Set<string>()
   lastJob = 0
   capacity: number
-  /** Of its last `join`, or of a later retirement or reinstatement. */
+  /** The log entry of the member's last `join`, or of a later retirement or reinstatement. */
   pending = noWait
-  /** The login's ACLs in its last `join`. */
+  /** The login's ACLs at the member's last `join`. */
   rules: readonly SessionRule[] | undefined
-  /** Its name in the table, if it can resume. */
+  /** The member's consumer id in the groups table. Undefined if it cannot resume. */
   consumer: string | undefined
-  /** The group when it asked to join. */
+  /** The group's row at the time when the member asked to join. */
   before: GroupRow | undefined
-  /** The group's count of missed jobs that the worker knows. */
+  /** The group's count of missed jobs, as last reported to the worker. */
   missed = 0
   isConfirmed = false
-  /** An operator has deleted its group. */
+  /** An operator has deleted the group. */
   isDeleted = false
-  /** It takes no more jobs, and leaves once it has settled those that it holds. */
+  /** The member takes no more jobs, and leaves once it has settled those that it holds. */
   isRetiring = false
   renewedMs = 0
   /** This turn's settlements, by outcome and lease. The batcher reads the lists when the turn ends. */
   readonly #settled = new Map<string, LogIndex[]>()
   #settledEntry = noWait
 
-  /** @param serial its number at this server */
+  /** @param serial the membership's serial number at this server */
   constructor(
     private readonly operations: Pick<OperationBatcher<Operation>, 'add'>,
     readonly client: ClientState,
@@ -72,7 +72,7 @@ export class Membership {
     return this.operations.add({ does: 'resize', group: this.group, member: this.serial, capacity })
   }
 
-  /** Unknown numbers are ignored. */
+  /** Records the outcome of a job. Unknown job numbers are ignored. */
   settle(job: number, outcome: Outcome, error?: string): void {
     const held = this.jobs.get(job)
     if (held === undefined) return

@@ -25,25 +25,27 @@ import { deadReasons, maxErrorLength } from '@jwp/protocol/internal'
 import { operationList } from '../common/keyed-table.js'
 import { type Outcome, outcomes } from '../common/commands.js'
 
-/** By how long a group outlives its members: not beyond its last MQTT session, briefly, or until it is deleted. */
+/**
+ * Group lifetimes, shortest first: until the last MQTT session ends, briefly beyond the last member, or until deleted.
+ */
 export const lifetimes = ['shared', 'transient', 'durable'] as const
 export type Lifetime = (typeof lifetimes)[number]
 
 export interface GroupRow {
   readonly name: string
   readonly filter: string
-  /** The longest that any member has asked for. */
+  /** The longest lifetime that any member has asked for. */
   readonly lifetime: Lifetime
-  /** Every job up to this index is in a lease, or over. */
+  /** Every job up to this index is either in a lease or finished. */
   readonly cursor: LogIndex
-  /** 0: unlimited. */
+  /** The most attempts per job, or 0 for unlimited. */
   readonly maxAttempts: number
   readonly backoffMs: number
   readonly deadLetters: number
   readonly missed: number
   /** When a member last left. */
   readonly leftAt: Timestamp
-  /** The user that created it. Absent: an earlier release did. */
+  /** The user that created the group. Absent if an earlier release created it. */
   readonly owner?: string | undefined
   /** The dead letters after `deadCursor` and up to `deadUpTo` are to run again. Feature level 5. */
   readonly deadCursor?: LogIndex | undefined
@@ -51,8 +53,9 @@ export interface GroupRow {
   /** The jobs after the cursor that the root has found on no server, for reports. Feature level 5. */
   readonly missedAhead?: number | undefined
   /**
-   * Where `missed` last rose, an index that no missed job follows, and how many a member has been told of. No rule of the
-   * table reads these three, so an earlier release may drop them.
+   * `missedAt` is the index at which `missed` last increased, `missedUpTo` an upper bound of the missed jobs' indexes,
+   * and `told` the count already reported to a member. They are used only for reports, so an earlier release may drop
+   * them.
    */
   readonly missedAt?: LogIndex | undefined
   readonly missedUpTo?: LogIndex | undefined
@@ -61,47 +64,53 @@ export interface GroupRow {
 
 export const deadFilterOf = ({ name }: Pick<GroupRow, 'name'>): string => `$dead/${name}/#`
 
-/** Why a member has no connection: its server has sent it away, its server is gone, or the connection has ended. */
+/** Why a member has no connection: it was redirected, its server is gone, or the connection has ended. */
 const absences = ['moved', 'server-lost', 'disconnected'] as const
 export type Absence = (typeof absences)[number]
 
 export interface MemberRow {
   readonly home: PublisherId
   readonly username: string
-  /** The ACLs of its login. */
+  /** The ACLs from the member's login. */
   readonly rules?: readonly SessionRule[] | undefined
   readonly capacity: number
-  /** Names it across connections; its membership of the highest generation holds the jobs. Feature level 5. */
+  /**
+   * Identifies the consumer across connections. Its membership with the highest generation holds the jobs. Feature
+   * level 5.
+   */
   readonly consumer?: string | undefined
   readonly generation?: number | undefined
-  /** It keeps its leases until it resumes or the root releases it, and gets no others. */
+  /**
+   * Set while the member is disconnected. It keeps its leases until it resumes or the root releases them, and gets no
+   * new ones.
+   */
   readonly away?: Absence | undefined
   readonly awayAt?: Timestamp | undefined
 }
 
-/** Jobs that a member holds, or that wait for one. */
+/** Jobs that a member holds, or that are waiting for a member. */
 export interface LeaseRow {
   readonly indexes: readonly LogIndex[]
-  /** From 1 on: the running attempt, or the next one. */
+  /** The number of the running attempt, or of the next one, starting at 1. */
   readonly attempt: number
-  /** Absent: they wait. */
+  /** The member that holds the jobs. Absent while they are unassigned. */
   readonly member?: string | undefined
-  /** The end of their backoff. */
+  /** When the backoff before the next attempt ends. */
   readonly dueAt?: Timestamp | undefined
-  /** A member was lost while it held them. */
+  /** A member was lost while it held these jobs, so one of them may crash workers. */
   readonly isSuspect?: boolean | undefined
-  /** They wait for a member that may read this topic. */
+  /** The jobs are waiting for a member that may read this topic. */
   readonly topic?: string | undefined
-  /** The members' servers that no longer have them. */
+  /** The members' servers that no longer have these jobs' messages. */
   readonly lackedBy?: readonly PublisherId[] | undefined
   /** The indexes are those of dead letters, which run again as their originals. */
   readonly isRevived?: boolean | undefined
-  /** For their dead letters: how the last attempt ended. An earlier release may drop these two. */
+  /** `reason` and `error` record how the last attempt ended, for the dead letters. An earlier release may drop both. */
   readonly reason?: DeadLetter['reason'] | undefined
   readonly error?: string | undefined
 }
 
-/** Where the root sends jobs. Without a member they wait; with `end` they are over. */
+/** The root's decision for some jobs: assigned to `member`, finished with `end`, or otherwise left waiting. */
 export interface Share {
   readonly indexes: readonly LogIndex[]
   readonly member?: string | undefined
@@ -114,7 +123,7 @@ const obstacles = ['lacked', 'denied'] as const
 export type Settlement = Outcome | (typeof obstacles)[number]
 
 export interface Leaving {
-  /** Its jobs count as failed; otherwise they are returned. */
+  /** If true, the member's jobs count as failed. Otherwise they are returned without using an attempt. */
   readonly isLost: boolean
   readonly isExpired?: boolean | undefined
   /** A member that can resume keeps its jobs for now. */
@@ -149,7 +158,7 @@ export type Operation = { readonly group: string } & (
       readonly from: LogIndex
       readonly to: LogIndex
       readonly missed: number
-      /** It moves `deadCursor`. */
+      /** The jobs are requeued dead letters, so the operation moves `deadCursor` instead of `cursor`. */
       readonly isRevived?: boolean | undefined
       readonly shares: readonly Share[]
     }
@@ -159,13 +168,13 @@ export type Operation = { readonly group: string } & (
       readonly lease: string
       readonly shares: readonly Share[]
     }
-  /** From the root, for a group whose lifetime is over. */
+  /** The root deletes a group whose lifetime is over. */
   | { readonly does: 'expire'; readonly term: string }
-  /** From the root, for a member that has not resumed in time. Feature level 5. */
+  /** The root releases the jobs of a member that has not resumed in time. Feature level 5. */
   | { readonly does: 'release'; readonly term: string; readonly key: string }
   /** From the root: sets `missedAhead`, unless the cursor has moved. Feature level 5. */
   | { readonly does: 'survey'; readonly term: string; readonly from: LogIndex; readonly missed: number }
-  /** An operator has the dead letters so far run again. Feature level 5. */
+  /** An operator requeues all dead letters so far. Feature level 5. */
   | { readonly does: 'revive' }
   | { readonly does: 'delete' }
 )

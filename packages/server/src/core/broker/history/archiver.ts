@@ -24,11 +24,16 @@ const maxBatchRuns = 8_192
 /** A write takes no further batch once it needs this share of the free disk space. */
 const maxWriteShare = 1 / 8
 const expireEveryMs = 1_000
-/** After a snapshot, the log may still bring a policy that keeps what has been copied. */
+/**
+ * How long expiry pauses after a snapshot, since the following log may bring a policy that keeps the copied history.
+ */
 const catchUpMs = 30_000
-/** After a crash, messages that were younger than this age from the restart. */
+/**
+ * How often message ages are stored. After a crash, the ages of messages newer than the last write count from the
+ * restart.
+ */
 const storeAgesEveryMs = 5_000
-/** Without new messages, the ages are stored this much later. */
+/** The additional delay before message ages are stored if there are no new messages. */
 const storeIdleAgesAfterMs = 55_000
 
 type Totals = { count: number; bytes: number }
@@ -44,7 +49,7 @@ export class Archiver implements LogProjection {
   readonly #durable = new PendingFilters()
   readonly #sessions: PendingSessions
   readonly #users: PendingUsers
-  /** The holes that the operator has been told of. */
+  /** The missing history ranges that have already been reported to the operator. */
   #reported: readonly Range[] = []
   #nextHolesMs = 0
   #nextExpiryMs = 0
@@ -53,7 +58,7 @@ export class Archiver implements LogProjection {
   #storedAge = 0
   /** The ledger's revision in the last write. Undefined until the stored losses are read. */
   #storedLosses: number | undefined
-  /** The policies that the last complete round of expiry has enforced, and those of the current round. */
+  /** The policy versions of the last complete round of expiry, and of the current round. */
   #enforced = -1
   #enforcing = -1
 
@@ -65,7 +70,7 @@ export class Archiver implements LogProjection {
     this.#expiry = new Expiry(needs, this.#removals)
   }
 
-  /** Nothing may be added: a write is in progress, or room must be made first. */
+  /** Whether additions to the archive must wait, because a write is in progress or eviction must free space first. */
   get isBusy(): boolean {
     return this.needs.archive.isWriting || this.#eviction.isOverCapacity
   }
@@ -85,7 +90,10 @@ export class Archiver implements LogProjection {
     return free === Infinity ? undefined : { free, floor, reserve: Math.floor(reserveBytes) }
   }
 
-  /** As `Losses.ofPending`. */
+  /**
+   * By topic or filter, the index of the newest message that this server has lost although a subscriber is waiting for
+   * it.
+   */
   lacking(): Map<string, LogIndex> {
     return this.needs.losses.ofPending(this.#rules())
   }
@@ -104,7 +112,7 @@ export class Archiver implements LogProjection {
     if (this.isBusy) return covered
     const rules = this.#rules(upTo, old)
     const newer = new Map<string, Totals>()
-    // Eviction follows the write, so the write must fit before it.
+    // Eviction runs only after the write, so the write must fit in the space that is free now.
     const maxBytes = archive.topics.bytes + archive.store.spareBytes * maxWriteShare
     for (const range of missing)
       for (const [batch, slices] of this.#batchesOf(range))
@@ -170,13 +178,17 @@ export class Archiver implements LogProjection {
     this.#pausedUntilMs = time.nowMs + catchUpMs
     archive.revision++
     if (common >= log.base) return
-    // Entries that come again are covered already, so their removals would not be marked a second time.
+    // Keep the loss records up to `commonWithRoot`: those entries are not archived again, so their removals would not
+    // be recorded again.
     archive.topics.truncateTo(commonWithRoot)
     archive.forgotten.truncateTo(commonWithRoot)
     archive.ages.truncateTo(base.lastTimestamp)
   }
 
-  /** After a reboot, the time since the last write does not count, so expired messages would be readable again. */
+  /**
+   * Whether an idle server should store the message ages. A reboot loses the time since the last write, which would
+   * make expired messages readable again.
+   */
   get #areAgesStale(): boolean {
     const { archive, logTopics, time } = this.needs
     return (
@@ -185,7 +197,7 @@ export class Archiver implements LogProjection {
     )
   }
 
-  /** Not in the constructor, which has no time yet. */
+  /** Restores the stored loss counts. The constructor cannot, because the current time is not known there. */
   #resumeLosses(): void {
     if (this.#storedLosses !== undefined) return
     const { archive, lossLedger } = this.needs
@@ -202,7 +214,10 @@ export class Archiver implements LogProjection {
     if (this.#expiry.advance(this.#rules())) this.#enforced = policies.version
   }
 
-  /** A server that joins may lack ranges that nothing needs, so without damage only pending work counts. */
+  /**
+   * Reports missing ranges as losses. A joining server may lack ranges that nothing needs, so an undamaged range counts
+   * only if a subscriber is waiting for it.
+   */
   #reportHoles(): void {
     const { archive, log, losses, lossLedger, time } = this.needs
     this.#nextHolesMs = time.nowMs + expireEveryMs
@@ -223,13 +238,16 @@ export class Archiver implements LogProjection {
     }
   }
 
-  /** On a disk the archive is ahead of the log's base, and eviction must know who waits for that part too. */
+  /**
+   * Builds the retention rules. On disk, the archive is ahead of the log's base, so they must cover subscribers that
+   * wait for that part too.
+   */
   #rules(upTo = this.needs.log.base, old?: OldEntries): Rules {
     const { archive } = this.needs
     const { cutoffFloors, policyEnds } = this.needs.history
     archive.forgotten.addPolicies()
     const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    // Messages that are being archived would count twice.
+    // While archiving, reuse the last byte-limit search: a new one would count the staged messages twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
     this.#sessions.update(end)
@@ -247,7 +265,7 @@ export class Archiver implements LogProjection {
     return rules
   }
 
-  /** Its slices may be mixed. */
+  /** Splits a log range into batches. A batch's slices may mix topics and publishers. */
   *#batchesOf({ epoch, from, to }: Range): Generator<[Range, Slice[]]> {
     let [start, index, bytes, runs] = [from, from, 0, 0]
     const topics = new Set<string | undefined>()
@@ -316,7 +334,7 @@ export class Archiver implements LogProjection {
     const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
     const all = amountOf(slices)
     const keeps = rules.keeps(topic, span, newer)
-    // Counting reads every message, and of those that go, only a waiting session needs the number.
+    // Counting the reliable messages reads each one, so skip it if they are all dropped and no MQTT session is waiting.
     const some =
       keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
         ? { count: all.count, index: rules.lastReliableOf(slices) }

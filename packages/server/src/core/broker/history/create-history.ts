@@ -1,4 +1,4 @@
-/** Builds the history: the archive, what fills and empties it, and what reads it. */
+/** Builds the history: the archive, and the components that fill, evict, copy and read it. */
 import { Archive } from './storage/archive.js'
 import { Archiver } from './archiver.js'
 import { AbsentServers } from './copying/absent-servers.js'

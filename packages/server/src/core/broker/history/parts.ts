@@ -1,4 +1,4 @@
-/** What the folders above `history/` build on. */
+/** The dependencies available to the folders above `history/`. */
 import type { Archive } from './storage/archive.js'
 import type { RemoteReads } from './copying/remote-reads.js'
 import type { History } from './reading/history.js'

@@ -15,7 +15,7 @@ import type { LoginParts } from './parts.js'
 export interface Proof {
   readonly verifier: string
   readonly account: string
-  /** Skips hashing at the client's next login. */
+  /** A ticket that lets the client's next login skip password hashing. */
   readonly ticket?: string | undefined
 }
 
@@ -25,9 +25,12 @@ export interface Credentials {
   readonly ticket?: string | undefined
   /** Whether the client still waits for the answer. */
   readonly isAlive: () => boolean
-  /** The credentials are valid. */
+  /** Called if the credentials are valid. */
   readonly right: (proof: Proof) => void
-  /** They are invalid as far as this server knows. Called once, before any answer. `isThere`: the user exists. */
+  /**
+   * Called once, before any answer, if the credentials are invalid as far as this server knows. `userExists`
+   * distinguishes a wrong password from an unknown name.
+   */
   readonly failed: (isThere: boolean) => void
   readonly refused: (reason: Refusal) => void
   /** Replaces `failed` and `refused` if neither the log nor any server knows the name. */

@@ -10,7 +10,7 @@ const pruneEvery = 1_024
 
 export interface BarrierWaiter {
   isAlive(): boolean
-  /** Everything logged before the request has been applied. */
+  /** Called when everything logged before the request has been applied. */
   passed(): void
 }
 

@@ -11,9 +11,9 @@ import type { PlacementParts } from '../placement/parts.js'
 interface Waiting {
   readonly decision: Decision
   readonly isReady: () => boolean
-  /** Timeout, since no server may have that history any more. */
+  /** When to stop waiting, since the entries that the client has seen may no longer exist on any server. */
   untilMs: number
-  /** While this holds, the timeout begins again. The decision's own deadline still applies. */
+  /** While this returns true, the timeout is extended. The login's overall deadline still applies. */
   readonly isFetching?: () => boolean
   readonly go: () => void
 }
@@ -58,7 +58,7 @@ export class CatchingUp {
     this.#waiting.set(client, { decision, isReady, untilMs: time.nowMs + holdMs, go })
   }
 
-  /** Once per turn. */
+  /** Resumes the clients that are ready or have timed out. Call once per turn. */
   advance(): void {
     if (this.#waiting.size === 0) return
     const { decisions, time, timers } = this.needs

@@ -6,7 +6,9 @@ import type { LoginCredentials } from '../common/login-request.js'
 import { whyNoName } from '../accounts/name-rules.js'
 import { outsideAccount } from '../accounts/outside-user.js'
 
-/** Undefined: no certificate decides this login. */
+/**
+ * The user that the client's certificate identifies, a refusal, or undefined if the login does not use a certificate.
+ */
 export function memberByCertificate(
   { certificate, openedMs }: Pick<ClientState, 'certificate' | 'openedMs'>,
   { username, secret, token }: LoginCredentials,

@@ -20,7 +20,7 @@ import { bodyOf } from '../common/keyed-table.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
-/** In the body of a barrier: the server that has this connection ends it. Older servers ignore it. */
+/** The body of a barrier entry that tells a connection's server to close it. Older servers ignore it. */
 export interface KickBody {
   readonly kick: string
   readonly why?: string | undefined
@@ -42,7 +42,7 @@ export class Dismissals implements LogProjection {
     this.#dismiss((member) => member.username === username)
   }
 
-  /** The name has been registered. */
+  /** Call when a name is registered. Rechecks the clients that used it before the last truncation. */
   taken(username: string): void {
     const clients = this.#beforeTruncation.get(username)?.flatMap((id) => this.needs.sessions.get(id) ?? [])
     this.#beforeTruncation.delete(username)
@@ -60,7 +60,8 @@ export class Dismissals implements LogProjection {
 
   truncateTo(): void {
     const { sessions, memberRights } = this.needs
-    // The name is back with its previous owner until the deletion is logged again, and so are its messages.
+    // Truncating a deletion returns the name and its messages to the previous owner, so disconnect the new owner until
+    // the deletion is logged again.
     this.#dismiss(
       (member, client) => member === client.member && memberRights.whyNot(member)?.code === 'name-taken',
       [...sessions.all()],
@@ -86,7 +87,7 @@ export class Dismissals implements LogProjection {
       }
   }
 
-  /** @param reason sent instead of the account's own, and ends the session whatever its password */
+  /** @param reason replaces the account's refusal, and also ends a session that has just changed its own password */
   #dismiss(
     matches: (member: Member, client: ClientState) => boolean,
     clients = [...this.needs.sessions.all()],

@@ -62,8 +62,8 @@ export class ExternalAccounts {
   }
 
   /**
-   * The log keeps nothing for a deleted name until a registration marks where the next owner begins, so this publishes
-   * one that matches no password.
+   * Admits an external user. The log keeps no state for a deleted name until it is registered again, so for such a name
+   * this first publishes a registration that matches no password.
    */
   admit(member: Member, asked: Omit<Applicant, 'wrong'>): void {
     const { directory, registration } = this.needs
@@ -84,7 +84,8 @@ export class ExternalAccounts {
   #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | Refusal {
     if (!answer.ok) return refusal(answer.code ?? 'bad-credentials', answer.info)
     const { username, rules, validMs, graceMs = 0 } = answer
-    // Added by an operator, or registered before external authentication was enabled, possibly by someone else.
+    // The name may have a local account, possibly another person's: added by an operator, or registered before external
+    // authentication was enabled.
     if (this.#isRegistered(username))
       return refusal('bad-credentials', `${username} is registered in this cluster: log in with its password`)
     const whyNot = whyNoName(username)

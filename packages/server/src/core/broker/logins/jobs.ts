@@ -18,10 +18,7 @@ export type JobResult =
   | { readonly type: 'job-failed'; readonly job: number; readonly info: string }
 
 export type JobEffect =
-  /**
-   * Make the verifier of this secret, with this salt (hex) or with a fresh one. Answered by `secret-hashed` or
-   * `job-failed`.
-   */
+  /** Hash this password with the given hex salt, or with a fresh one. Answered by `secret-hashed` or `job-failed`. */
   | {
       readonly type: 'hash-secret'
       readonly job: number
@@ -35,7 +32,7 @@ export type JobEffect =
       readonly secret: string
       readonly salt: string
       readonly verifier: string
-      /** From the client. One that release 2d5258b8 has issued may spare the hash; any other is ignored. */
+      /** The client's ticket. One issued by release 2d5258b8 may save hashing the password; any other is ignored. */
       readonly ticket?: string | undefined
       /** The client's ticket has proved that the secret is right. */
       readonly isProven?: boolean
@@ -45,7 +42,7 @@ export type JobEffect =
       readonly type: 'ask-accounts'
       readonly job: number
       readonly question: AccountQuestion
-      /** A cached answer would not extend the login. */
+      /** Bypass the cache, since a cached answer would not extend the login. */
       readonly isRenewal?: boolean
       /** A cached answer must be younger than this. */
       readonly maxAgeMs?: number | undefined

@@ -31,7 +31,7 @@ export interface LoginQuestion {
 export interface LoginAnswer {
   /** Set if some server knows these credentials. */
   readonly account: RegisterBody | undefined
-  /** Otherwise, the salts known for the name. */
+  /** If no account matched, the salts known for the name. */
   readonly salts: readonly string[]
   /** Not all servers could be asked. */
   readonly busy: boolean
@@ -126,7 +126,7 @@ export class LoginFlood {
 
   nextDeadlineMs(): number | undefined {
     if (this.#open.size === 0) return undefined
-    // All have the same timeout, so the oldest expires first.
+    // All lookups have the same timeout, so the oldest expires first.
     return this.#open.values().next().value?.expiresMs
   }
 
@@ -164,7 +164,7 @@ export class LoginFlood {
     for (const { link } of children.all()) if (link !== from) yield link
   }
 
-  /** Undefined: other servers must be asked. */
+  /** Answers from this server's accounts, or returns undefined if other servers must be asked. */
   #answerLocally(question: LoginQuestion): LoginAnswer | undefined {
     const { directory, provisional } = this.needs
     const { username } = question

@@ -12,7 +12,7 @@ import type { TableParts } from '../mqtt-sessions/parts.js'
  * The failure limit of an address, as a multiple of that of a name. Beyond it, only names without failures are checked.
  */
 const namesPerAddress = 10
-/** For such an address, unknown names get one in this many pending logins. */
+/** An address over its failure limit may use only one in this many of its concurrent logins for unknown names. */
 const unknownShare = 8
 /**
  * Buckets per kind; the least recently failed is evicted. Only existing names count, so forcing an eviction takes this
@@ -67,7 +67,7 @@ interface Failures {
 export class LoginGuard {
   /** First failures of a password. They throttle passwords that have not failed yet. */
   readonly #guesses: Failures
-  /** All failures. They throttle only repeats. */
+  /** All failed logins. They throttle only passwords that have failed before. */
   readonly #all: Failures
   /** Hashes of address, name and password, ordered by last failure. */
   readonly #wrong = new Set<string>()
@@ -83,7 +83,7 @@ export class LoginGuard {
   }
 
   /**
-   * Undefined: the password may be checked.
+   * Why this login attempt is throttled, or undefined if the password may be checked.
    * @param secret the password or token
    */
   whyNot({ addressGroup, isTrusted }: ClientState, username: string, secret?: string): string | undefined {
@@ -115,7 +115,7 @@ export class LoginGuard {
     return undefined
   }
 
-  /** @param isThere the user exists, and the password was wrong */
+  /** @param userExists the user exists, and the password was wrong */
   failed(
     { addressGroup, isTrusted }: ClientState,
     username: string,
@@ -141,13 +141,13 @@ export class LoginGuard {
       this.failed(client, username, false, secret)
   }
 
-  /** A password that has failed may have become the right one. */
+  /** Forgets an earlier failure of this password, which has since become the right one. */
   succeeded({ addressGroup }: ClientState, username: string, secret?: string): void {
     if (addressGroup !== undefined && this.#wrong.size > 0)
       this.#wrong.delete(this.#hashOf(addressGroup, username, secret))
   }
 
-  /** Includes the verifier: after a password change, one that has failed may be right. */
+  /** The hash includes the account's verifier, because a password that failed may be right after a password change. */
   #hashOf(addressGroup: string, username: string, secret: string | undefined): string {
     const verifier = this.needs.directory.find(username)?.verifier
     return this.needs.platform.sha256Hex(JSON.stringify([addressGroup, username, secret, verifier]))

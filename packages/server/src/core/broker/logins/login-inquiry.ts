@@ -33,7 +33,7 @@ export interface LoginInquiryNeeds {
 export class LoginInquiry {
   readonly #triedSalts = new Set<string>()
   #cancelFlood: (() => void) | undefined
-  /** From the last hash. */
+  /** The login ticket from the last password hash. */
   #ticket: string | undefined
   #hasPassed = false
   /** The result of the flood, once complete. */

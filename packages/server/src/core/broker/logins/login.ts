@@ -120,7 +120,7 @@ class LoginAttempt {
         : this.#requestSlot({ username, secret: undefined, verifier: undefined })
     if (secret === undefined && token === undefined)
       return this.#refuse(refusal('bad-credentials', `${username} needs a secret to log in`))
-    // A login with a valid ticket is no guess, and needs no hash.
+    // A login with a valid ticket is not throttled as a guess, and needs no password hash.
     const isProven = token === undefined && authentication.isProven({ username, secret: secret!, ticket })
     const wait = isProven ? undefined : loginGuard.whyNot(this.client, username, token ?? secret)
     if (wait !== undefined) return this.#refuse(unavailable(wait))
@@ -130,7 +130,10 @@ class LoginAttempt {
     else this.#authenticate(username, secret!)
   }
 
-  /** A provider does not say whether a user exists. */
+  /**
+   * Whether an unknown name may continue as `anonymous`. Never with an external provider, which does not reveal whether
+   * a user exists.
+   */
   get #mayFallBack(): boolean {
     const { limits, outsideAccounts } = this.needs.options
     return this.#features.fallsBackToAnonymous && limits.anonymous === 'allow' && outsideAccounts !== true
@@ -146,7 +149,7 @@ class LoginAttempt {
     this.#requestSlot({ username: anonymous, secret: undefined, verifier: undefined })
   }
 
-  /** @returns what every check of credentials needs */
+  /** @returns the callbacks that every check of credentials needs */
   #beginProving(): Pick<Applicant, 'isAlive' | 'undecided'> {
     this.#move('proving')
     const decision = this.#decide()
@@ -179,7 +182,7 @@ class LoginAttempt {
       wrong: (reason) => {
         // The provider does not say whether the user exists, so every wrong password counts against the name.
         loginGuard.failed(client, username, token === undefined, token ?? secret)
-        // The name may be that of an account which this server did not have when it asked.
+        // The name may belong to a local account that had not reached this server when it asked the provider.
         const mayBeRegistered =
           token === undefined && (!loads.hasCaughtUp() || !outsideAccounts.decide(this.#request))
         this.#refuse(mayBeRegistered ? unavailable('this server is catching up, try again') : reason)
@@ -256,13 +259,13 @@ class LoginAttempt {
     }
     const hasTicket = this.#features.wantsTickets && ticket !== undefined && member.verifier !== undefined
     client.ticket = hasTicket ? tickets.rowOf(ticket, member) : undefined
-    // Otherwise the login entry carries it.
+    // A repeated login publishes no login entry, so its ticket must be announced separately.
     if (isKnown && client.ticket !== undefined) tickets.announce([client.ticket])
     if (!client.capabilities.receivesMessages) return this.#enter(member, undefined)
     const lineage = this.#features.confirmsDelivery ? resume?.lineage : undefined
     const isNamed = member.username !== anonymous
-    // Waiting for the login entry makes "connected when it was sent" exact. A client that resumes from a position need
-    // not wait.
+    // Waiting for the login entry fixes the exact log index from which the user counts as online. A client that resumes
+    // from a position need not wait.
     if (isNamed && !isKnown && lineage === undefined) this.#announce(member)
     else if (isKnown) this.#enter(member, undefined)
     else this.#catchUp(member, isNamed)

@@ -22,7 +22,10 @@ export interface NumberedSessionsNeeds extends PlacementParts {
   readonly expiredPublishers: Pick<ExpiredPublishers, 'duplicatesUpTo' | 'lastNumberOf' | 'mayLackAfter'>
 }
 
-/** A library that has published more no longer has its first message to resend, and begins a new session. */
+/**
+ * The highest sequence number that a client may claim for a forgotten session. Beyond it, the client library can no
+ * longer resend its first message, and begins a new session.
+ */
 const maxClaimedNumber = 65_536
 
 export class NumberedSessions {
@@ -95,7 +98,7 @@ export class NumberedSessions {
     acknowledgements.begin(client, expect, request.placedUpTo)
   }
 
-  /** The last number of a session that resumes after it has expired; otherwise 0. */
+  /** The last sequence number of a session that resumes after it has expired; otherwise 0. */
   #expiredNumber(
     client: ClientState,
     { resume, placedUpTo = 0 }: LoginRequest,
@@ -104,7 +107,8 @@ export class NumberedSessions {
     const { sessions, expiredPublishers, log } = this.needs
     if (resume === undefined) return 0
     const applied = sessions.appliedNumber(publisher)
-    // The server numbers the message of an HTTP idempotency key, so only the expiries that all servers know may count.
+    // For an HTTP idempotency key the server assigns the sequence number, so use only the expiries that all servers
+    // know of.
     if (!client.capabilities.receivesMessages)
       return applied > 0 ? 0 : expiredPublishers.duplicatesUpTo(publisher)
     // The log may hold an expiry that is not applied yet.
@@ -112,7 +116,8 @@ export class NumberedSessions {
     const known = expiredPublishers.lastNumberOf(publisher)
     if (known > 0 || resume.lineage === undefined || placedUpTo === 0 || placedUpTo > maxClaimedNumber)
       return known
-    // This log has acknowledged those messages, so long ago that it may have forgotten even their expiry.
+    // Trust the client's number if this log acknowledged its messages so long ago that even the session's expiry may be
+    // forgotten.
     const seenUpTo = lineageEnd(resume.lineage)
     const isOfThisLog = commonPrefix(resume.lineage, log.lineage) === seenUpTo
     return isOfThisLog && expiredPublishers.mayLackAfter(seenUpTo) ? placedUpTo : 0

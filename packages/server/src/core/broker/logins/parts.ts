@@ -1,4 +1,4 @@
-/** What the steps of a login build on. */
+/** The dependencies that the login components share. */
 import type { Jobs } from './jobs.js'
 import type { LoginGuard } from './login-guard.js'
 import type { Tickets } from './tickets.js'

@@ -70,8 +70,8 @@ export class Registration implements LogProjection {
   /** Dismisses clients whose account has lost its name to this registration. */
   applied({ body, won }: RegisterOutcome): void {
     const wasHeard = this.needs.provisional.drop(body.username)
-    // Without a provisional account, such clients exist only after a truncation, so a full scan is avoided.
-    // An operator may also have given the name of a connected external user to a new account.
+    // Unless the name had a provisional account, clients of a different account exist only after a truncation, so a
+    // full scan is avoided. An operator may also have given the name of a connected external user to a new account.
     if (!won || wasHeard || hasOutsideUsers(this.needs.options)) this.needs.dismissals.changed(body.username)
     else this.needs.dismissals.taken(body.username)
   }
@@ -81,7 +81,10 @@ export class Registration implements LogProjection {
     provisional.dropKnown((username) => directory.find(username) !== undefined)
   }
 
-  /** Also republishes an account that the log lacks, after server failures or a partition longer than the retention. */
+  /**
+   * Publishes a registration. Also used to restore an account that the log lacks, after server failures or a partition
+   * longer than the retention.
+   */
   enterAgain(account: RegisterBody, whenApplied?: (index: number) => void): void {
     const { ownEntries, amendments } = this.needs
     const after = amendments.deletedOf(account.username)

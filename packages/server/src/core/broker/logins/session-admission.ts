@@ -1,4 +1,7 @@
-/** Decides for an adapter whether a session may begin, grow or resume. A `take` method returns why there is no room. */
+/**
+ * Decides for an adapter whether a session may begin, grow or resume. Each `take` method claims quota, and returns an
+ * error text if it is exceeded.
+ */
 import { unixMsOfTimestamp, type LogIndex } from '@jwp/protocol'
 import type { ClientState, Member } from '../common/client-state.js'
 import { levelFive } from '../common/level-five.js'
@@ -27,7 +30,7 @@ export class SessionAdmission {
     return this.needs.levelGate.open('session')
   }
 
-  /** Higher than `previous` and than the stamp of the session's known holder. */
+  /** A new connection stamp, higher than both `previous` and the stamp of the session's latest known connection. */
   nextStamp(key: string, previous: number): number {
     const { persistent, wallClock, log, random } = this.needs
     const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
@@ -43,7 +46,7 @@ export class SessionAdmission {
     return resendsUntil > archive.ages.olderThan(keepResendsMs) && levelGate.open(levelFive) === undefined
   }
 
-  /** Neither resuming a stored session nor beginning a clean one needs room among the stored ones. */
+  /** Claims quota for a session and its will. Resumed and clean sessions need none of the quota for stored sessions. */
   takeSession({ username }: Member, holder: Holder, shownId: string, will?: WillRow): string | undefined {
     const { persistent, quotas } = this.needs
     const { key, stamp, isPersistent } = holder
@@ -51,7 +54,7 @@ export class SessionAdmission {
     const isNew = (row?.expiryMs ?? 0) === 0
     const willBytes = will === undefined ? 0 : heapCosts.mqttWill(will)
     const isDelayed = (will?.delayMs ?? 0) > 0
-    // A device must be able to return with its will, also while its previous one is still there.
+    // A device must be able to reconnect with a will, even while its previous will is still stored.
     const isReturning = isDelayed ? !isNew : persistent.get(key, 'w', row?.stamp) !== undefined
     const bytes = heapCosts.mqttSession(username, shownId)
     const needed = [
@@ -67,7 +70,7 @@ export class SessionAdmission {
     return takeAll(username, needed)?.whyNot
   }
 
-  /** Claims the room for a subscription, if it is new, and for its retained messages. */
+  /** Claims quota for a subscription, if it is new, and for its retained messages. */
   takeSubscription(client: ClientState, holder: Holder, filter: string, retained = 0): string | undefined {
     const { quotas, persistent, topicReaders } = this.needs
     const { username } = client.member!
@@ -78,7 +81,7 @@ export class SessionAdmission {
     return quotas.mqttStored.take(`${holder.key}/s${filter}`, username, heapCosts.mqttSubscription(filter))
   }
 
-  /** Claims the room for a subscription that has ended, but still has messages to deliver. */
+  /** Claims quota for a subscription that has ended, but still has messages to deliver. */
   takeFormer({ username }: Member, holder: Holder, row: FormerRow, isStored: boolean): string | undefined {
     const { quotas } = this.needs
     const bytes = heapCosts.mqttFormerSubscription(row.filter)
@@ -87,7 +90,7 @@ export class SessionAdmission {
     return quotas.mqttStored.take(`${holder.key}/f${formerName(row)}`, username, bytes)
   }
 
-  /** @param open the connection's unreleased ids */
+  /** Claims quota for an incoming QoS 2 packet id. @param open the connection's unreleased packet ids */
   takeReceipt(
     { username }: Member,
     holder: Holder,
@@ -102,7 +105,10 @@ export class SessionAdmission {
     return quotas.mqttPacketIds.take(`${holder.key}/i${id}`, username, heapCosts.mqttReceipt)
   }
 
-  /** @returns a test whether messages that a stored session waits for are gone. Undefined: other servers are being asked. */
+  /**
+   * @returns a function that tells whether a stored session has lost messages, or returns undefined while other servers
+   * are being asked
+   */
   lossTest({ id: client }: ClientState, key: string): () => boolean | undefined {
     const { persistent } = this.needs
     const progress = persistent.get(key, 'p')

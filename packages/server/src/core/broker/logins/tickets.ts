@@ -11,18 +11,27 @@ import type { LogProjection } from '../../replication/services.js'
 import type { Member, TicketRow } from '../common/client-state.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
-/** A user with more connections costs a server at most one password hash, after which it knows the password. */
+/**
+ * A user with more connections than tickets costs a server at most one password hash, after which the password is
+ * cached.
+ */
 export const maxTicketsPerUser = 16
-/** About 200 to 400 bytes each. */
+/** A ticket takes about 200 to 400 bytes. */
 export const maxTickets = 50_000
 const maxTicketsPerEntry = 250
-/** Hex digits. A hash is an id, which depends on the ticket alone, followed by the proof. */
+/**
+ * The length of a ticket id in hex digits. A stored hash is this id, which depends only on the ticket, followed by the
+ * proof.
+ */
 const idLength = 16
 const hashPattern = /^[0-9a-f]{48}$/
 
 interface TicketFields {
   readonly tickets?: readonly TicketRow[]
-  /** The publisher's log begins after this index: it asks for the tickets in use that were logged up to there. */
+  /**
+   * The publishing server's log begins after this index, so it asks the others to announce again the older tickets
+   * still in use.
+   */
   readonly ticketsUpTo?: LogIndex
 }
 
@@ -45,7 +54,10 @@ export class Tickets implements LogProjection {
     return [password.username, this.#hashOf(ticket, password)]
   }
 
-  /** Whether the ticket was issued for this password and verifier. A mismatch revokes it here, so it tests one guess. */
+  /**
+   * Whether the ticket was issued for this password and verifier. A mismatch revokes the ticket on this server, so that
+   * it allows only one guess.
+   */
   proves(ticket: string, password: Password): boolean {
     const hash = this.#hashOf(ticket, password)
     const kept = this.#find(password.username, hash)
@@ -55,7 +67,7 @@ export class Tickets implements LogProjection {
     return false
   }
 
-  /** For tickets that no login carries. */
+  /** Publishes tickets that are not part of a client's login entry. */
   announce(rows: readonly TicketRow[]): void {
     for (let from = 0; from < rows.length; from += maxTicketsPerEntry)
       this.#publish({ tickets: rows.slice(from, from + maxTicketsPerEntry) })

@@ -24,7 +24,7 @@ interface WelcomeNeeds extends PlacementParts {
 }
 
 export class Welcome {
-  /** See `#warnOfLoopback`. */
+  /** Whether the warning about advertising a loopback address has been logged. */
   #hasWarned = false
 
   constructor(private readonly needs: WelcomeNeeds) {}
@@ -45,7 +45,10 @@ export class Welcome {
     }
   }
 
-  /** For a user with a backlog. */
+  /**
+   * Where delivery starts for a user with a backlog: after the session's last confirmation, if any, or else at the
+   * backlog.
+   */
   startOfUser({ resume }: LoginRequest, backlog: Backlog): DeliveryStart {
     const confirmed = this.#confirmedBy(resume)
     return {

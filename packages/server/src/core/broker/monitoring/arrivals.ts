@@ -1,7 +1,7 @@
 /** Arrival times of recent traced messages, recorded before they have a log index. */
 import type { EntryRun, PublisherId } from '@jwp/protocol'
 
-/** Raise: a message that waits longer for its log index still has a known arrival time. */
+/** The size of the ring buffer. A higher value keeps the arrival times of messages that wait longer for a log index. */
 const maxRuns = 8_192
 
 export interface Arrival {

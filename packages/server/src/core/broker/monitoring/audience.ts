@@ -10,7 +10,7 @@ export interface Reach {
   readonly reached: number
   /** Subscribers that have not read earlier output; the message waits in the log for them. */
   readonly stuck: number
-  /** Subscribers that get it in a later turn. */
+  /** Subscribers that will get the message in a later turn. */
   readonly due: number
 }
 

@@ -6,7 +6,7 @@ import type { DeliveryParts } from '../delivery/parts.js'
 /** Runs scanned per query, newest first; the scan blocks other work. */
 const maxRuns = 8_192
 const maxTopics = 50
-/** Subscribers compared to deduplicate those with several matching filters. */
+/** The most subscribers to compare in order to count those with several matching filters only once. */
 const maxCompared = 1_000
 
 export type BusyTopicsNeeds = Pick<DeliveryParts, 'commit' | 'log' | 'streams' | 'topicReaders'>
@@ -17,16 +17,16 @@ export interface BusyTopics {
   readonly upTo: LogIndex
   /** Messages in the range. */
   readonly messages: number
-  /** How many of them were scanned, newest first. */
+  /** How many of the range's messages were scanned, newest first. */
   readonly seen: number
-  /** The busiest, most messages first. */
+  /** The busiest topics, most messages first. */
   readonly topics: readonly BusyTopic[]
 }
 
 export interface BusyTopic {
   /** Undefined for broadcasts. Inboxes count as one topic. */
   readonly topic: string | undefined
-  /** Among the scanned messages. */
+  /** The number of scanned messages that have this topic. */
   readonly messages: number
   /** Local subscribers; undefined if they differ per message. */
   readonly readers: number | undefined
@@ -55,7 +55,10 @@ export function busyTopics(needs: BusyTopicsNeeds, after: LogIndex): BusyTopics 
   }
 }
 
-/** Every user has an inbox and every member a topic, so operators need the aggregate. */
+/**
+ * Replaces inbox and room-member topics by a wildcard. There is one per user or member, so operators need the
+ * aggregate.
+ */
 function withoutOwner(topic: string | undefined): string | undefined {
   if (topic !== undefined && isMemberTopic(topic)) return '$members/#'
   const kind = topic === undefined ? undefined : inboxKindOf(topic)

@@ -13,14 +13,14 @@ export function finish<Result>(job: Job<Result>): Result {
 }
 
 /**
- * The messages and archive rows that one query may read: all of a log of the default size. Beyond that it goes by the
- * indexes' totals, so that a large backlog cannot make it time out.
+ * The most messages and archive rows that one query may read, enough for a log of the default size. Beyond that the
+ * query uses index totals, so that a large backlog cannot make it time out.
  */
 export const maxReads = 250_000
 
 const itemsPerStep = 64
 
-/** For work that takes about a microsecond per item. */
+/** Visits the items, pausing regularly. Suitable for work that takes about a microsecond per item. */
 export function* forEach<Item>(items: Iterable<Item>, visit: (item: Item) => void): Job<void> {
   let count = 0
   for (const item of items) {

@@ -11,12 +11,12 @@ const maxReported = 20
 
 /** A client that has messages waiting because it does not read or acknowledge them. */
 export interface SlowReader {
-  /** Valid on this server, while the client is connected. */
+  /** The connection id, valid only on this server and while the client is connected. */
   readonly client: ClientId
   readonly username: string
-  /** Or its MQTT client id. */
+  /** The device name or the MQTT client id. */
   readonly device: string | undefined
-  /** Its lag: the messages that match its subscriptions and have not been sent to it. */
+  /** The client's lag: the messages that match its subscriptions and have not been sent to it. */
   readonly behind: number
 }
 

@@ -21,7 +21,7 @@ export interface Page<Item> {
 export class PageCollector<Item> {
   #entries: (readonly [SortKey, Item])[] = []
   #total = 0
-  /** Set once items were dropped: no later key can be on the page. */
+  /** The last key on the page, set once items have been dropped. No later key can be on the page. */
   #last: SortKey | undefined
 
   constructor(private readonly request: Omit<PageRequest, 'sort'>) {}
@@ -66,7 +66,7 @@ export class PageCollector<Item> {
   }
 }
 
-/** One page from the same page of several servers. */
+/** Merges several servers' answers to the same page request. */
 export function mergePages<Item>(request: PageRequest, pages: readonly Page<Item>[]): Page<Item> {
   const collector = new PageCollector<Item>(request)
   for (const { entries } of pages) for (const [key, item] of entries) collector.add(key, item)

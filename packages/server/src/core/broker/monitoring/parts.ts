@@ -1,4 +1,4 @@
-/** What the operator's queries build on. */
+/** The dependencies that operators' queries share. */
 import type { Members } from '../groups/members.js'
 import type { GroupParts } from '../groups/parts.js'
 

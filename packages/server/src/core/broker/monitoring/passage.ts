@@ -24,18 +24,18 @@ export interface Passage {
   readonly activity: string | undefined
   /** Matching messages skipped since the previous sample. */
   readonly passedOver: number
-  /** When it was queued here, from a local client or a child. */
+  /** When the message was queued here, from a local client or a child. */
   readonly arrived: Arrival | undefined
-  /** This server sequenced it, as the root. */
+  /** This server sequenced the message, as the root. */
   readonly isPlacedHere: boolean
   readonly loggedMs: number
-  /** Undefined: tracing gave up before it was committed. */
+  /** When the message was committed, or undefined if tracing gave up before that. */
   readonly committedMs: number | undefined
-  /** When it had been written to all local subscribers that keep up. */
+  /** When the message had been written to all local subscribers that keep up. */
   readonly deliveredMs: number | undefined
-  /** The number of those subscribers. */
+  /** The number of local subscribers that the message was written to. */
   readonly clients: number
-  /** Further subscribers that are not reading. */
+  /** The number of local subscribers that have not received the message because they are not reading. */
   readonly stuck: number
 }
 
@@ -45,5 +45,5 @@ export type TraceWord =
   { readonly says: 'begins'; readonly from: Timestamp } | ({ readonly says: 'passage' } & Passage)
 
 export type TraceEffect =
-  /** What the trace of an operator has seen. */
+  /** An event of an operator's trace. */
   { readonly type: 'traced'; readonly trace: number; readonly word: TraceWord }

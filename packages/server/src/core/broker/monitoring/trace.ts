@@ -33,7 +33,7 @@ export class Trace {
   /** The earliest timestamp of the next sample. */
   #from: Timestamp
   #passedOver = 0
-  /** In ascending index order. */
+  /** The sampled messages that are still being traced, in ascending index order. */
   #followed: Passage[] = []
   readonly #matching = new Map<string, boolean>()
 

@@ -6,18 +6,22 @@ export class Isolation {
   constructor(private readonly needs: CommonParts) {}
 
   /**
-   * A root without children cannot tell whether the cluster goes on without it. For one will grace it acknowledges
-   * nothing to persistent sessions. Their clients thus keep their messages, and resend them in order wherever they go.
+   * A root without children cannot tell whether the cluster continues without it. For one will grace period, it
+   * acknowledges nothing to persistent sessions. Their clients therefore keep their messages, and resend them in order
+   * after reconnecting.
    */
   get holdsAcknowledgements(): boolean {
     const { aloneCheck, merging, options, time } = this.needs
-    // In strict mode it commits alone only if the record lets it.
+    // In strict mode, a root commits alone only if the cluster record allows it.
     if (options.strict !== undefined) return false
     const untilMs = (aloneCheck.uncertainSinceMs ?? -Infinity) + options.timing.willGraceMs
     return untilMs > time.nowMs && merging.silent().length > 0
   }
 
-  /** What is published here now may reach the cluster only after its client has resent it. */
+  /**
+   * Whether this server may be cut off, so that a message published here could reach the cluster only after its client
+   * has resent it elsewhere.
+   */
   get isSuspected(): boolean {
     const { role, strict } = this.needs
     return role.isOrphan || this.holdsAcknowledgements || (strict?.availability.service ?? 'on') !== 'on'
@@ -26,7 +30,7 @@ export class Isolation {
   /** For the root: whether this server, which has left the tree, may still be running. */
   isSilent(server: PublisherId): boolean {
     const { merging, deadpool } = this.needs
-    // A configured parent or peer has no name, but its contact has.
+    // The address of a configured parent or peer has no server name, so match it through the contact list.
     const own = deadpool.contacts.filter(({ name }) => server.startsWith(`${name}#`))
     return merging.silent().some((address) => own.some((contact) => sameEndpoint(contact, address)))
   }

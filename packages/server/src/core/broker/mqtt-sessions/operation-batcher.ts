@@ -11,7 +11,7 @@ import type { SessionParts } from '../sessions/parts.js'
 
 export type OperationBatcherNeeds = SessionParts
 
-/** The number of one of this server's entries; Infinity until it is published. */
+/** The sequence number of one of this server's entries, or Infinity until the entry is published. */
 export interface PendingEntry {
   readonly n: number
 }
@@ -25,10 +25,10 @@ export class OperationBatcher<Operation extends object> {
   readonly #kind: EntryKind
   #operations: (() => Operation | undefined)[] = []
   #pending = { n: Infinity }
-  /** Its operations of the same turn come first in the log. */
+  /** Another batcher, whose operations of the same turn must come first in the log. */
   follows: { flush(): void } | undefined
 
-  /** @param shape by which every server reads these entries */
+  /** @param shape the validator with which every server reads these entries */
   constructor(
     needs: OperationBatcherNeeds,
     kind: EntryKind,
@@ -42,7 +42,7 @@ export class OperationBatcher<Operation extends object> {
     return this.#operations.length > 0
   }
 
-  /** Entries up to this number are committed. */
+  /** This server's entries up to this sequence number are committed. */
   get committed(): number {
     return this.#needs.sessions.appliedNumber(this.#needs.self.publisher)
   }
@@ -51,7 +51,7 @@ export class OperationBatcher<Operation extends object> {
     return this.#needs.log.lineageUpTo(index).slice(-maxPositionTerms)
   }
 
-  /** @param operation a function is called when the entry is written */
+  /** @param operation an operation, or a function that builds it when the entry is written */
   add(operation: Operation | (() => Operation | undefined)): PendingEntry {
     this.#operations.push(typeof operation === 'function' ? operation : () => operation)
     return this.#pending
@@ -79,7 +79,10 @@ export class OperationBatcher<Operation extends object> {
     publish()
   }
 
-  /** Servers of every release skip a whole entry for one malformed operation, so none may enter it. */
+  /**
+   * Validates an operation before logging it, since servers of every release skip a whole entry if one operation is
+   * malformed.
+   */
   #isReadable(operation: Operation): boolean {
     try {
       this.shape([operation], this.#kind)

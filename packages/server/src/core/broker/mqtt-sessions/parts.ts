@@ -1,4 +1,4 @@
-/** What the folders above the tables build on. */
+/** The dependencies available to the folders above the replicated tables. */
 import type { Amendments } from '../accounts/amendments.js'
 import type { Directory } from '../accounts/directory.js'
 import type { MemberRights } from '../accounts/member-rights.js'

@@ -37,17 +37,20 @@ import { SessionRows } from './session-rows.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface PersistentSessionsNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
-  /** A connection at this server, or a sign of life from it, was logged. */
+  /** Called when the log records a connection at `server`, or that `server` is alive. */
   readonly onConnected: (server: PublisherId) => void
 }
 
-/** A client resends what was in flight right after it reconnects. */
+/**
+ * How long after a reconnect messages are recorded as possible resends. A client resends its in-flight messages
+ * immediately.
+ */
 const resendTicks = 10_000 * ticksPerMs
 const maxResends = 8_192
-/** A crashed server may return from its disk with the originals for this long. */
+/** How long resend records are kept, since a crashed server may restart with the original messages on its disk. */
 export const keepResendsMs = 86_400_000
 
-/** Most progress has no exceptions, and each row is kept for as long as its entry. */
+/** A shared empty list. Most progress rows have no exceptions, and each stays in memory as long as its log entry. */
 const none: readonly never[] = []
 
 interface At {
@@ -56,12 +59,14 @@ interface At {
 }
 
 export class PersistentSessions extends SessionRows {
-  /** Indexes of messages that no subscriber gets. Each would be the first of its run. */
+  /** The indexes of void messages, which no subscriber gets. Each is the first message of its run. */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
   #lastRow: SubscriptionRow | undefined
-  /** Called when a session changes hands or ends; without a key after a snapshot. */
+  /**
+   * Called when another connection takes over a session, or its connection ends. Called without a key after a snapshot.
+   */
   onChanged: (key?: string) => void = () => undefined
   onConnection: ConnectionListener = () => undefined
   /** Called when an operator deletes the session of a connection. */
@@ -82,7 +87,9 @@ export class PersistentSessions extends SessionRows {
     return this.connectedAt.has(server) && this.get('', 'g', server) === undefined
   }
 
-  /** Undefined if it ended before this server's snapshot. */
+  /**
+   * When the session's connection ended, by the monotonic clock. Undefined if that was before this server's snapshot.
+   */
   endedMs(key: string): number | undefined {
     return this.#endedMs.get(key)
   }
@@ -104,7 +111,7 @@ export class PersistentSessions extends SessionRows {
     }
   }
 
-  /** A message that may be void is published so that it begins a uniform run. */
+  /** Checks only the first message of each uniform run, since a message that may be void always begins a run. */
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count; k = uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
@@ -140,7 +147,7 @@ export class PersistentSessions extends SessionRows {
       if (server !== undefined && connections === undefined && this.isOwnerServer(server))
         this.set(index, '', ['g', server], index)
     } else if (entry.kind === 'marker' && isRestoredTerm(entry.epoch))
-      // Clients have acknowledged things that the backup does not know of.
+      // Delete all sessions after a restore, since clients may have acknowledged messages that the backup lacks.
       for (const key of [...this.keys()])
         this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r', 'w', 'g', 'm')
   }
@@ -170,7 +177,7 @@ export class PersistentSessions extends SessionRows {
     const { key, stamp } = operation
     if (operation.does === 'alive') {
       this.set(index, '', ['g', entry.publisher], undefined)
-      // It may have died since, unnoticed by a sweep that skipped it as gone.
+      // The server may have died since then, unnoticed by a membership sweep that skipped it as gone.
       return this.needs.onConnected(entry.publisher)
     }
     if (operation.does === 'watermark') return this.#watermark(operation, at)
@@ -196,7 +203,7 @@ export class PersistentSessions extends SessionRows {
           this.#keepFormer(index, key, operation.filter, operation.at)
         return isHolder ? this.set(index, key, ['s', operation.filter], undefined) : undefined
       case 'release':
-        // An old holder's release must not close an id that its successor uses.
+        // A release from an old connection must not free a packet id that its successor uses.
         if (isHolder || this.get(key, 'i', operation.id)?.stamp === stamp)
           this.set(index, key, ['i', operation.id], undefined)
         return
@@ -233,7 +240,7 @@ export class PersistentSessions extends SessionRows {
     { index, entry }: At,
   ): void {
     const before = this.sessions.get(key)
-    // A merge appends old connections again.
+    // Ignore a stale connect, which a partition merge has appended again.
     if (before !== undefined && before.stamp >= stamp) return
     const wasConnected = before !== undefined && before.endedAt === undefined
     const resumed = isClean || before?.expiryMs === 0 ? undefined : before
@@ -292,7 +299,10 @@ export class PersistentSessions extends SessionRows {
     this.onChanged(key)
   }
 
-  /** It has no effect in another log, which may lack the progress of the sessions that were behind it. */
+  /**
+   * Applies a server's delivery watermark. It is ignored if merged into another log, which may lack the progress of the
+   * sessions that lagged behind it.
+   */
   #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: At): void {
     if (commonIndex(this.needs.log, at, index) === at.at(-1)?.[1] && this.connectedAt.has(entry.publisher))
       this.set(index, '', ['m', entry.publisher], mark)
@@ -328,7 +338,7 @@ export class PersistentSessions extends SessionRows {
         this.set(index, key, ['f', formerName(row)], undefined)
   }
 
-  /** Ends a subscription at this position. */
+  /** Ends a subscription at this position, and keeps it as a former subscription for its undelivered messages. */
   #keepFormer(index: LogIndex, key: string, filter: string, at: LogPosition): void {
     const row = this.get(key, 's', filter)
     const until = commonIndex(this.needs.log, at, index)
@@ -367,7 +377,7 @@ export class PersistentSessions extends SessionRows {
     this.onConnection({ index, username, clientId, session, server, reason, isOnline })
   }
 
-  /** Its wills stay until they are published. */
+  /** Deletes a session. Its wills stay until they are published. */
   #delete(index: LogIndex, key: string): void {
     this.#endedMs.delete(key)
     this.deleteAll(index, key, 'h', 'p', 's', 'f', 'i', 'r')
@@ -379,7 +389,10 @@ export class PersistentSessions extends SessionRows {
     this.set(index, '', ['m', server], undefined)
   }
 
-  /** Only the first counts, and before it is due only one from its connection's server. */
+  /**
+   * Whether a published will counts. Only its first publication does, and before the will is due, only one from its
+   * connection's server.
+   */
   #takeWill(index: LogIndex, key: string, stamp: number, publisher: PublisherId): boolean {
     const will = this.get(key, 'w', stamp)
     if (will === undefined || (will.dueAt === undefined && this.sessions.get(key)?.home !== publisher))
@@ -388,7 +401,10 @@ export class PersistentSessions extends SessionRows {
     return true
   }
 
-  /** For QoS 1. @returns false if it comes late from an earlier connection, and the client has resent it since */
+  /**
+   * Deduplicates a QoS 1 message. @returns false if it arrives late from an earlier connection, and the client has
+   * resent it since
+   */
   #receiveResendable(
     index: LogIndex,
     key: string,
@@ -399,7 +415,7 @@ export class PersistentSessions extends SessionRows {
     if (row === undefined || stamp < row.createdBy) return true
     const name = `${id}.${hash}.1`
     const isResent = (this.get(key, 'r', name) ?? 0) > stamp
-    // One resend stands for one message, although an earlier one may have had the same id and payload.
+    // Each resend cancels only one late message, since another may have had the same packet id and payload.
     if (isResent) this.set(index, key, ['r', name], undefined)
     else if (stamp === row.stamp && timestamp < (row.resendsUntil ?? 0) && this.sizeOf(key) < maxResends)
       this.set(index, key, ['r', name], stamp)
@@ -407,8 +423,9 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
+   * Deduplicates a QoS 2 message.
    * @param timestamp 0 for a declared resend, which may come any time after a failover
-   * @returns false for a repeat
+   * @returns false for a duplicate
    */
   #receive(
     index: LogIndex,
@@ -427,7 +444,7 @@ export class PersistentSessions extends SessionRows {
         this.set(index, key, ['r', resend], stamp)
       return open?.hash !== hash
     }
-    // It comes late from an earlier connection, and the client may have resent and released it since.
+    // The message arrives late from an earlier connection, and the client may have resent and released it since.
     if (open?.hash === hash || (this.get(key, 'r', resend) ?? 0) > stamp) return false
     if (open === undefined) this.set(index, key, ['i', id], { hash, stamp })
     return true

@@ -21,22 +21,25 @@ import { operationList } from '../common/keyed-table.js'
 
 export interface SessionRow {
   readonly username: string
-  /** For operators; truncated if long. */
+  /** The client id as shown to operators, abbreviated if long. */
   readonly clientId: string
   /** Identifies the latest connection. The highest stamp holds the session. */
   readonly stamp: number
   readonly home: PublisherId
   /** The stamp of the connection that began the session. */
   readonly createdBy: number
-  /** How long it outlives a connection. */
+  /** How long the session outlives its connection. */
   readonly expiryMs: number
-  /** Absent while connected. */
+  /** When the last connection ended. Absent while connected. */
   readonly endedAt?: Timestamp | undefined
   /** With `endedAt`: why the connection has ended, for operators. Older servers ignore it. */
   readonly reason?: string | undefined
-  /** The previous connection, until it has logged its final progress or its successor has logged any. */
+  /**
+   * The stamp of the previous connection, kept until that has logged its final progress or its successor has logged
+   * any.
+   */
   readonly previous?: number | undefined
-  /** Receipts before this timestamp may also be on their way from a dead server. */
+  /** Messages received before this timestamp may be resends, whose originals can still arrive from a failed server. */
   readonly resendsUntil?: Timestamp | undefined
 }
 
@@ -48,10 +51,10 @@ export interface SubscriptionOptions {
   readonly identifier?: number | undefined
 }
 
-/** A consumer group keeps the messages of such a subscription, not the session. */
+/** Whether this is a shared subscription. A consumer group keeps its messages, not the session. */
 export const isShared = (filter: string): boolean => filter.startsWith('$share/')
 
-/** A filter that waits for the messages after its cursor: for all, for those above QoS 0, or for these that are in flight. */
+/** A filter that needs messages after its cursor: all of them, those above QoS 0, or the listed in-flight ones. */
 export type PendingFilter = readonly [
   filter: string,
   cursor: LogIndex,
@@ -59,7 +62,7 @@ export type PendingFilter = readonly [
 ]
 
 export interface SubscriptionRow extends SubscriptionOptions {
-  /** It matches messages after this index. */
+  /** The subscription matches messages after this index. */
   readonly after: LogIndex
 }
 
@@ -73,7 +76,7 @@ export const isSameRow = (a: SubscriptionRow | undefined, b: SubscriptionRow): b
 /** A subscription that was replaced or ended before its messages had been delivered. Feature level 5. */
 export interface FormerRow extends SubscriptionRow {
   readonly filter: string
-  /** It matches messages up to this index. */
+  /** The subscription matches messages up to this index. */
   readonly until: LogIndex
 }
 
@@ -81,32 +84,32 @@ export const formerName = ({ until, filter }: FormerRow): string => `${until}/${
 
 /** A message that has a packet id. */
 export interface Assignment {
-  /** 0: a retained message that has not been sent yet. Feature level 5. */
+  /** The packet id, or 0 for a retained message that has not been sent yet (feature level 5). */
   readonly id: number
   readonly index: LogIndex
-  /** `received`: the client has it, and only the id remains to be released. */
+  /** `received`: the client has the QoS 2 message, and only its packet id remains to be released. */
   readonly state: 'qos-1' | 'qos-2' | 'received'
   /**
    * The topic of a retained message. With id 0 it may be a wildcard filter, which stands for all its retained messages
    * from `index` up to `after`. Servers of feature level 5 store that, but send nothing for it.
    */
   readonly retained?: string | undefined
-  /** Of the subscription that has brought a retained message. Feature level 5. */
+  /** For a retained message, the identifier of the subscription that requested it. Feature level 5. */
   readonly identifier?: number | undefined
-  /** With id 0: it follows the stream up to this index. */
+  /** An unsent retained message (id 0) is sent after the stream's messages up to this index. */
   readonly after?: LogIndex | undefined
 }
 
-/** Delivery to a session: a mark, and the exceptions beyond it. */
+/** A session's delivery progress: an acknowledged position (`mark`), and the exceptions beyond it. */
 export interface ProgressRow {
   /** Everything up to here is acknowledged. */
   readonly mark: LogIndex
-  /** From feature level 6, it may omit those up to `sentUpTo`. */
+  /** The acknowledged messages after `mark`. From feature level 6, those up to `sentUpTo` may be omitted. */
   readonly acknowledged: readonly LogIndex[]
   readonly assigned: readonly Assignment[]
   /** Of the messages up to here, the session waits only for those in `assigned`. Feature level 5. */
   readonly sentUpTo?: LogIndex | undefined
-  /** It is connected, and the watermark of its server counts as its mark if that is higher. Feature level 6. */
+  /** The session is connected, and its server's watermark replaces `mark` if it is higher. Feature level 6. */
   readonly follows?: boolean | undefined
 }
 
@@ -136,28 +139,30 @@ export interface WillRow {
   readonly body: string
   readonly retain?: 'keep' | 'clear' | undefined
   readonly delayMs: number
-  /** Absent while its connection lives. */
+  /** When the will is to be published. Absent while its connection is open. */
   readonly dueAt?: Timestamp | undefined
-  /** For the ACL check when it is published. Absent: an older server has logged it. */
+  /** The identity for the ACL check at publication. Absent if an older server logged the will. */
   readonly author?: WillAuthor | undefined
 }
 
 export interface WillAuthor {
   readonly username: string
   readonly clientId: string
-  /** The rules of its login allow the will, so it needs no allow rule of the cluster. */
+  /** The rules of the author's login allow the will, so it needs no allow rule of the cluster. */
   readonly hasOwnRule: boolean
 }
 
-/** Each names a session, and the connection that it comes from or is about. */
+/** Each operation names a session by `key`, and one of its connections by `stamp`. */
 export type Operation = { readonly key: string; readonly stamp: number } & (
   | ({
       readonly does: 'connect'
       readonly isClean: boolean
       readonly will?: WillRow | undefined
-      /** The root has ended this connection, but it lives. Feature level 5. */
+      /** Restores a connection that the root has declared lost, but that is still open. Feature level 5. */
       readonly isAgain?: boolean | undefined
-      /** The records of resent messages are younger than log time may say. Feature level 5. */
+      /**
+       * Keep the records of resent messages: they are still recent, even if log time has jumped ahead. Feature level 5.
+       */
       readonly keepsResends?: boolean | undefined
     } & Pick<SessionRow, 'clientId' | 'expiryMs' | 'username'>)
   | ({
@@ -165,13 +170,13 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly filter: string
       readonly at: LogPosition
     } & SubscriptionOptions & {
-        /** The subscription that it replaces still applies up to `at`. Feature level 5. */
+        /** The replaced subscription still applies up to `at`. Feature level 5. */
         readonly keepsFormer?: boolean | undefined
       })
   /** With `at`, the subscription still applies up to there. Feature level 5. */
   | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
   | { readonly does: 'release'; readonly id: number }
-  /** Its indexes are those of the log that ends at `at`. */
+  /** Records delivery progress. The indexes refer to the log that ends at `at`. */
   | ({
       readonly does: 'progress'
       readonly at: LogPosition
@@ -184,12 +189,18 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
       readonly keepsWill: boolean
       readonly reason?: string | undefined
     }
-  /** From the root: its server is gone. Void in any other term, since a server that is partitioned thinks so of all. */
+  /**
+   * The root ends a connection whose server is gone. Ignored in any other term, since a partitioned server considers
+   * all others gone.
+   */
   | { readonly does: 'lose'; readonly term: string }
   | { readonly does: 'expire' }
-  /** The publishing server was declared gone, but lives. `key` is empty. */
+  /** The publishing server was declared gone, but is alive. `key` is empty. */
   | { readonly does: 'alive' }
-  /** The mark of the sessions that follow the publishing server. `key` is empty. Feature level 6. */
+  /**
+   * The shared acknowledged position of the publishing server's sessions that have `follows` set. `key` is empty.
+   * Feature level 6.
+   */
   | { readonly does: 'watermark'; readonly mark: LogIndex; readonly at: LogPosition }
 )
 

@@ -19,48 +19,60 @@ export interface SessionDeadlinesNeeds extends TableParts {
   readonly publishing: { publishWill(will: WillRow): PendingEntry }
 }
 
-/** Changes are collected for this long. */
+/** The minimum interval between checks, so that changes are handled in batches. */
 const checkEveryMs = 200
 /**
- * A root that has lost more servers than it has left is probably the one that is partitioned. The wills that it publishes
- * lengthen its log, so it could win the merge and make them count everywhere. It therefore waits this many graces.
+ * A root that has lost more servers than it has left is probably on the minority side of a partition. Publishing wills
+ * would lengthen its log, so that it could win the merge and make them count everywhere. It therefore waits this many
+ * will grace periods.
  */
 const outnumberedGraces = 30
-/** For a server that does not refuse connections. It may be partitioned, with all its clients alive. */
+/**
+ * The will grace periods to wait for a server that is silent rather than refusing connections. It may be partitioned,
+ * with all its clients alive.
+ */
 const silentGraces = 3
-/** One that has rejoined the tree must catch up with the log before it says that it lives. */
+/** The time that a rejoined server gets to catch up with the log and announce that it is alive. */
 const returnsWithinMs = 5_000
-/** A CONNECT that its client has abandoned can be logged after a live one, which then withdraws its will and tries again. */
+/**
+ * The delay before publishing a replaced connection's will. An abandoned CONNECT can be logged after a live one, which
+ * then withdraws its will and retries.
+ */
 const overtakenMs = 1_000
-/** Sessions that expire per step with their waiting messages counted. */
+/** The most expiring sessions per step whose undelivered messages are counted. */
 const maxCounted = 256
 /**
- * A check proceeds in steps of so many sessions or operations, each after the commit of the one before. Ending all
- * sessions of a large server at once would stall every other server, until they time each other out.
+ * The most sessions visited and operations logged per step. Each step waits for the previous one to commit: ending all
+ * sessions of a large server at once would stall the other servers until they time each other out.
  */
 const [maxVisited, maxLogged] = [2_048, 512]
 
 export class SessionDeadlines {
   /** When this root first saw each declaration that a server is gone, by its log index. */
   #goneSinceMs = new Map<number, number>()
-  /** When each of them was last seen to be silent. */
+  /** When each gone server was last found to be silent, by the log index of its `gone` entry. */
   readonly #silentMs = new Map<number, number>()
   #wasOutnumbered = false
-  /** Otherwise a check visits only the sessions that have changed or are due. */
+  /** Whether the next check visits all sessions, rather than only those that have changed or are due. */
   #checksAll = true
   #hasChanges = false
-  /** Also those that the last check has logged something for, since that may have had no effect. */
+  /**
+   * The sessions to check next. Includes those for which the last check logged an operation, since that may have had no
+   * effect.
+   */
   #changed = new Set<string>()
   readonly #dueSessions = new DeadlineQueue<string>()
   /** The sessions that the current check has yet to visit. */
   #left: Iterator<string> | undefined
-  /** In this step. */
+  /** The number of operations and wills logged in the current step. */
   #logged = 0
   #lost: ReadonlySet<string> = new Set()
   #checkedMs = -Infinity
-  /** For the servers that are gone. */
+  /** When to check the gone servers again. */
   #dueMs = Infinity
-  /** What this server logged last. Until it is committed, the table still shows those things as due. */
+  /**
+   * The last entry that this server logged. Until it is committed, the table still shows its sessions and wills as due.
+   */
   #pending = noWait
 
   readonly #deadlines: LogDeadlines
@@ -77,7 +89,10 @@ export class SessionDeadlines {
     }
   }
 
-  /** After a deletion it checks at once, so that the room is free before the name is registered again. */
+  /**
+   * An account deletion triggers an immediate check, so that the user's quota is free before the name is registered
+   * again.
+   */
   applied({ kind }: LogEntry, index: LogIndex): void {
     if (kind !== 'account' && kind !== 'register') return
     this.#checksAll = true
@@ -137,7 +152,8 @@ export class SessionDeadlines {
         row?.endedAt !== undefined &&
         this.#isDue(Math.max(this.#deadlines.of(row, row.endedAt), endedMs) + row.expiryMs, key)
       ) {
-        // A shorter expiry is the client's own wish.
+        // Count dropped messages as lost only if the server's limit ended the session. A shorter expiry is the client's
+        // choice.
         const isCapped = row.expiryMs >= options.limits.backlogMs
         if (isCapped && counted++ >= maxCounted) this.#dueSessions.set(key, time.nowMs)
         else {
@@ -145,7 +161,8 @@ export class SessionDeadlines {
           this.#log({ does: 'expire', key, stamp: row.stamp })
         }
       }
-      // A new connection publishes the will of the one before. A ban must also end one whose server is lost.
+      // A new connection publishes its predecessor's will itself. A ban, however, must also end a connection whose
+      // server is lost.
       if (isConnected && !isBanned(row.username)) continue
       for (const [stamp, will] of persistent.all(key, 'w')) {
         const username = will.author?.username ?? persistent.takenBy(key)!.owner
@@ -192,7 +209,7 @@ export class SessionDeadlines {
     this.#log({ does: 'expire', key, stamp })
   }
 
-  /** Drops the will of this connection. If it is still connected, it ends too. */
+  /** Drops the will of this connection, and ends the connection if it is still open. */
   #end(key: string, stamp: number, expiryMs = 0, reason: DisconnectReason = 'account-deleted'): void {
     this.#log({ does: 'end', key, stamp, expiryMs, keepsWill: false, reason })
   }
@@ -203,7 +220,9 @@ export class SessionDeadlines {
     this.#pending = this.needs.sessionOperations.add(operation)
   }
 
-  /** If that time has not come, it sets the next check: of this session, or else of the servers. */
+  /**
+   * Whether `atMs` has passed. If not, schedules a check of the session `key`, or without a key of the gone servers.
+   */
   #isDue(atMs: number, key?: string): boolean {
     if (atMs <= this.needs.time.nowMs) return true
     if (key === undefined) this.#dueMs = Math.min(this.#dueMs, atMs)
@@ -211,16 +230,16 @@ export class SessionDeadlines {
     return false
   }
 
-  /** The gone servers whose grace is over. */
+  /** The gone servers whose will grace period has ended. */
   #lostServers(self: string): Set<string> {
     const { time, options, children, persistent } = this.needs
     const { nowMs } = time
     const gone = persistent.all('', 'g').filter(([server]) => server !== self)
     const { willGraceMs } = options.timing
     const isOutnumbered = gone.length > children.treeSize()
-    // Servers that have just merged with this one need time to say that they live.
+    // Restart the grace periods after a merge, so that the rejoined servers have time to announce that they are alive.
     if (this.#wasOutnumbered && !isOutnumbered) this.#goneSinceMs.clear()
-    // The tree grows without a change to the sessions.
+    // Poll, since the tree can grow without any session change that would trigger a check.
     if (isOutnumbered) this.#dueMs = nowMs + willGraceMs
     const graceMs = isOutnumbered ? outnumberedGraces * willGraceMs : willGraceMs
     this.#goneSinceMs = new Map(gone.map(([, index]) => [index, this.#goneSinceMs.get(index) ?? nowMs]))
@@ -233,11 +252,11 @@ export class SessionDeadlines {
       if (!this.needs.isolation.isSilent(asPublisherId(server)))
         return this.#isDue(Math.max(sinceMs + graceMs, (this.#silentMs.get(index) ?? -Infinity) + returnMs))
       this.#silentMs.set(index, nowMs)
-      // The next probe may be refused.
+      // Check again soon: a refused probe would show that the server is dead.
       return this.#isDue(nowMs + 2 * checkEveryMs)
     }
     const lost = new Set(gone.filter(isLost).map(([server]) => server))
-    // Ending the sessions of one server lowers the count too, but is no merge.
+    // Ending a lost server's sessions also lowers the count of gone servers, and must not be mistaken for a merge.
     this.#wasOutnumbered = isOutnumbered && lost.size === 0
     return lost
   }

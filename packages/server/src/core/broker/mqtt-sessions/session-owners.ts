@@ -16,7 +16,7 @@ export const sessionKeyOf = (
     .replaceAll('/', '_')
 
 export class SessionOwners {
-  /** The former accounts that a row is known not to belong to, to save the hashes. */
+  /** The former accounts that each row has already been checked against, to avoid repeated hashing. */
   readonly #checked = new WeakMap<SessionRow, string>()
 
   constructor(
@@ -24,8 +24,8 @@ export class SessionOwners {
   ) {}
 
   /**
-   * No client can resume it, since its account was deleted or replaced. It must match such an account: after a merge, a
-   * session can be logged before the registration of its own.
+   * Whether the session's account was deleted or replaced, so that no client can resume it. A missing account is not
+   * enough: after a merge, a session can be logged before its account's registration.
    */
   isAbandoned(key: string, row: SessionRow): boolean {
     const { directory, platform } = this.needs
@@ -39,7 +39,7 @@ export class SessionOwners {
     return false
   }
 
-  /** `jwp users add` replaces the external account of a name. */
+  /** The name's deleted accounts, plus its external account if `jwp users add` has replaced that. */
   #formerAccountsOf(username: string): readonly string[] {
     const { amendments, directory, options } = this.needs
     const deleted = amendments.deletedOf(username)

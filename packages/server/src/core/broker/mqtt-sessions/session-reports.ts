@@ -13,20 +13,20 @@ export interface SessionSelection {
 export interface SessionReport {
   readonly username: string
   readonly clientId: string
-  /** Where it is connected; undefined: it is offline. */
+  /** The server that the client is connected to, or undefined if it is offline. */
   readonly server: string | undefined
   /** In Unix milliseconds. */
   readonly offlineSinceMs: number | undefined
-  /** How long it outlives a connection; 0: it is a clean session. */
+  /** How long the session outlives its connection, or 0 for a clean session. */
   readonly expiryMs: number
   readonly subscriptions: number
-  /** The heap that it takes at every server, as quotas count it. */
+  /** The heap that the session uses on every server, as quotas count it. */
   readonly bytes: number
-  /** Only if a client id was given. */
+  /** The session's subscriptions, listed only if the query names a client id. */
   readonly filters?: readonly { readonly filter: string; readonly qos: number }[]
 }
 
-/** Per answer. */
+/** The most sessions in one answer. */
 const maxReports = 10_000
 const maxFilters = 1_000
 

@@ -6,24 +6,27 @@ import { heapCosts } from '../quotas/heap-costs.js'
 import { unknownOwner, Usage } from '../quotas/usage.js'
 import * as rows from './rows.js'
 
-/** A part's name is one of these letters and a suffix. */
+/** The row types of a session, by the letter that begins the `PART` of their key. */
 interface Parts {
   /** The session itself. */
   readonly h: rows.SessionRow
   readonly p: rows.ProgressRow
-  /** By filter. */
+  /** Subscriptions, by filter. */
   readonly s: rows.SubscriptionRow
-  /** By its last index and its filter. Feature level 5. */
+  /** Former subscriptions, by last index and filter. Feature level 5. */
   readonly f: rows.FormerRow
-  /** By packet id: received, and not yet released. */
+  /** Incoming QoS 2 messages that are not released yet, by packet id. */
   readonly i: rows.ReceiptRow
-  /** By packet id and hash: received right after a takeover. The value is the connection's stamp. */
+  /** Possible resends received right after a takeover, by packet id and hash. The value is the connection's stamp. */
   readonly r: number
-  /** By the connection's stamp. */
+  /** Wills, by the connection's stamp. */
   readonly w: rows.WillRow
-  /** Under the empty session, by server: the index at which it was declared gone. */
+  /** The index at which each server was declared gone. Stored under the empty session key. */
   readonly g: number
-  /** Under the empty session, by server: its watermark. It exists while a session follows. Feature level 6. */
+  /**
+   * Each server's delivery watermark, present while a session follows it. Stored under the empty session key. Feature
+   * level 6.
+   */
   readonly m: LogIndex
 }
 
@@ -44,7 +47,7 @@ export const sessionsTable: StoredTable = {
   check: (value, key) => (shapes[key[key.indexOf('/') + 1] as keyof Parts] ?? count)(value, 'sessions'),
 }
 
-/** What one session's rows take of each quota, and their numbers of packet ids and former subscriptions. */
+/** One session's usage of each quota, and its numbers of packet ids and former subscriptions. */
 type Size = Record<'count' | 'stored' | 'live' | 'ids' | 'receipts' | 'former', number>
 
 /** One session's rows by name. A will can outlast its session, and then keeps its owner. */
@@ -91,15 +94,15 @@ function sizeOf(name: string, row: unknown): Partial<Size> {
 
 export abstract class SessionRows extends KeyedTable<unknown> {
   /**
-   * The number of persistent sessions, and the heap of what outlives a connection, of what does not, and of packet ids.
-   * Claims are keyed like rows.
+   * Quota usage: the number of persistent sessions, and the heap for state that outlives a connection, for state that
+   * does not, and for packet ids. Quota claims have the same keys as rows.
    */
   readonly usage = { count: new Usage(), stored: new Usage(), live: new Usage(), ids: new Usage() }
   readonly #parts = new Map<string, SessionParts>()
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
-  /** The rows of resends, and the sessions that may get some. */
+  /** The number of resend records, plus the sessions that may still get some. */
   #resending = 0
   /** Called when a session's subscriptions or its progress change. */
   onPending: (key: string) => void = () => undefined
@@ -114,7 +117,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return this.#sessions
   }
 
-  /** False: no QoS 1 message can be taken for a resend, or for the original of one. */
+  /** If false, no QoS 1 message can be a tracked resend or its original, so none needs checking. */
   protected get expectsResends(): boolean {
     return this.#resending > 0
   }
@@ -129,7 +132,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return this.#shares.has(filter)
   }
 
-  /** Its user, and what it takes. */
+  /** The session's user and its quota usage. */
   takenBy(key: string): { readonly owner: string; readonly taken: Readonly<Size> } | undefined {
     return this.#parts.get(key)
   }
@@ -149,7 +152,10 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return found
   }
 
-  /** The session's mark, including the watermark that it follows. Infinity: it has no progress. */
+  /**
+   * The session's acknowledged position, including any server watermark that it follows. Infinity if it has no progress
+   * row.
+   */
   markOf(key: string): LogIndex {
     const { mark = Infinity, follows = false } = this.get(key, 'p') ?? {}
     return follows ? Math.max(mark, this.get('', 'm', this.#sessions.get(key)?.home) ?? 0) : mark
@@ -159,7 +165,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return (this.#parts.get(key)?.taken.former ?? 0) === 0 ? [] : this.all(key, 'f').map(([, row]) => row)
   }
 
-  /** The number of its rows. */
+  /** The number of rows that the session has. */
   sizeOf(key: string): number {
     return this.#parts.get(key)?.size ?? 0
   }
@@ -175,7 +181,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     [part, suffix = '']: readonly [Part, (string | number)?],
     row: Parts[Part] | undefined,
   ): void {
-    // Joined, it is one string in memory instead of its parts and their copy.
+    // `join` makes one flat string, whereas concatenation would keep both the parts and a flattened copy in memory.
     if (row !== this.get(key, part, suffix)) this.put(index, [key, '/', part, suffix].join(''), row)
   }
 

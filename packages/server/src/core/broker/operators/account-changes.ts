@@ -72,7 +72,7 @@ export class AccountChanges {
       const tooOld = isExternal ? levelGate.open(levelFive) : undefined
       if (tooOld !== undefined) return this.#refuse(request, `${keptElsewhere(username)}: ${tooOld}`)
       const { salt, verifier } = result
-      // A registration does not name its operator.
+      // A registration does not name its operator, so a barrier records that for the audit log.
       ownEntries.publishJson('barrier', { by, says: `add ${username}` } satisfies OperatorAction)
       registration.enterAgain({ username, salt, verifier }, (index) => {
         if (directory.find(username)?.verifier === verifier)
@@ -82,7 +82,10 @@ export class AccountChanges {
     })
   }
 
-  /** Any valid name may exist externally, so it can be banned before its first login. A deleted one may be banned still. */
+  /**
+   * The target for a name without an account. Any valid name may exist externally, so it can be banned before its first
+   * login. A deleted name may still have a ban.
+   */
   #withoutAccount({ username, does }: AccountChange): AccountOwner | undefined {
     const { options, amendments } = this.needs
     const user = outsideUser(username, amendments)
@@ -165,8 +168,9 @@ export class AccountChanges {
   }
 
   /**
-   * An account's ban ends with the account, so its name is banned too. Older servers would not lift that ban, so among
-   * them it waits for the deletion. The entry names no operator, and the audit log shows one change.
+   * An account's ban ends with the account, so the name is banned too. Older servers would not lift that ban, so in a
+   * cluster with any, the name is banned only at deletion. The entry names no operator, so the audit log shows one
+   * change.
    */
   #changeBanOfName({ username, account, ban: before }: AccountOwner, action: AccountDeed): void {
     const { amendments, levelGate, ownEntries } = this.needs

@@ -37,7 +37,7 @@ export class ClientActions {
     )
   }
 
-  /** @returns a string if it is refused */
+  /** @returns the action for the audit log, or an error text if the message is refused */
   #publish({
     by,
     topic,

@@ -83,7 +83,10 @@ export class OperationRedaction {
       : platform.encodeUtf8(JSON.stringify(redacted))
   }
 
-  /** A purge does not cover a pending will. Others keep their row, without which their message would be void. */
+  /**
+   * Removes a purged will's payload, unless the will is still pending. The row stays, since the published will would be
+   * void without it.
+   */
   #ofWill(
     will: sessionRows.WillRow,
     session: string,
@@ -105,7 +108,10 @@ export class OperationRedaction {
       : failure
   }
 
-  /** The topic of a job that has left the log is unknown. A dead letter that is not purged has its own copy of the error. */
+  /**
+   * Whether a job's error text may be purged. The topic of a job that has left the log is unknown, so it is assumed to
+   * match; an unpurged dead letter has its own copy of the error.
+   */
   #mayBePurged(group: string, index: LogIndex): boolean {
     const { jobs, deadLetters } = this.#purgesOf(group)
     if (index < deadLetters) return true

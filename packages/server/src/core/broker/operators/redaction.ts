@@ -34,12 +34,12 @@ export class Redaction {
   readonly needsState: boolean
   readonly #ages: readonly AgeMark[]
   readonly #purges: Pick<Purges, 'rows' | 'upTo'>
-  /** The bound of the latest purge of any topic; 0: none. */
+  /** The highest timestamp that any purge covers, or 0 if there is no purge. */
   readonly #latest: Timestamp = 0
   readonly #operations: OperationRedaction
   /**
-   * By topic: retained messages that are still in force. They are the current states of room members, or have followed
-   * a purge from a clock that was ahead.
+   * The timestamps of retained messages that stay valid despite a purge, by topic: room members' current states, and
+   * messages that followed a purge from a clock that was ahead.
    */
   readonly #retained = new Map<string | undefined, Timestamp>()
 
@@ -63,7 +63,7 @@ export class Redaction {
     if (this.#latest === 0) return run
     if (run.kind === 'session') return withBodies(run, (k) => this.#operations.ofSessionEntry(run.entryAt(k)))
     if (run.kind === 'group') return withBodies(run, (k) => this.#operations.ofGroupEntry(run.entryAt(k)))
-    // Watchers recognise a leave by its empty payload.
+    // Keep a room member's leave message unchanged, since subscribers recognise it by its empty payload.
     if (run.retain === 'clear' && isMemberTopic(run.topic!)) return run
     const isAffected = run.kind === 'activity' ? this.mayAffect(run) : run.kind === 'retained'
     return isAffected ? withBodies(run, (k) => this.#bodyOf(run, k)) : run
@@ -95,7 +95,7 @@ export class Redaction {
     return copy
   }
 
-  /** The history's state with the current ages. The stored ones are as of its last write. */
+  /** The history's state with current message ages. The stored ages date from the last write. */
   ofState(state: unknown = emptyState): unknown {
     return { ...(state as ArchiveState), ages: this.#ages }
   }
@@ -127,7 +127,7 @@ export class Redaction {
   }
 }
 
-/** The filter for the members of all rooms that match this one. */
+/** The filter for the members of all rooms that match the filter `rooms`. */
 const membersOf = (rooms: string): string => memberTopicOf(rooms, '+').replace('#/+', '#')
 
 function withBodies(run: LogRun, bodyOf: (k: number) => Uint8Array): LogRun {

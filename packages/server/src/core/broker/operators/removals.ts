@@ -12,7 +12,7 @@ import type { TableParts } from '../mqtt-sessions/parts.js'
 export const storedKinds = ['sessions', 'retained', 'devices', 'groups'] as const
 export type StoredKind = (typeof storedKinds)[number]
 
-/** All that a user has of one kind, or the MQTT sessions that match. */
+/** What to remove: a user's stored data of one kind, or the MQTT sessions that match. */
 export type Removal =
   | ({ readonly kind: 'sessions' } & SessionSelection)
   | { readonly kind: Exclude<StoredKind, 'sessions'>; readonly username: string }
@@ -21,7 +21,7 @@ export interface RemovalsNeeds extends TableParts {
   readonly groups: Pick<Groups, 'all'>
 }
 
-/** Things to remove, and the entries that remove some of them. */
+/** The items to remove, and how to build the log entries that remove a batch of them. */
 interface Plan<Item> {
   readonly items: readonly Item[]
   readonly kind: EntryKind
@@ -75,14 +75,15 @@ export class Removals {
         return plan('session', [...sessionsMatching(persistent, removal)], (some) =>
           json(
             some.flatMap(([key, { stamp }]): Operation[] => [
-              // The first ends a connected session, and the second an offline one.
+              // `end` deletes a connected session, and `expire` an offline one.
               { does: 'end', key, stamp, expiryMs: 0, keepsWill: false, reason: 'session-deleted' },
               { does: 'expire', key, stamp },
             ]),
           ),
         )
       case 'retained': {
-        // Room members end with their connections. A clear without a message would leave ghosts at their watchers.
+        // Skip room members, which end with their connections. Clearing one without a leave message would leave
+        // subscribers with a stale member.
         const rows = [...retained.rows()].filter(
           (row) => !isMemberTopic(row.topic) && retained.ownerOf(row) === removal.username,
         )

@@ -3,7 +3,7 @@ import type { QuotaStatus } from '@jwp/protocol'
 import { limitedIn, type Quotas } from '../quotas/quotas.js'
 
 export interface UsageReport extends QuotaStatus {
-  /** The heaviest first. An empty name stands for what no known user owns. */
+  /** The users, by descending usage. An empty name stands for usage without a known owner. */
   readonly users: readonly { readonly username: string; readonly used: number }[]
 }
 

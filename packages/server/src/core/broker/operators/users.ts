@@ -12,16 +12,16 @@ export interface UserSession {
   readonly device: string | undefined
   /** Connection time, in Unix milliseconds. */
   readonly sinceMs: number
-  /** Its lag: the messages that match its subscriptions and have not been sent to it. */
+  /** The client's lag: the messages that match its subscriptions and have not been sent to it. */
   readonly behind: number
 }
 
 /** The user, or one of its devices. */
 export interface KnownRecipient {
   readonly device: string | undefined
-  /** Names of the servers that it is connected to. */
+  /** The names of the servers that the user or device is connected to. */
   readonly servers: readonly string[]
-  /** The broadcasts and messages of durable subscriptions that it has not confirmed. */
+  /** The number of unconfirmed broadcasts and messages of durable subscriptions. */
   readonly owed: number
   readonly awaySince: Timestamp | undefined
 }
@@ -40,7 +40,7 @@ export class Users {
     yield* finish(this.sessions())
   }
 
-  /** As `here`, in steps. */
+  /** Lists the local sessions of named users, as a job that runs in steps. */
   *sessions(): Job<UserSession[]> {
     const { needs } = this
     const clients = [...needs.sessions.all()].filter(
@@ -72,7 +72,7 @@ export class Users {
     return finish(this.findAll([username]))[0]
   }
 
-  /** As `find`, in steps. Unknown names are left out. */
+  /** Looks up several users, as a job that runs in steps. Unknown names are left out. */
   *findAll(names: readonly string[]): Job<KnownUser[]> {
     const { needs } = this
     const { directory, presence } = needs

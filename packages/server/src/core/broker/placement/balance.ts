@@ -25,7 +25,10 @@ export interface BalanceNeeds extends SessionParts {
 
 /** Minimum load difference for redirecting a new client. */
 const worthRedirecting = 2
-/** Higher for a connected client, since a move interrupts its connection. */
+/**
+ * Minimum load difference for moving a connected client. It is higher than for a new one, since a move interrupts the
+ * connection.
+ */
 const worthMoving = 3
 /** Clients per offer; all must be able to log in before their reservations expire. */
 const maxPerOffer = 200
@@ -39,7 +42,7 @@ const minStayMs = 1_000
 export class Balance implements LinkOwner {
   readonly #offers: Offers
   readonly #expected: Expected
-  /** Just logged in, and not yet considered for a redirect. */
+  /** Clients that have just logged in, and have not yet been considered for a redirect. */
   readonly #newClients = new Set<ClientState>()
   /** Clients that have used a reservation and are still logging in. */
   readonly #came = new WeakSet<ClientState>()
@@ -49,7 +52,7 @@ export class Balance implements LinkOwner {
   #checkMs: number | undefined
   #checkedMs = -Infinity
   #seenVersion = -1
-  /** Clients redirected at login, and moved later. */
+  /** The numbers of clients redirected at login, and of clients moved later. */
   redirectedCount = 0
   movedCount = 0
 
@@ -81,7 +84,7 @@ export class Balance implements LinkOwner {
     this.#seenVersion = -1
   }
 
-  /** @param goesOn the client resumes a session, as redirected clients do */
+  /** @param isResuming the client resumes a session, as redirected clients do */
   arrived(client: ClientState, { goesOn }: { readonly goesOn: boolean }): void {
     const wasSent = goesOn && this.#expected.wentOn()
     if (!this.#came.delete(client) && !wasSent && this.#isActive && client.capabilities.followsRedirects)
@@ -201,7 +204,7 @@ export class Balance implements LinkOwner {
     return least !== undefined && ours - least.clients >= worthMoving && ours > loads.averageClients
   }
 
-  /** Enough to bring either server to the average. */
+  /** The number of clients to offer: enough to bring either server to the average load. */
   #fairShare(ours: number, { clients }: Candidate): number {
     const average = this.needs.loads.averageClients
     const share = Math.min(Math.ceil(ours - average), Math.ceil(average - clients))

@@ -35,18 +35,18 @@ export interface PlaceRequest {
 
 export class Capacity implements SessionListener, LinkOwner {
   readonly #requests: Offers
-  /** Logged in, or about to be. */
+  /** The clients that hold a slot: logged in, or about to be. */
   readonly #admitted = new Set<ClientState>()
-  /** The subset that is half-closed. */
+  /** The admitted clients that have half-closed their connections. */
   readonly #ended = new Set<ClientState>()
-  /** In arrival order. */
+  /** The clients that are waiting for a slot, in arrival order. */
   readonly #waiting = new Map<ClientState, PlaceRequest>()
 
   constructor(private readonly needs: CapacityNeeds) {
     this.#requests = new Offers(needs, 'capacity-request', (offer, { count }) => this.#redirect(offer, count))
   }
 
-  /** Undefined: unlimited. */
+  /** The most clients that this server accepts, or undefined for no limit. */
   get limit(): number | undefined {
     return this.needs.options.growth?.maxClients
   }

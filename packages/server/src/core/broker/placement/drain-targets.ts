@@ -1,6 +1,6 @@
 /**
- * Finds servers for the clients of one that is draining or shutting down. Only servers that have just answered are
- * used; otherwise servers that stop together would pass their clients to each other.
+ * Finds target servers for the clients of a server that is draining or shutting down. Only servers that have just
+ * answered are used; otherwise servers that stop together would pass their clients to each other.
  */
 import type { Address, LinkId, ServerMessage, ServerMessageOf, ServerLoad } from '@jwp/protocol'
 import { type LinkOwner, type PeerLink, endpointKey } from '../../replication/services.js'
@@ -13,7 +13,7 @@ export interface DrainTargetsNeeds extends CommonParts {
   readonly serverList: Pick<ServerList, 'addresses'>
 }
 
-/** The clients are shared among those that answer. */
+/** The most servers to ask for slots. The clients are shared among those that answer. */
 const maxAsked = 16
 
 interface Exchange {
@@ -22,7 +22,7 @@ interface Exchange {
   slots: number | undefined
 }
 
-/** Allocates the free slots that other servers have announced, least loaded server first. */
+/** A server's announced load. `FreeSlots` allocates from the least loaded server first. */
 interface Server {
   readonly address: Address
   clients: number
@@ -47,7 +47,7 @@ export class FreePlaces {
 
 export class DrainTargets implements LinkOwner {
   readonly #exchanges = new Map<LinkId, Exchange>()
-  /** In request order: nearer servers first among equal loads. */
+  /** The servers that were asked, in request order: nearer ones first among equal loads. */
   readonly #asked: Exchange[] = []
   #clients = 0
   #share = 0
@@ -120,7 +120,7 @@ export class DrainTargets implements LinkOwner {
   /** This process has stalled since it asked, so servers that answered may be gone. */
   get isStale(): boolean {
     const { leaveWaitMs, silenceLimitMs } = this.needs.options.timing
-    // The longest wait for answers, and the lateness of a timer that counts as a stall.
+    // Allow for the longest wait for answers, plus the timer delay that counts as a stall.
     return this.needs.time.nowMs > this.#askedMs + leaveWaitMs / 2 + silenceLimitMs / 4
   }
 

@@ -48,7 +48,7 @@ export class Draining {
   /** Why the last round moved no client. */
   #whyBlocked: string | undefined
   #spareSlots = 0
-  /** An undo also cancels the requests that still wait for their check. */
+  /** Counts cancellations of the drain, which also cancel drain requests that are still being checked. */
   #undos = 0
   /** Strict mode: the latest check of whether the cluster needs this server. `nextMs` is absent while it runs. */
   #check: { readonly whyNeeded: string | undefined; readonly nextMs?: number } | undefined
@@ -98,8 +98,8 @@ export class Draining {
   }
 
   /**
-   * How many clients that cannot be redirected may be closed now. Without room elsewhere they could only come back, and
-   * each return would publish a will.
+   * How many clients that cannot be redirected may be disconnected. Without capacity elsewhere they would only come
+   * back, and each disconnect would publish a will.
    */
   takeSpareSlots(): number {
     const slots = this.needs.role.isDraining ? this.#spareSlots : 0
@@ -144,7 +144,10 @@ export class Draining {
     return this.#check === undefined ? unchecked : this.#check.whyNeeded
   }
 
-  /** A result counts only from the time when this server is a leaf, because its handover changes the tree. */
+  /**
+   * Checks whether the cluster can commit without this server. This starts only once the server is a leaf, because
+   * handing over its children changes the tree.
+   */
   #checkIfDue(): void {
     const { strict, role, children, time } = this.needs
     if (strict === undefined) return
@@ -164,7 +167,7 @@ export class Draining {
     this.#check = { whyNeeded, nextMs: time.nowMs + recheckMs[whyNeeded === undefined ? 'spare' : 'needed'] }
   }
 
-  /** This server may be the only one that has the history which another one is copying. */
+  /** Whether another server is copying history from this one, which may have the only copy. */
   get #isCopied(): boolean {
     return this.needs.time.nowMs < this.needs.copier.servesUntilMs
   }
@@ -226,7 +229,10 @@ export class Draining {
     this.#spareSlots = slots.length - moving.length
   }
 
-  /** Excludes publish-only clients: they know no other server, and are closed when idle. */
+  /**
+   * The clients that can be redirected. Publish-only clients are excluded: they know no other server, and are closed
+   * when idle.
+   */
   #ready(): ClientState[] {
     return this.#members().filter(
       (client) => client.capabilities.receivesMessages && this.needs.movable.canMove(client),

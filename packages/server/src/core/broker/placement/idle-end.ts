@@ -14,14 +14,17 @@ export interface IdleEndNeeds extends CommonParts {
   readonly provisioning: Pick<Provisioning, 'isStarting'>
 }
 export class IdleEnd {
-  /** Jittered by a factor of 1 to 1.5, so that idle servers do not all leave at once, each relying on the others. */
+  /**
+   * The idle timeout, jittered by a factor of 1 to 1.5, so that idle servers do not all leave at once, each relying on
+   * the others.
+   */
   readonly #limitMs: number
   #sinceMs: number | undefined
-  /** Since when it stays only because it is the last server. Infinity: already reported. */
+  /** Since when this server has kept running only because it is the last one. Infinity once that has been reported. */
   #lastSinceMs: number | undefined
   /** The last observed cluster size. */
   #servers = 0
-  /** Started empty and has never had a client or neighbour. Undefined before the first turn. */
+  /** Whether this server started empty and has never had a client or neighbour. Undefined before the first turn. */
   #hasNothing: boolean | undefined
 
   constructor(private readonly needs: IdleEndNeeds) {
@@ -33,7 +36,7 @@ export class IdleEnd {
     return this.#limitMs !== Infinity
   }
 
-  /** End of a turn. */
+  /** Starts the shutdown once the server has been idle for long enough. Call at the end of a turn. */
   advance(): void {
     if (!this.isOn) return
     const { time, role, leaving, outbox, capacity, loads } = this.needs
@@ -81,7 +84,7 @@ export class IdleEnd {
     return this.needs.role.isRoot && this.needs.children.count === 0 && this.#hasNothing !== true
   }
 
-  /** The server that started this one may have died before it could join. */
+  /** Whether this server is empty and alone, as when the server that started it died before it could join. */
   #isAloneWithNothing(): boolean {
     const { role, children, capacity, log } = this.needs
     if (this.#hasNothing === undefined) return log.last === 0

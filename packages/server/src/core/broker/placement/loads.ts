@@ -21,9 +21,9 @@ import type { ParentFound, TreeListener } from '../../replication/services.js'
 import type { CommonParts } from '../common/parts.js'
 
 export interface LoadsNeeds extends CommonParts {
-  /** Excludes half-closed clients. */
+  /** The number of local clients, excluding half-closed ones. */
   readonly livingClients: () => number
-  /** Undefined: unlimited. */
+  /** The most clients that this server accepts, or undefined for no limit. */
   readonly clientLimit: () => number | undefined
   /** Slots reserved for redirected clients. */
   readonly expectedCount: () => number
@@ -45,7 +45,7 @@ export interface LoadTotals {
 
 /** Non-urgent changes are sent once in this many intervals. */
 const lazyIntervals = 5
-/** Cap on that delay, unless one interval is longer. */
+/** The longest delay of a non-urgent announcement, unless one interval is longer. */
 const laziestMs = 2_000
 
 type Announcement = Omit<ServerMessageOf<'LOADS'>, 'type'>
@@ -84,7 +84,7 @@ export class Loads implements TreeListener {
     return livingClients() + expectedCount()
   }
 
-  /** For the whole tree; for the subtree at a root or orphan. */
+  /** The totals for the whole tree, or for this server's subtree if it has no announcement from a parent. */
   get totals(): LoadTotals {
     const { servers, clients } = this.#above ?? this.#subtree()
     return { servers, clients }

@@ -29,7 +29,7 @@ const answerValidMs = 2_000
 export interface Candidate {
   readonly address: Address
   readonly clients: number
-  /** Infinity: unlimited. */
+  /** The server's client limit, or Infinity. */
   readonly limit: number
 }
 
@@ -51,7 +51,7 @@ interface Exchange {
   readonly link: LinkId
   readonly to: Address
   isOpen: boolean
-  /** Undefined: the link is idle. */
+  /** The unanswered offer, or undefined if the link is idle. */
   offer: (Offer & { readonly ours: number }) | undefined
   /** The answer's deadline, or the idle timeout. */
   untilMs: number

@@ -1,4 +1,4 @@
-/** What the folders above `placement/` build on. */
+/** The dependencies available to the folders above `placement/`. */
 import type { DeliveryParts } from '../delivery/parts.js'
 import type { Balance } from './balance.js'
 import type { Capacity } from './capacity.js'

@@ -10,11 +10,11 @@ import type { CommonParts } from '../common/parts.js'
 
 export type GrowthEffect =
   /**
-   * Start another server that joins us, as many clients of this one as it takes. It shows by itself when it is in the
-   * tree; `start-failed` is for when it will not. One at a time.
+   * Start another server that joins this cluster. Success shows when it appears in the tree; on failure the shell
+   * answers `start-failed`. Only one start runs at a time.
    */
   | { readonly type: 'start-server'; readonly attempt: number }
-  /** It has not come in time: end what was started. Nothing of this attempt is reported any more. */
+  /** The new server has not joined in time, so stop it. The shell reports nothing further about this attempt. */
   | { readonly type: 'abandon-start'; readonly attempt: number }
 
 export type StartFailed =
@@ -84,7 +84,7 @@ export class Provisioning {
     if (this.#stage.is === 'starting' && attempt === this.#attempts) this.#fail(info)
   }
 
-  /** End of a turn. */
+  /** Completes or times out a pending start. Call at the end of a turn. */
   advance(): void {
     const { time, options, outbox, startPermits } = this.needs
     const stage = this.#stage

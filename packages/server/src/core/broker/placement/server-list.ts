@@ -42,7 +42,7 @@ export class ServerList implements SessionListener {
     return list
   }
 
-  /** As this client can reach them. */
+  /** The failover list, with the addresses at which this client can reach the servers. */
   current(client: ClientState): Endpoint[] {
     return this.addresses().map((address) => endpointOf(seenByClient(client, address)))
   }

@@ -25,7 +25,7 @@ export class Shutdown {
   closingMs = 0
   #closing: Closing | undefined
   #hasClients = false
-  /** It asks again only once, so that the shutdown ends. */
+  /** Stale requests for slots are repeated only once, so that the shutdown terminates. */
   #hasAskedAgain = false
 
   constructor(private readonly needs: ShutdownNeeds) {}
@@ -67,7 +67,7 @@ export class Shutdown {
     return this.#closing === undefined ? this.needs.drainTargets.nextDeadlineMs() : this.needs.time.nowMs
   }
 
-  /** Undefined while it waits for other servers to answer. */
+  /** Picks the targets for the clients, or returns undefined while other servers have yet to answer. */
   #beginClosing(): Closing | undefined {
     const { sessions, drainTargets, time } = this.needs
     if (drainTargets.isStale && !this.#hasAskedAgain) {

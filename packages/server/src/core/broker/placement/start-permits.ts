@@ -21,7 +21,7 @@ interface OpenQuestion {
   answer(permission: Permission): void
 }
 
-/** Generous, since links further up may have high latency. */
+/** The lifetime of a forwarded request. It is generous, since links further up may have high latency. */
 const questionLifetimeMs = 30_000
 
 /** Each requester has one open request, so more than this indicates abuse. */

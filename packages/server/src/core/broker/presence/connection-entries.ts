@@ -126,7 +126,7 @@ function dropServerIfEmpty({ state, setServerRow }: PresenceEdit, server: Publis
   if (!state.isOwnerServer(server) && state.serverRow(server) !== undefined) setServerRow(server, undefined)
 }
 
-/** Only devices expire. */
+/** Records when a device went offline, for its expiry. Rows of users without a device never expire. */
 function awayFromNow({ timestamp }: PresenceEdit, recipient: string): Pick<PresenceRow, 'awaySince'> {
   return isDevice(recipient) ? { awaySince: timestamp } : {}
 }

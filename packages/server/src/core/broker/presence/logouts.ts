@@ -1,4 +1,4 @@
-/** A client's own logout. With the feature, it is confirmed once the client's final offset is committed. */
+/** Handles a client's own logout. With `awaitsLogout`, it is confirmed once the client's final offset is committed. */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionParts } from '../sessions/parts.js'

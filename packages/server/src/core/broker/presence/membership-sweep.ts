@@ -12,7 +12,7 @@ import type { CommonParts } from '../common/parts.js'
 
 interface Call {
   readonly number: number
-  /** Undefined at the root. */
+  /** The parent link to answer on, or undefined at the root. */
   readonly asker: LinkId | undefined
   /** Children that have not answered. */
   readonly waiting: Set<LinkId>
@@ -33,7 +33,7 @@ export class MembershipSweep implements TreeListener {
   #call: Call | undefined
   /** At the root: when to sweep next. */
   #dueMs: number | undefined
-  /** A loss has yet to be reported to the root. */
+  /** The loss of a server has yet to be reported to the root. */
   #isLossUnreported = false
   /** At the root: servers with users that answered the last sweep. Cleared on any loss. */
   #present: ReadonlySet<PublisherId> = new Set()
@@ -81,7 +81,7 @@ export class MembershipSweep implements TreeListener {
    */
   heardOf(server: PublisherId): void {
     const { role, self } = this.needs
-    // During a sweep, this is checked when it completes.
+    // A running sweep checks for new servers when it completes.
     if (!role.isRoot || this.#call !== undefined || server === self.publisher) return
     if (!this.#present.has(server)) this.#isLossUnreported = true
   }
@@ -97,7 +97,7 @@ export class MembershipSweep implements TreeListener {
     this.#answerIfAll()
   }
 
-  /** End of a turn. */
+  /** Reports a lost server to the parent, or at the root schedules a sweep. Call at the end of a turn. */
   flush(): void {
     if (!this.#isLossUnreported) return
     const { role, links, time, options } = this.needs
@@ -160,10 +160,10 @@ export class MembershipSweep implements TreeListener {
       expected.filter((server) => !present.has(server) && presence.isOwnerServer(server)),
     )
     for (const server of missing) this.#declareGone(server)
-    // A server lost during this sweep may have answered it, so another is due.
+    // A server lost during this sweep may already have answered, so another sweep is due.
     if (this.#isLossUnreported || this.#dueMs !== undefined) return
     this.#present = present
-    // Servers that appeared during the sweep and did not answer need another.
+    // Servers that appeared during the sweep and did not answer need another sweep.
     for (const server of presence.ownerServers()) if (!missing.has(server)) this.heardOf(server)
   }
 

@@ -14,7 +14,7 @@ interface Move {
 }
 
 export class Moves {
-  /** By user or device, oldest first. */
+  /** The redirects in progress, by user or device, oldest first. */
   readonly #moves = new Map<string, Move>()
 
   constructor(private readonly needs: MovesNeeds) {}

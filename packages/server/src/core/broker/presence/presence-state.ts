@@ -1,4 +1,4 @@
-/** The rows of the presence table, the indexes derived from them. */
+/** The rows of the presence table, and the indexes derived from them. */
 import {
   isDevice,
   isOnline,
@@ -20,9 +20,9 @@ import { firstWhere } from '../common/first-where.js'
 import { UndoMap } from '../common/undo-map.js'
 
 export interface PresenceStateNeeds {
-  /** This user or device is moving from there to another server; undefined: it is not. */
+  /** Reports the connection that a user or device is being redirected from, or undefined if it is not moving. */
   readonly onMoving: (recipient: string, from: PresenceRow['moving']) => void
-  /** This device has been offline since then; undefined: it is not. */
+  /** Reports since when a device has been offline, or undefined if it is online or removed. */
   readonly onAway: (device: string, since: Timestamp | undefined) => void
 }
 
@@ -35,7 +35,7 @@ export interface PresenceWriter {
 /** The context for applying one log entry. */
 export interface PresenceEdit extends PresenceWriter {
   readonly state: PresenceState
-  /** Of the entry. */
+  /** The entry's log index and timestamp. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
   /** The last index of this log that a position covers, ignoring truncated terms. */
@@ -52,11 +52,14 @@ const none: Iterable<string> = []
 export class PresenceState {
   /** The heap that each user's devices and their durable subscriptions take. */
   readonly usage = new Usage()
-  /** A running total of the lists in the rows that undo steps hold. */
+  /** A running total of the bytes of the rows copied into undo steps. */
   copiedBytes = 0
-  /** Called when this recipient's backlog may start earlier or its row has changed; undefined: any backlog may. */
+  /**
+   * Called when a recipient's row has changed or its backlog may start earlier. Undefined means that any recipient may
+   * be affected.
+   */
   onPending: ((recipient: string | undefined) => void) | undefined
-  /** By user or device. */
+  /** The presence rows, by user or device. */
   readonly #users = new UndoMap<string, PresenceRow>((recipient, row, old) =>
     this.#written(recipient, row, old),
   )
@@ -69,7 +72,10 @@ export class PresenceState {
   readonly #usersAt = new Map<PublisherId, Map<number, string>>()
   /** How many recipients of each online user are online. */
   readonly #online = new Map<string, number>()
-  /** Within the retained log, in log order, to notify clients at the index of each. */
+  /**
+   * The online and offline transitions within the retained log, in log order, so that clients are notified at the right
+   * index.
+   */
   readonly #changes: { readonly index: LogIndex; readonly change: PresenceChange }[] = []
 
   constructor(private readonly listener: PresenceStateNeeds) {}
@@ -89,7 +95,7 @@ export class PresenceState {
     return Math.min(this.#users.firstChangeAfter(0), this.#servers.firstChangeAfter(0))
   }
 
-  /** Each user once, in the order of the rows. */
+  /** Yields each online user once, in the order of the rows. */
   *online(): Generator<string> {
     const listed = new Set<string>()
     for (const [recipient, row] of this.#users.rows) {

@@ -41,13 +41,13 @@ interface Local {
   /** The user or device. */
   readonly recipient: string
   readonly client: ClientState
-  /** Its login is in the log. */
+  /** The connection's login is in the log. */
   logged: boolean
   /** The last index that the client has confirmed. */
   confirmed: LogIndex | undefined
   /** Set while the server is closing the connection and the outcome is unknown. */
   ending?: Ending
-  /** The final offset, once it has left. */
+  /** The client's final offset, once it has left. */
   had?: LogIndex
   reason?: string
   whenLoggedOut?: (() => void) | undefined
@@ -55,10 +55,10 @@ interface Local {
 
 interface Ending {
   readonly isMoving: boolean
-  /** Without a reset by then, the client counts as having read everything written. */
+  /** If the connection is not reset by this time, the client counts as having read everything written. */
   readonly untilMs: number
   written: LogIndex
-  /** Written long enough ago to count as read. */
+  /** The index up to which messages were written long enough ago to count as read. */
   certain: LogIndex
 }
 
@@ -100,7 +100,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   /**
    * Publishes the login of a user or device.
-   * @param again it is only reconnecting, and has missed nothing
+   * @param again the client is only reconnecting, and has missed nothing
    * @param whenLogged called with the backlog once the login is applied
    */
   arrive(
@@ -119,7 +119,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
       { ...body, ...(client.ticket && { tickets: [client.ticket] }) },
       (index) => {
         local.logged = true
-        // Needed even without a callback: it detects an excess connection.
+        // Compute the backlog even without a callback, since that also detects a connection over the user's limit.
         const backlog = this.#backlogOf(local, index)
         whenLogged?.(backlog)
       },
@@ -207,7 +207,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
         .map(({ number, recipient }) => [number, recipient] as const)
       this.needs.ownEntries.publishJson('login', { connections, again: true } satisfies LoginBody)
     }
-    // These logouts were lost, and their offsets with them.
+    // Log out connections that the table lists but that have closed. Their logouts, with their offsets, were lost.
     for (const number of presence.connectionsAt(self.publisher)) {
       if (this.#byNumber.has(number)) continue
       this.needs.ownEntries.publishJson('logout', {
@@ -303,7 +303,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const had = isReset ? this.#certainOf(local) : this.#positionOf(local)
     local.had = had
     const { presence, self, durableCursors } = this.needs
-    // It cannot confirm, so what was written counts for its held subscriptions too.
+    // If the client cannot confirm, what was written counts as confirmed, also for subscriptions with their own
+    // cursors.
     if (!local.client.features.confirmsDelivery) durableCursors.confirmed(local.client, had)
     const body: LogoutBody = {
       ...{ connection, at: this.#positionAt(had), reason: local.reason },
@@ -342,7 +343,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const confirmed = Math.max(logged, this.#localOffset(recipient))
     // For durable subscriptions, a confirmation counts only together with the cursors that came with it.
     const from = durableCursors.isPending(recipient) ? logged : confirmed
-    // A client with this feature fetches a held subscription when it opens it.
+    // A client that tracks cursors fetches a held subscription's backlog itself, when it opens that subscription.
     const held = local.client.features.tracksCursors ? undefined : row.held
     return withDurable(
       backlogAfter(row, confirmed, index, options.limits.offline),

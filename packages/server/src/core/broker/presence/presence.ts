@@ -39,9 +39,9 @@ import { bodyOf } from '../common/keyed-table.js'
 import { commonIndex } from '../common/positions.js'
 
 export interface PresenceNeeds extends PresenceStateNeeds, Pick<CommonParts, 'log' | 'platform'> {
-  /** A login at this server was applied. */
+  /** Called when a login at `server` is applied. */
   readonly onLogin: (server: PublisherId) => void
-  /** This server and its users were declared gone. */
+  /** Called when `server` and its users are declared gone. */
   readonly onGone: (server: PublisherId) => void
   readonly directory: Pick<Directory, 'freedAt' | 'isFree'>
   /** A name lost or changed its owner, so servers must republish their connections under it. */

@@ -24,7 +24,10 @@ interface Progress {
   toldLogged: number
   /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
-  /** Undefined without `wantsPositions`, or if `held` comes before the commit. */
+  /**
+   * The log positions to report. Undefined without `wantsPositions`, or if messages are acknowledged as `held` before
+   * their commit.
+   */
   readonly positions: MessagePositions | undefined
 }
 
@@ -109,7 +112,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
   apply(entry: LogEntry, index: LogIndex): void {
     const { publisher, n, kind } = entry
     this.logged(publisher, n, index)
-    // These were logged across a partition or before an expiry, and their client may be resending them here.
+    // The skipped messages were logged across a partition or before their session expired, and their client may be
+    // resending them here.
     if (kind === 'skip')
       for (const [skipped, to] of this.needs.log.marksOf(entry)) this.logged(skipped, to, index)
   }
@@ -126,7 +130,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     while (progress.held < progress.logged) progress.heldBeyond.delete(++progress.held)
     if (progress.client.session?.ackLevel === 'everywhere') {
       progress.waiting.push([index, n])
-      // If this server was the last to get it, the stable index will not advance again.
+      // If this server was the last to apply the message, the stable index will not advance again.
       const everywhere = this.needs.stable.index
       if (index <= everywhere) this.#markStable(progress, everywhere)
     }
@@ -157,7 +161,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     this.#changed.add(progress)
   }
 
-  /** End of a turn. */
+  /** Sends the pending acknowledgements. Call at the end of a turn. */
   flush(): void {
     if (this.#changed.size === 0) return
     for (const progress of this.#changed) {
@@ -199,7 +203,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
     const { log, commit } = this.needs
     let index = Math.max(log.base, commit.applied - searchedEntries) + 1
     for (const run of log.runsBetween(index, commit.applied)) {
-      // A withdrawn number is logged too, and a position would tell the client that its message was published.
+      // A withdrawn sequence number also has a log entry, but reporting its position would tell the client that a
+      // message was published.
       if (run.publisher === client.session!.publisher && run.kind === 'activity') positions.add(run, index)
       index += run.count
     }

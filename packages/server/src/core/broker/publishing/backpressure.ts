@@ -19,10 +19,10 @@ const queueLimitBytes = 33_554_432
  */
 const lagFactor = 2
 const lagBytes = 33_554_432
-/** On a nearly full disk, those bytes shrink to this share of the free space, down to the minimum. */
+/** On a nearly full disk, `lagBytes` shrinks to this share of the free space, down to `minLagBytes`. */
 const lagShare = 1 / 8
 const minLagBytes = 2_097_152
-/** The same for the heap that the log takes, as multiples of its limit. */
+/** Publishers pause and resume when the log's heap usage reaches these multiples of its limit. */
 const pauseAtLoad = 1.5
 const resumeAtLoad = 1.25
 
@@ -42,7 +42,7 @@ export class Backpressure {
     if (this.needs.logMemory.load > pauseAtLoad) this.needs.readFlow.pause(client, 'too-fast')
   }
 
-  /** End of a turn. */
+  /** Resumes the paused publishers if the pressure has eased. Call at the end of a turn. */
   flush(): void {
     const { queue, readFlow } = this.needs
     if (readFlow.countOf('too-fast') === 0) return
@@ -50,7 +50,7 @@ export class Backpressure {
     if (!this.#isLagging(1 / 2) && this.needs.logMemory.load <= resumeAtLoad) readFlow.resumeAll('too-fast')
   }
 
-  /** @param share of the bytes that the log may lag */
+  /** @param share the fraction of the allowed lag in bytes to test against */
   #isLagging(share: number): boolean {
     const { archive, persistence, log, options, retention } = this.needs
     const factor = retention.isBehind ? 1 : lagFactor

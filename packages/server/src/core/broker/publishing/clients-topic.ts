@@ -42,13 +42,16 @@ interface Pending {
 }
 
 const maxPerTurn = 512
-/** Bounds the delay of log retention, since a server cannot recognise an event whose payload was purged. */
+/**
+ * How long a pending event may keep its entry in the log. This is limited, since a server cannot recognise an event
+ * whose payload was purged.
+ */
 const holdLogMs = 5_000
 
 export class ClientsTopic implements LogProjection {
-  /** By id, in log order. */
+  /** The events whose messages are not in the log yet, by id, in log order. */
   readonly #pending = new Map<string, Pending>()
-  /** Those of them that this server has not published. */
+  /** The pending events that this server has not published. */
   readonly #unsent = new Map<string, Pending>()
   /** The last entry that made an event, and how many it has made. */
   #source = { index: 0, epoch: '', prefix: '', count: 0 }
@@ -111,7 +114,10 @@ export class ClientsTopic implements LogProjection {
     return Infinity
   }
 
-  /** A new root first applies the earlier terms, which may have the messages. One that shuts down leaves them to the next. */
+  /**
+   * Whether this root has events to publish. A new root first applies the earlier terms, which may contain their
+   * messages. A root that is shutting down leaves them to its successor.
+   */
   get hasMore(): boolean {
     if (this.#unsent.size === 0) return false
     const { role, log, commit } = this.needs
@@ -156,14 +162,14 @@ export class ClientsTopic implements LogProjection {
     this.changed({ index, username, clientId, session, server, reason, isOnline })
   }
 
-  /** Undefined: a purge has removed its payload. */
+  /** Parses the event in a message, or returns undefined if a purge has removed the payload. */
   #eventIn(body: Uint8Array): ClientEvent | undefined {
     const { platform } = this.needs
     const event = JSON.parse(platform.decodeUtf8(payloadOfRecord(body, platform))) as Partial<ClientEvent>
     return event.id === undefined ? undefined : (event as ClientEvent)
   }
 
-  /** The same at every server, and different in the logs of two sides of a partition. */
+  /** An event id that is the same on every server, and differs between the two sides of a partition. */
   #nextId(epoch: string, index: LogIndex): string {
     const source = this.#source
     if (source.epoch !== epoch) source.prefix = this.needs.platform.sha256Hex(epoch).slice(-8)

@@ -42,7 +42,7 @@ export class EventsTopic {
     return this.#waiting.length > 0 && !this.needs.role.isOrphan
   }
 
-  /** End of a turn. */
+  /** Publishes the queued events. Call at the end of a turn. */
   flush(): void {
     if (!this.hasMore) return
     const { self, codec, platform, ownEntries } = this.needs

@@ -15,7 +15,7 @@ interface MessageNumbersNeeds extends SessionParts {
   readonly acknowledgements: Pick<Acknowledgements, 'repeated'>
 }
 
-/** Per session, for messages buffered after a gap. */
+/** The most bytes that a session may buffer after a gap in its sequence numbers. */
 const maxEarlyBytes = 4_194_304
 
 /** Placeholder that fills the gap of a withdrawn message. */
@@ -66,7 +66,10 @@ export class MessageNumbers {
     return this.needs.log.has(publisher, 1) || this.needs.queue.has(publisher, 1)
   }
 
-  /** It belongs to a message that is already published, so it is counted but never refused. */
+  /**
+   * Logs a publisher's first entry, for a message that is already published. It counts against the quota, but is never
+   * refused.
+   */
   recordPublisher(publisher: PublisherId, user: string | undefined): void {
     if (this.hasPublisher(publisher)) return
     const { quotas, platform, uplink } = this.needs
@@ -75,7 +78,10 @@ export class MessageNumbers {
     uplink.publish(EntryRun.of({ publisher, n: 1, kind: 'barrier', body }))
   }
 
-  /** Whether a batch that starts with this id may take the fast path. A session's first message needs room. */
+  /**
+   * Whether a batch that starts with this id may take the fast path. A session's first message may not, since it needs
+   * a quota check.
+   */
   isNext(session: NumberedSession, id: number | undefined): boolean {
     return id !== 1 && id === session.receivedUpTo + 1 && session.early.size === 0
   }
@@ -110,7 +116,8 @@ export class MessageNumbers {
   }
 
   /**
-   * Refusing only the message would not help: withdrawing its id begins the session too.
+   * Claims publisher quota for a new session, or closes the connection. Refusing only the message would not help, since
+   * withdrawing its id also starts the session.
    * @throws InvalidCommand
    */
   #mustBegin(session: NumberedSession): void {
@@ -146,8 +153,8 @@ export class MessageNumbers {
   }
 
   /**
-   * Buffered in the session and freed with it, since the gap may never be filled. In the queue it would be replicated
-   * to the root and stay there for ever.
+   * Buffers an out-of-order message in its session, since the gap may never be filled. In the outbound queue it would
+   * be replicated to the root and stay there for ever.
    */
   #keepEarly(session: NumberedSession, id: number, message: StoredMessage): void {
     const { length } = message.body
@@ -161,7 +168,7 @@ export class MessageNumbers {
     if (whyNot !== undefined)
       throw new InvalidCommand(`id ${session.receivedUpTo + 1} is missing, and ${whyNot}`, 'no-room')
     this.needs.connectionUsage.add(client, heapBytesOf(message))
-    // Its body may be part of a pool.
+    // Copy a pooled body, so that it does not keep the whole pool in memory.
     session.early.set(
       id,
       length < message.body.buffer.byteLength ? { ...message, body: new Uint8Array(message.body) } : message,

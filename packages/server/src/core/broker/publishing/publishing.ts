@@ -1,4 +1,7 @@
-/** The one way in for clients' messages and wills: checks identity, size, ACLs and quotas, and hands them to replication. */
+/**
+ * The single entry point for clients' messages and wills: checks identity, size, ACLs and quotas, and hands them to
+ * replication.
+ */
 import { anonymous, answerTopicOf, maxTopicBytes, refusal, toBase64, whyNoTopic } from '@jwp/protocol'
 import type { ActivityLines, MessageMeta, Refusal, RetainMark, TopicStretch } from '@jwp/protocol'
 import { decodeProperties, encodeProperties, type StoredProperties } from '@jwp/protocol/internal'
@@ -29,13 +32,13 @@ type Author = Pick<Member, 'clientId' | 'rules' | 'username'>
 const notPublishedText = 'the activity was not published'
 
 export class Publishing {
-  /** Messages and wills that were delivered, but found no room in the retained store. */
+  /** The number of messages and wills that were delivered but not retained, because the retained store was full. */
   unretained = 0
 
   constructor(private readonly needs: PublishingNeeds) {}
 
   /**
-   * For a client that is logged in.
+   * Publishes a message from a logged-in client.
    * @param id the sequence number, if the client numbers its messages. `Acknowledgements` then reports the commit.
    * @returns the entry to wait for otherwise
    * @throws RefusedMessage, or InvalidCommand for a wrong sequence number
@@ -59,8 +62,10 @@ export class Publishing {
   }
 
   /**
-   * `publish` for a client that does not retry: if the retained store is full, the message is only delivered.
-   * @param onUnretained is told why; undefined for a repeat, which is void and so outdates no retained message
+   * Like `publish`, for a client that does not retry: if the retained store is full, the message is delivered without
+   * being retained.
+   * @param onUnretained called with the reason. Pass undefined for a duplicate, which must not clear the topic's
+   * retained message.
    * @throws RefusedMessage
    */
   publishEvenIfFull(
@@ -78,7 +83,10 @@ export class Publishing {
     }
   }
 
-  /** `publish` for a command, which may repeat credentials and is refused by an event. @throws InvalidCommand */
+  /**
+   * Handles a publish command: checks any credentials that it repeats, and reports a refusal to the client as an event.
+   * @throws InvalidCommand
+   */
   receive(client: ClientState, command: CommandOf<'publish'>): void {
     if (client.member === undefined || !isSameUser(client.member, command))
       return this.needs.sessions.refuse(client, 'identity', whyNot(client), { kind: 'protocol' })
@@ -109,7 +117,7 @@ export class Publishing {
   }
 
   /**
-   * The client gives up this id.
+   * The client declares that it will send no message with this sequence number.
    * @throws InvalidCommand
    */
   withdraw(client: ClientState, id: number | undefined): void {
@@ -118,7 +126,7 @@ export class Publishing {
     this.needs.backpressure.apply(client)
   }
 
-  /** No ACL applies. @throws RefusedMessage */
+  /** Publishes an operator's message, bypassing the ACLs. @throws RefusedMessage */
   publishAsOperator(user: Pick<Member, 'username'>, message: Message): void {
     const stored = this.store({ ...user, secret: undefined, verifier: undefined }, message)
     const refused = this.#check(undefined, stored)
@@ -126,7 +134,7 @@ export class Publishing {
     this.#append(stored, undefined)
   }
 
-  /** Checks a will like a message, but needs no room in the retained store yet. @throws RefusedMessage */
+  /** Checks a will like a message, but claims no quota in the retained store yet. @throws RefusedMessage */
   acceptWill(member: Member, message: Message & { readonly topic: string }, delayMs: number): WillRow {
     const stored = this.store(member, message)
     const refused = this.#check(member, { ...stored, retain: undefined })
@@ -134,12 +142,15 @@ export class Publishing {
       throw new RefusedMessage(refused.message.replace(`${notPublishedText}: `, ''), refused.reason)
     const [{ topic }, { body, retain }, { username, clientId = '' }] = [message, stored, member]
     const hasOwnRule = isAllowedByLogin(member, topic)
-    // A longer id matches no level of a topic either.
+    // Truncating the id does not affect ACL checks, since an id of this length cannot match a topic level anyway.
     const author = { username, clientId: clientId.slice(0, maxTopicBytes + 1), hasOwnRule }
     return { topic, body: this.needs.platform.decodeUtf8(body), delayMs, ...(retain && { retain }), author }
   }
 
-  /** The ACLs may have changed since it was accepted. If the retained store has filled, it is only delivered. */
+  /**
+   * Rechecks and publishes a will, since the ACLs may have changed. If the retained store is full, the will is
+   * delivered without being retained.
+   */
   publishWill({ topic, retain, body, author }: WillRow): PendingEntry {
     const message = { topic, retain, body: this.needs.platform.encodeUtf8(body) }
     const rules = author?.hasOwnRule ? [{ may: 'publish', filter: topic, verdict: 'allow' } as const] : []
@@ -170,7 +181,7 @@ export class Publishing {
   #replyAddressOf(client: ClientState, { timeoutMs }: Message, id?: number): StoredProperties | undefined {
     const { levelGate, platform } = this.needs
     if (timeoutMs === undefined || id === undefined || !isNumbering(client)) return undefined
-    // Such a cluster has no MQTT clients, and may have servers that do not know `meta`.
+    // A cluster whose feature level predates MQTT has no MQTT responders, and may have servers that do not know `meta`.
     if (levelGate.needsOperator('session')) return undefined
     return {
       responseTopic: answerTopicOf(client.session!.publisher, id),
@@ -200,13 +211,13 @@ export class Publishing {
       const props = encodeProperties({ ...properties, ...replyAddress }, platform)
       meta = { ...meta, props, ...(replyAddress && { mayReply: true }) }
     }
-    // Only groups read the timeout, and where one exists every server knows `meta`.
+    // Only consumer groups read the timeout. If a group exists, every server is new enough to know `meta`.
     return timeoutMs === undefined || groups.all.size === 0 ? meta : { ...meta, timeoutMs }
   }
 
   /**
-   * Applies the current ACLs, and claims the room for a retained message.
-   * @param author undefined: an operator, or a will that an older server has logged without one
+   * Applies the current ACLs, and claims quota for a retained message.
+   * @param author undefined for an operator, or for a will that an older server logged without an author
    */
   #check(author: Author | undefined, message: StoredMessage): RefusedMessage | undefined {
     const { permissions, codec } = this.needs
@@ -238,8 +249,9 @@ export class Publishing {
   }
 
   /**
-   * A will, and a message that the projection of persistent sessions checks for a repeat, must begin a uniform run. The
-   * barrier for a will or a receipt also tells every server that its tables may change.
+   * Queues a message. A will, or a message that MQTT sessions check for duplicates, must begin a run, so a barrier
+   * precedes it if needed. For a will or a QoS 2 message, the barrier also tells every server that its tables may
+   * change.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
     const { ownEntries, turnChanges } = this.needs

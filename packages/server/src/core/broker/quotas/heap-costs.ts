@@ -9,7 +9,7 @@ export const textBytes = (text: string): number => (/[^\x00-\xff]/.test(text) ? 
 
 export const heapCosts = {
   connection: 7_000,
-  /** What an MQTT connection takes beyond that, for its parser and queues. */
+  /** The additional cost of an MQTT connection, for its parser and queues. */
   mqttConnection: 5_500,
   /** What a connection keeps of its login. */
   login: ({
@@ -21,13 +21,13 @@ export const heapCosts = {
       (sum, { filter }) => sum + 250 + 2 * textBytes(filter),
       textBytes(secret) + textBytes(clientId),
     ),
-  /** Node keeps them as a list and as an object. */
+  /** Node keeps HTTP headers twice: as a list and as an object. */
   httpHead: (url: string, rawHeaders: readonly string[]): number =>
     rawHeaders.reduce((sum, text) => sum + 40 + 2 * text.length, 2 * url.length),
   topicAlias: (topic: string): number => 60 + textBytes(topic),
-  /** Of a connected client. */
+  /** One subscription filter of a connected client. */
   filter: (filter: string): number => 700 + 3 * textBytes(filter),
-  /** A replay or a page of history that waits for its turn. */
+  /** A queued request for a replay or a page of history. */
   request: (filters: readonly string[]): number =>
     filters.reduce((sum, filter) => sum + 50 + textBytes(filter), 600),
   /** A message that waits behind a missing id, or for an MQTT client. Its payload counts too. */
@@ -57,11 +57,11 @@ export const heapCosts = {
   groupLease: 450,
   groupJob: 100,
 
-  /** At the member's own server, beside its retained message. */
+  /** A room member at its own server, in addition to its retained message. */
   roomMember: (topic: string, body: Uint8Array | undefined): number =>
     500 + textBytes(topic) + (body?.length ?? 0),
 
-  /** Its length counts twice, which is cheaper than looking at its characters. */
+  /** Assumes two bytes per character, which is cheaper than inspecting the topic. */
   loggedTopic: (topic: string): number => 200 + 2 * topic.length,
   historyTopic: (topic: string): number => 600 + 2 * textBytes(topic),
 } as const

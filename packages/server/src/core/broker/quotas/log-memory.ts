@@ -12,7 +12,10 @@ import type { CoreOptions } from '../../base/options.js'
 export interface LogMemoryNeeds {
   readonly options: Pick<CoreOptions, 'disk' | 'limits'>
   readonly logTopics: { readonly heapBytes: number }
-  /** Their running totals of what they have copied for undo records, beyond the size of the entries. */
+  /**
+   * Projections that keep a running total of the bytes that they copy into undo records, beyond the size of the
+   * entries.
+   */
   readonly copying: readonly { readonly copiedBytes: number }[]
 }
 
@@ -34,7 +37,7 @@ export class LogMemory implements LogProjection {
     this.#hasDisk = needs.options.disk !== undefined
   }
 
-  /** As a multiple of the limit. */
+  /** The log's estimated heap usage, as a multiple of its limit. */
   get load(): number {
     return this.#bytes / heapFor('log', this.needs.options)
   }

@@ -7,7 +7,10 @@ import { unknownOwner, type Usage } from './usage.js'
 import type { CommonParts } from '../common/parts.js'
 
 const timesFree = 15
-/** Longer than a failover. A longer stall is bounded by the backpressure of the outbound queue. */
+/**
+ * How long a claim reserves quota: longer than a failover. During a longer stall, the outbound queue's backpressure
+ * bounds the usage.
+ */
 const claimMs = 10_000
 const warnEveryMs = 60_000
 
@@ -16,10 +19,10 @@ export const fairRoom = (free: number, own: number, slack = 1): number =>
   Math.max(0, Math.min(free, (timesFree * free - own + slack) / (timesFree + 1)))
 
 export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
-  /** What it limits, for refusals: `MQTT sessions (--mqtt-max-sessions)`. */
+  /** The resource as refusals name it, such as `MQTT sessions (--mqtt-max-sessions)`. */
   readonly what: string
   readonly usage: () => Usage
-  /** Infinity: none. */
+  /** The current limit, or Infinity if there is none. */
   readonly limit: () => number
   /** A user may hold this much more than its share. Default: 1, so that a new user gets the last slot. */
   readonly slack?: number
@@ -28,7 +31,7 @@ export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
 export type QuotaNeeds = Pick<CommonParts, 'outbox' | 'time'>
 
 export class Quota {
-  /** As of when the heaviest user was last seen within its share. */
+  /** The usage at the time when the heaviest user was last seen within its share. */
   #fair = { heaviest: unknownOwner, own: 0, total: 0 }
   #refusals = 0
   #warnedMs = -Infinity
@@ -53,15 +56,16 @@ export class Quota {
     return usage
   }
 
-  /** Only while it has a limit. */
+  /** The quota's status for reports. Meaningful only while its limit is finite. */
   get status(): QuotaStatus {
     const { name, unit } = this.definition
     return { name, unit, used: this.usage.total, limit: this.limit, refusals: this.#refusals }
   }
 
   /**
-   * What the heaviest user holds beyond its share: under an earlier limit, or by writing at several servers at once. That
-   * does not use up the reserve. The share is fixed when it is exceeded, so the others get the reserve only once.
+   * Returns how far the heaviest user exceeds its share, which can happen under an earlier limit or by writing at
+   * several servers at once. The excess does not reduce the other users' reserve. The share is frozen when it is first
+   * exceeded, so that they get that reserve only once.
    */
   noteExcess(): number {
     const { usage, limit } = this
@@ -85,8 +89,8 @@ export class Quota {
   }
 
   /**
-   * Undefined: the amount fits. Otherwise the refusal is counted, and logged at most once a minute.
-   * @param key of the row that it is for, whose claim it would replace
+   * Returns the refusal text, or undefined if the amount fits. A refusal is counted, and logged at most once a minute.
+   * @param key the row that the amount is for, whose existing claim it would replace
    */
   whyNot(user: string, wanted: number, key?: string): string | undefined {
     const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
@@ -113,7 +117,7 @@ export class Quota {
       this.usage.claim(key, user, amount, this.needs.time.nowMs + claimMs)
   }
 
-  /** As `whyNot`, and claims the amount if it fits. */
+  /** Like `whyNot`, but also claims the amount if it fits. */
   take(key: string, user: string, amount: number): string | undefined {
     const whyNot = this.whyNot(user, amount, key)
     if (whyNot === undefined) this.claim(key, user, amount)

@@ -5,7 +5,7 @@ import { Quota, type QuotaDefinition, type QuotaNeeds } from './quota.js'
 import { unknownOwner, Usage } from './usage.js'
 import type { CoreOptions } from '../../base/options.js'
 
-/** In percent of the quota memory. The history is in the heap without a data folder, and the log too. */
+/** Each quota's percentage of `--quota-memory`. Without a data folder, the log and the history are kept in memory. */
 const percents = {
   connections: 16,
   mqttQueues: 5,
@@ -139,7 +139,7 @@ export function createQuotas(needs: QuotasNeeds) {
       () => publisherOwners.usage,
       shared(percents.publishers, heapCosts.publisher),
     ),
-    // Only reported: the history decides by branch and filter which topics it takes.
+    // This quota is only reported. The history enforces it itself, by topic branch and filter.
     historyTopics: quota(
       ['history-topics', 'bytes', `memory for the history's topics ${byMemory}`],
       () => {
@@ -148,7 +148,7 @@ export function createQuotas(needs: QuotasNeeds) {
       },
       () => heapFor('history', options),
     ),
-    // Clients that register count as one user, which leaves the reserve to operators.
+    // All registrations count against one pseudo-user, so that the reserve is left for accounts that operators add.
     users: quota(
       ['users', 'count', `registered users ${byMemory}`],
       () => {
@@ -160,13 +160,13 @@ export function createQuotas(needs: QuotasNeeds) {
   }
 }
 
-/** Those that have a limit. */
+/** The quotas that have a finite limit. */
 export const limitedIn = (quotas: Quotas): Quota[] =>
   Object.values(quotas).filter(({ limit }) => limit < Infinity)
 
 const watchEveryMs = 1_000
 
-/** Looks at the quotas now and then, since a user may exceed its share through other servers. */
+/** Checks the quotas periodically, since a user may exceed its share through other servers. */
 export function watchQuotas(quotas: Quotas, time: QuotaNeeds['time']): { tick(): void } {
   let nextMs = 0
   return {

@@ -1,6 +1,6 @@
 /** How much of one resource each user holds. A table keeps it up to date as its rows change. */
 
-/** The owner of what no known user owns, such as rows that an earlier release stored. */
+/** The placeholder owner of usage without a known user, such as rows that an earlier release stored. */
 export const unknownOwner = ''
 
 interface Claim {
@@ -11,13 +11,13 @@ interface Claim {
 
 export class Usage {
   readonly #amounts = new Map<string, number>()
-  /** What this server has admitted and the log has not applied yet, by the row that it will write. Oldest first. */
+  /** Claims: amounts that this server has admitted and the log has not applied yet, by row key, oldest first. */
   readonly #claims = new Map<string, Claim>()
   #total = 0
-  /** Undefined: it must be searched for. */
+  /** The user with the highest usage, or undefined if that must be recomputed. */
   #heaviest: string | undefined
 
-  /** With claims, like every amount here. */
+  /** The usage of all users. Like every amount in this class, it includes pending claims. */
   get total(): number {
     return this.#total
   }
@@ -53,7 +53,7 @@ export class Usage {
     this.add(user, amount - this.of(user))
   }
 
-  /** Counts this amount until `settle`, so that requests in flight cannot all get the same room. */
+  /** Reserves this amount until `settle`, so that requests in flight cannot all be granted the same capacity. */
   claim(key: string, user: string, amount: number, untilMs: number): void {
     this.settle(key)
     this.#claims.set(key, { user, amount, untilMs })
@@ -65,8 +65,9 @@ export class Usage {
   }
 
   /**
-   * @param arrived the part of the claim that the table now counts itself
-   * @returns the user that had claimed it
+   * Releases a claim.
+   * @param arrived the part of the claim that the table has taken over
+   * @returns the user that made the claim
    */
   settle(key: string, arrived = Infinity): string | undefined {
     const claim = this.#claims.get(key)
@@ -78,7 +79,7 @@ export class Usage {
     return claim.user
   }
 
-  /** A row may never be written, such as when its session was taken over meanwhile. */
+  /** Drops expired claims. A claimed row may never be written, for example if its session was taken over meanwhile. */
   expireClaims(nowMs: number): void {
     for (const [key, { untilMs }] of this.#claims) {
       if (untilMs > nowMs) return

@@ -1,8 +1,8 @@
 /**
  * Compare-and-set on a topic's retained message. The root decides it while ordering, against the end of its log.
  *
- * A conditional message is queued under a topic that nobody can read, and gets its own only if it passes. It keeps its
- * condition either way, so the next root decides anew if it is truncated before its commit.
+ * A conditional message is queued under a topic that no client can read, and gets its real topic only if the condition
+ * holds. It keeps its condition either way, so the next root decides again if it is truncated before its commit.
  */
 import {
   EntryRun,
@@ -24,7 +24,10 @@ import type { CommonParts } from '../common/parts.js'
 import { decodeChange } from './retained-merge.js'
 import type { Retained } from './retained.js'
 
-/** The timestamp of a retained message; 0: there is none. NaN, which equals nothing: only applying it will tell. */
+/**
+ * The timestamp of a topic's retained message, or 0 if it has none. NaN, which fails every condition, means unknown
+ * until pending entries are applied.
+ */
 type Version = Timestamp
 
 export interface ConditionsNeeds extends Pick<CommonParts, 'commit' | 'log' | 'outbox' | 'platform'> {
@@ -42,7 +45,8 @@ export class Conditions {
 
   /**
    * @param now the timestamp that the run's first entry gets
-   * @returns the next entries of this run for the log: all up to a conditional one, or that one alone, decided
+   * @returns the entries to log next: those before the first conditional one, or that entry alone with its condition
+   * decided
    */
   nextOf(run: EntryRun, now: Timestamp): EntryRun {
     if (run.columns === undefined && !mayHaveCondition(run)) return run
@@ -62,9 +66,10 @@ export class Conditions {
   }
 
   /**
-   * Makes the outcomes final by removing the conditions, which name timestamps that the new log lacks.
+   * Prepares truncated entries for requeuing after a promotion. Their outcomes are made final by removing the
+   * conditions, which name timestamps that the new log lacks.
    *
-   * Without a committed entry among them, the promoted server may lack nothing, and compare-and-set must stay
+   * If none of the entries was committed, the promoted server may lack nothing, and compare-and-set must stay
    * linearizable. Then only conflicts are final, since they change nothing.
    */
   afterPromotion(runs: readonly LogRun[], isAnyCommitted: boolean): LogRun[] {
@@ -80,7 +85,8 @@ export class Conditions {
         return run
       }
       const { retain, ...entry } = run.entryAt(0)
-      // Only each publisher's order survives, so an earlier value could otherwise replace the last.
+      // Only the topic's last value stays retained. Requeuing keeps order only per publisher, so an earlier value could
+      // otherwise replace it.
       const isLast = retain !== undefined && lastOfTopic.get(run.topic) === run.lastTimestamp
       return LogRun.of({ ...entry, ...(isLast && { retain }), body: withMeta(entry.body, meta, platform)! })
     }
@@ -122,7 +128,7 @@ export class Conditions {
     this.#scannedUpTo = last
   }
 
-  /** @param last the index of its last entry */
+  /** @param last the index of the run's last entry */
   #note(run: LogRun, last: LogIndex): void {
     const { platform } = this.needs
     const change = (topic: string | undefined, version: Version, meta: MessageMeta = {}): void => {
@@ -133,7 +139,7 @@ export class Conditions {
     if (run.retain !== undefined) {
       const meta = metaOf(run.bodyAt(run.count - 1), platform)
       if (run.retain === 'keep') return change(run.topic, run.lastTimestamp, meta)
-      // That of an MQTT session may be a repeat, and void.
+      // A clear from an MQTT session may be a duplicate without effect, so the resulting version is unknown.
       return change(run.topic, meta.session === undefined ? 0 : NaN)
     }
     if (run.kind !== 'retained' && run.kind !== 'purge') return

@@ -22,21 +22,24 @@ import { PolicyIndex } from './policy-index.js'
 
 /** What one policy had expired of each of its topics. */
 export interface Expired {
-  /** By age or size: the messages up to this timestamp. */
+  /** The messages up to this timestamp had expired by age or size. */
   readonly upTo: Timestamp
-  /** By count: all but this many of the messages up to the cutoff's timestamp. */
+  /** The policy's count limit: of the messages up to the cutoff's timestamp, all but this many had expired. */
   readonly messages?: number | undefined
 }
 
 export interface Cutoff {
-  /** The filter of the topics that it applies to. */
+  /** The filter for the topics that the cutoff applies to. */
   readonly scope: string
-  /** The log entry at which it was taken, or the change itself if the same policies applied until then. */
+  /**
+   * The log index at which the cutoff was computed, or that of the change itself if the same policies applied until
+   * then.
+   */
   readonly index: LogIndex
   readonly timestamp: Timestamp
   /** The policies that overlapped the scope, sorted by filter. The most specific one applies to a topic. */
   readonly policies: readonly (Expired & { readonly filter: string })[]
-  /** As `Expired.upTo`, for topics without a policy. */
+  /** For topics without a policy, the timestamp up to which messages had expired. */
   readonly upTo: Timestamp
 }
 
@@ -47,7 +50,7 @@ export interface CutoffFields {
   readonly cutoffs: readonly Cutoff[]
 }
 
-/** Per scope. Older cutoffs matter only while the log or a backlog still holds their messages. */
+/** The most cutoffs kept per scope. Older ones matter only while the log or a backlog still holds their messages. */
 const maxCutoffs = 16
 
 const filter = text(maxTopicBytes)

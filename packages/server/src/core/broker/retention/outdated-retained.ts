@@ -16,6 +16,6 @@ export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
   }
   turnChanges.note()
   clearBefore(Infinity)
-  // An older value may still be on its way to the log.
+  // Check again after a barrier, since an older value may still be on its way to the log.
   ownEntries.publish('barrier', new Uint8Array(0), clearBefore)
 }

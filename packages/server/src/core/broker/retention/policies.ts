@@ -37,7 +37,7 @@ import {
 export type { RetentionPolicy }
 
 export interface StoredPolicy extends PolicyRow {
-  /** Those whose scope is this filter, oldest first. */
+  /** The cutoffs whose scope is this policy's filter, oldest first. */
   readonly cutoffs?: readonly Cutoff[] | undefined
 }
 
@@ -49,7 +49,10 @@ export const policiesTable = keyedTable<StoredPolicy>('policies', (value, where)
 
 /** How long an undone change stays in force while it waits to be logged again. */
 const holdMs = 60_000
-/** A change that took longer may have been in force on the other side of a partition, even if the term is the same. */
+/**
+ * A change that took longer than this to be logged may have been in force on the other side of a partition, even if the
+ * term is the same.
+ */
 const maxInFlightTicks = 1_000 * ticksPerMs
 
 export interface PoliciesNeeds extends Pick<CommonParts, 'log' | 'platform' | 'time'> {
@@ -108,7 +111,10 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return this.needs.purges.upTo(topic)
   }
 
-  /** What earlier policies had expired of a topic. None applies while an undone change may keep its messages. */
+  /**
+   * The cutoffs that record what earlier policies had expired of a topic. Empty while a truncated policy change may
+   * still keep its messages.
+   */
   cutoffsOf(topic: string | undefined): readonly TopicCutoff[] {
     if (this.#cutoffs?.revision !== this.revision)
       this.#cutoffs = { revision: this.revision, index: new CutoffIndex(this.rows) }

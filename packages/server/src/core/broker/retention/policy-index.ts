@@ -12,7 +12,7 @@ export interface RetentionPolicy {
 }
 
 export class PolicyIndex<Policy extends { readonly filter: string } = RetentionPolicy> {
-  /** Sorted by filter. */
+  /** The policies, sorted by filter. */
   readonly all: readonly Policy[]
   readonly #tree = new TopicTree<{ readonly policy: Policy; readonly rank: string }>()
 
@@ -33,7 +33,7 @@ export class PolicyIndex<Policy extends { readonly filter: string } = RetentionP
   }
 }
 
-/** Of concurrent changes, each limit is the most generous one, and a removal loses. */
+/** Resolves concurrent changes: each limit takes the most generous value, and a removal loses. */
 export function limitsOf(heads: PolicyRow['heads']): PolicyLimits {
   const all = heads.map(([, , limits]) => limits).filter(hasLimit)
   if (all.length === 0) return {}
@@ -48,7 +48,7 @@ export function limitsOf(heads: PolicyRow['heads']): PolicyLimits {
 
 const unlimited = Number.MAX_SAFE_INTEGER
 
-/** Undefined: the policy is removed. */
+/** The policy in effect, or undefined if it has been removed. */
 export function policyOf(filter: string, heads: PolicyRow['heads']): RetentionPolicy | undefined {
   const limits = limitsOf(heads)
   if (!hasLimit(limits)) return undefined

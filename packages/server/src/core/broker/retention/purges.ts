@@ -19,7 +19,7 @@ import { TopicTree } from '../common/topic-tree.js'
 
 export const purgesTable = keyedTable('purges', tombstoneShape)
 
-/** Rows by filter. */
+/** The purges' tombstones, by filter. */
 export class Purges extends KeyedTable<Tombstone> {
   readonly #platform: Pick<Platform, 'decodeUtf8'>
   #lookup: { readonly revision: number; readonly bounds: TopicTree<Timestamp> } | undefined
@@ -29,7 +29,7 @@ export class Purges extends KeyedTable<Tombstone> {
     this.#platform = platform
   }
 
-  /** 0: never purged. A purge of a topic covers its dead letters. */
+  /** The timestamp up to which a topic is purged, or 0. A purge of a topic also covers its dead letters. */
   upTo(topic: string | undefined): Timestamp {
     if (this.rows.size === 0) return 0
     if (this.#lookup?.revision !== this.revision) {

@@ -8,7 +8,7 @@ export type Source = readonly [session: string, stamp: number]
 export interface Clear {
   readonly timestamp: Timestamp
   readonly index: LogIndex
-  /** Feature level 5. */
+  /** The MQTT connection that cleared the topic. Feature level 5. */
   readonly source?: Source | undefined
 }
 
@@ -20,7 +20,7 @@ export const clearsTable = keyedTable<Clear>(
 /** The newest clears are always kept. Older ones are dropped in batches. */
 const keptClears = 10_000
 
-/** Rows by topic. */
+/** The most recent clears, by topic. */
 export class RetainedClears extends KeyedTable<Clear> {
   readonly #level: { readonly inLog: number }
 
@@ -30,7 +30,7 @@ export class RetainedClears extends KeyedTable<Clear> {
   }
 
   apply(): void {
-    // The retained table reports its changes.
+    // Nothing to do: the retained table calls `cleared` and `replaced`.
   }
 
   cleared(index: LogIndex, topic: string, timestamp: Timestamp, source?: Source): void {

@@ -6,7 +6,7 @@ import { encodeClearOf } from './retained-merge.js'
 
 export interface RetainedExpiryNeeds extends CommonParts {
   readonly retained: Pick<Retained, 'expiring'>
-  /** By the monotonic clock, so that a wall clock that jumps ahead clears nothing early. */
+  /** Message ages by the monotonic clock, so that a wall clock that jumps ahead clears nothing early. */
   readonly archive: { readonly ages: { olderThan(ageMs: number): Timestamp } }
 }
 

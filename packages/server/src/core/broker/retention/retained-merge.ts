@@ -18,7 +18,10 @@ const batchEntries = 1_024
 export class RetainedMerge {
   constructor(private readonly needs: Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'>) {}
 
-  /** Each batch follows a barrier, so it leaves out what the log has gained, also from other servers of this side. */
+  /**
+   * Each batch waits for a barrier, so that it omits changes that have reached the log meanwhile, including from other
+   * servers of this side.
+   */
   keep(table: UnmergedChanges): void {
     const { levelGate, ownEntries, platform } = this.needs
     if (!table.hasUnmerged) return
@@ -57,7 +60,7 @@ export function encodeChange(
   return body
 }
 
-/** Undefined: malformed. */
+/** Parses the body of a `retained` entry, or returns undefined if it is malformed. */
 export function decodeChange(
   body: Uint8Array,
   platform: Pick<Platform, 'decodeUtf8'>,

@@ -10,8 +10,9 @@ export interface RetainedRoomNeeds {
 }
 
 /**
- * A message that replaces a larger or equal one always fits, unless its user would take over more than its share.
- * @returns undefined if it fits. Its room is then claimed.
+ * A message that replaces a larger or equal one always fits, unless taking over the topic would exceed its user's
+ * share.
+ * @returns the refusal text, or undefined if the message fits, in which case its quota is claimed
  */
 export function whyNotRetained(
   { retained, quotas: { retainedBytes, retainedTopics } }: RetainedRoomNeeds,

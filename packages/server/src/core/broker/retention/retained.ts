@@ -55,7 +55,7 @@ export interface RetainedNeeds {
   readonly purges: Pick<Purges, 'upTo'>
   readonly clusterLevel: { readonly inLog: number }
   readonly clears: Pick<RetainedClears, 'cleared' | 'replaced' | 'rows'>
-  /** Is told of the rows of room members that are added (1) or removed. */
+  /** Notified when a room member's row is added (1) or removed (-1). */
   readonly memberRows: { count(row: RetainedRow, sign: 1 | -1): void }
   readonly recentLeaves: {
     readonly rows: ReadonlyMap<string, LogIndex>
@@ -85,11 +85,11 @@ export const retainedTable: StoredTable<RetainedRow> = {
 }
 
 export class Retained implements TableProjection {
-  /** By the user that published each message: their size, and the heap that their topics take. */
+  /** Quota usage by publishing user: the size of the retained messages, and the heap that their topics take. */
   readonly usage = { bytes: new Usage(), topics: new Usage() }
   /** The lifetimes of the rows that have one, in milliseconds. */
   readonly expiring = new Map<RetainedRow, number>()
-  /** In log order. */
+  /** The retained messages by topic, in log order. */
   #rows = new Map<string, RetainedRow>()
   /** Undo steps within the retained log, oldest first. */
   #steps: Step[] = []
@@ -101,7 +101,7 @@ export class Retained implements TableProjection {
   #settled: LogIndex = 0
   /** Topics whose last change was truncated. It will be logged again, and needs no merge. */
   readonly #undone = new Set<string>()
-  /** By topic: what this server had before a snapshot, and the log may lack. */
+  /** By topic, the changes that this server had before a snapshot and that the new log may lack. */
   readonly #unmerged = new Map<string, RetainedChange>()
 
   constructor(private readonly needs: RetainedNeeds) {}
@@ -121,7 +121,7 @@ export class Retained implements TableProjection {
   }
 
   /**
-   * In log order. Rows added during iteration come last.
+   * Yields the rows in log order. Rows added during iteration come last.
    * @param filters leave out most rows that do not match; rows may repeat, or be replaced already
    */
   *rows(filters?: readonly string[]): Generator<RetainedRow> {
@@ -151,7 +151,7 @@ export class Retained implements TableProjection {
     return change
   }
 
-  /** A copy. */
+  /** The topics that have a retained message, as a new array. */
   topics(): string[] {
     return [...this.#rows.keys()]
   }
@@ -177,17 +177,19 @@ export class Retained implements TableProjection {
     return this.#rows.get(topic!)?.index === (retain === 'clear' ? undefined : index)
   }
 
-  /** Whether this applied message was to be retained, and has left an earlier change in force. */
+  /** Whether the retained publish at `index` had no effect, so that an earlier value or clear is still in force. */
   wasOvertaken(topic: string, index: LogIndex): boolean {
     return ((this.#rows.get(topic) ?? this.needs.clears.rows.get(topic))?.index ?? index) < index
   }
 
-  /** In log order. */
+  /** The retained messages that match the filter, in log order. */
   matching(filter: string): RetainedRow[] {
     return [...this.#rowsMatching(filter)].sort((a, b) => a.index - b.index)
   }
 
-  /** False: no readable topic matches. It gives up after a few hundred that are not. */
+  /**
+   * False if no readable topic matches. After a few hundred unreadable matches, it stops searching and returns true.
+   */
   mayMatch(filter: string, mayRead: (topic: string) => boolean = () => true): boolean {
     if (isExactFilter(filter)) return this.#rows.has(filter) && mayRead(filter)
     let left = 256
@@ -216,7 +218,8 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (!mayRetain(run)) return
-    // The undo steps need all its lines anyway, so copies can wait until they leave the log.
+    // If the run fills most of its buffer, share it: the undo steps need all its messages anyway, so copying can wait
+    // until they leave the log.
     const sharesBuffer = run.retain === 'keep' && 2 * run.byteLength >= run.bytes.buffer.byteLength
     for (let k = 0; k < run.count;) {
       const end = uniformEnd(run, k)
@@ -272,12 +275,12 @@ export class Retained implements TableProjection {
     return () => retainedMerge.keep(this)
   }
 
-  /** Must precede the restart of the clears. */
+  /** Must run before `RetainedClears` restarts, since it reads that table's old rows. */
   restart(restart: Restart): void {
     const { retained, index } = restart.base
     if (restart.common < this.#settled)
       for (const change of this.#changesSince(restart))
-        // Their servers publish room members again.
+        // Room members need no merge, since their servers publish them again.
         if (!this.#undone.has(change.topic) && !isMemberTopic(change.topic))
           this.#unmerged.set(change.topic, change)
     this.#undone.clear()
@@ -286,9 +289,10 @@ export class Retained implements TableProjection {
     this.#steps = []
   }
 
-  /** Our changes after the common prefix. Later ones supersede earlier ones. */
+  /** This server's changes after the common log prefix. Later ones supersede earlier ones. */
   *#changesSince({ base, common }: Restart): Generator<RetainedChange> {
-    // A shared row that we lack was cleared here, even if the time of that is not recorded.
+    // A row from the common prefix that is missing here was cleared on this side, even if the clear is no longer
+    // recorded.
     for (const { topic, index, timestamp } of base.retained)
       if (index <= common && !this.#rows.has(topic)) yield { topic, timestamp }
     for (const [topic, { index, timestamp }] of this.needs.clears.rows)
@@ -299,7 +303,7 @@ export class Retained implements TableProjection {
         yield { topic: row.topic, timestamp: row.timestamp, message: row }
   }
 
-  /** Of equal timestamps a clear wins, so a change that arrives twice has no second effect. */
+  /** On equal timestamps a clear wins, so a change that arrives twice has no second effect. */
   #isNewer({ topic, timestamp, message }: RetainedChange): boolean {
     const { clears, purges } = this.needs
     const row = this.#rows.get(topic)
@@ -341,7 +345,8 @@ export class Retained implements TableProjection {
       if (replaces !== undefined && (publisher !== replaces[0] || n > replaces[1])) continue
       const row = rowOf(run, k, first + k)
       if (row === undefined) recentLeaves.left(first + k, run.topic!)
-      // Without the condition, a member that moves takes no more of its quota.
+      // Store the row without its `replaces` condition, so that a member that changes servers needs no additional
+      // quota.
       this.#put(first + k, run.topic!, detachLine(row && { ...row, line: withMeta(row.line, {}, platform)! }))
     }
   }
@@ -353,10 +358,10 @@ export class Retained implements TableProjection {
     return [session, stamp]
   }
 
-  /** A later connection of the same client has changed the topic, before a merge brought this message. */
+  /** Whether a later connection of the same client changed the topic before a partition merge brought this message. */
   #isOvertaken(topic: string, body: Uint8Array): boolean {
     const row = this.#rows.get(topic)
-    // The stamps alone mostly tell, which saves parsing both messages.
+    // Comparing the connection stamps usually suffices, which saves parsing both messages.
     if (row !== undefined && stampOf(row.line) <= stampOf(body)) return false
     const [session, stamp = Infinity] = this.#sourceOf(body) ?? []
     if (session === undefined) return false
@@ -384,7 +389,7 @@ export class Retained implements TableProjection {
     for (const topic of this.#tree.matching(filter)) yield this.#rows.get(topic)!
   }
 
-  /** Undefined: so many rows match that a scan, which can pause, is better than sorting them. */
+  /** The matching rows in log order, or undefined if so many match that a pausable scan is better than sorting them. */
   #fewMatches(filters: readonly string[]): RetainedRow[] | undefined {
     const most = Math.max(1_024, this.#rows.size / 16)
     const found = new Set<RetainedRow>()
@@ -431,7 +436,7 @@ export class Retained implements TableProjection {
     for (const topic of rows.keys()) this.#tree.set(topic, topic)
   }
 
-  /** @returns its owner */
+  /** Adds a row to the usage totals, or subtracts it. @returns the row's owner */
   #count(row: RetainedRow | undefined, sign: 1 | -1): string | undefined {
     if (row === undefined) return undefined
     const owner = this.ownerOf(row)
@@ -449,8 +454,8 @@ export class Retained implements TableProjection {
 type Numbered = Pick<RetainedRow, 'n' | 'publisher'> | undefined
 
 /**
- * By how many messages one follows another of the same publisher. This outranks their timestamps: a publisher that
- * changed sides may have had an old message ordered late.
+ * The difference between two messages' sequence numbers, if they have the same publisher. This outranks their
+ * timestamps: a publisher that changed sides in a partition may have had an old message ordered late.
  */
 const leadOf = (one: Numbered, other: Numbered): number | undefined =>
   one !== undefined && one.publisher === other?.publisher ? one.n - other.n : undefined
@@ -475,7 +480,7 @@ function detachLine(row: RetainedRow | undefined): RetainedRow | undefined {
   return row
 }
 
-/** As counted against `--retained-bytes`. */
+/** The size of a retained message, as counted against `--retained-bytes`. */
 export const retainedBytesFor = (topic: string, lineBytes: number): number =>
   topic.length + lineBytes + rowOverheadBytes
 

@@ -41,7 +41,7 @@ export class RetentionChanges {
   /** @param request the shell's request id, repeated in the answer */
   make(request: number, change: RetentionChange): void {
     const { levelGate } = this.needs
-    // Servers below level 6 would drop an entry with that filter as malformed.
+    // Servers below feature level 6 would drop an entry with the filter `$sys/clients` as malformed.
     const feature = change.filter === clientsTopic ? levelSix : change.does === 'purge' ? 'purge' : 'policy'
     const refusal = levelGate.whyNot(feature)
     if (refusal !== undefined) return this.#refuse(request, refusal)
@@ -76,7 +76,7 @@ export class RetentionChanges {
   #republish(kind: 'policy' | 'purge', missing: () => readonly (PolicyBody | PurgeBody)[]): void {
     const { levelGate, ownEntries } = this.needs
     if (missing().length === 0) return
-    // The log after the snapshot may contain them, or changes that supersede them.
+    // Wait for the log after the snapshot, which may contain or supersede the missing changes.
     this.#afterBarrier(() => {
       for (const body of missing()) if (levelGate.open(kind) === undefined) ownEntries.publishJson(kind, body)
     })

@@ -1,14 +1,17 @@
 /**
- * Times the members that have lost their connection. A period runs between two barriers: while the log stands still, a
- * member could not come back, and a server that has been paused or cut off does not know whether it has.
+ * Grace periods for room members that have lost their connection. A barrier starts and ends each period, because a
+ * member cannot return while the log is stalled, and a paused or partitioned server would not see its return.
  */
 import { roomLimits } from '@jwp/protocol/internal'
 import type { RetainedRow } from '@jwp/protocol'
 import type { CommonParts } from '../common/parts.js'
 
-/** The least grace for a member that has to find another server, which may take a client's silence limit and a dial. */
+/**
+ * The minimum grace for a member that must find another server, which may take a heartbeat timeout and a new
+ * connection.
+ */
 export const failoverGraceMs = 5_000
-/** A slower barrier means an outage, during which the client has backed off. */
+/** A barrier that takes longer than this indicates an outage, during which the client has backed off. */
 const stallMs = 1_000
 /** Deadlines are rounded up to this, which bounds their number. */
 const stepMs = 50

@@ -4,7 +4,7 @@ import type { PublisherId, RetainedRow } from '@jwp/protocol'
 export class MemberRows {
   /** Called when a row is added or removed, also by a truncation or a snapshot. */
   onChanged: (row: RetainedRow) => void = () => undefined
-  /** Counts those changes. */
+  /** The number of row additions and removals so far. */
   revision = 0
   readonly #byServer = new Map<PublisherId, Set<RetainedRow>>()
 

@@ -1,4 +1,7 @@
-/** Where room members have recently left, so that a join that was delayed until after its leave has no effect. */
+/**
+ * The log indexes at which room members recently left, so that a join that was delayed until after its leave has no
+ * effect.
+ */
 import { count, type LogIndex } from '@jwp/protocol'
 import { levelSix } from '@jwp/protocol/internal'
 import { KeyedTable, keyedTable } from '../common/keyed-table.js'
@@ -6,17 +9,20 @@ import type { CommonParts } from '../common/parts.js'
 
 export const recentLeavesTable = keyedTable<LogIndex>('room-leaves', count)
 
-/** A join that is delayed beyond the heartbeat timeout is withdrawn instead (`stale-changes.ts`). */
+/**
+ * The number of leaves to remember. A join that is delayed beyond the heartbeat timeout is withdrawn instead
+ * (`stale-changes.ts`).
+ */
 const keptLeaves = 2_000
 
-/** By the member's topic. */
+/** The log index of each recent leave, by the member's topic. */
 export class RecentLeaves extends KeyedTable<LogIndex> {
   constructor(private readonly needs: Pick<CommonParts, 'clusterLevel'>) {
     super(recentLeavesTable)
   }
 
   apply(): void {
-    // The retained table reports the leaves.
+    // Nothing to do: the retained table calls `left`.
   }
 
   left(index: LogIndex, topic: string): void {

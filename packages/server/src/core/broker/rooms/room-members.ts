@@ -20,23 +20,26 @@ import { failoverGraceMs, GracePeriods } from './grace-periods.js'
 import type { MemberRows } from './member-rows.js'
 import { withdrawStaleChanges } from './stale-changes.js'
 
-/** What a client has asked for. */
+/** The desired state of a room member, as its client has requested it. */
 interface Member {
-  /** Undefined: it has disconnected. */
+  /** The member's connection, or undefined once it has disconnected. */
   client: ClientState | undefined
-  /** The stored message. Undefined: it leaves at once. */
+  /** The member's state as a stored message, or undefined if the member is to leave at once. */
   body: Uint8Array | undefined
   /** The last body that was published for this connection. */
   published: Uint8Array | undefined
-  /** The cluster takes its row for a lost server's. */
+  /** The cluster may have declared this server gone, so the member's row must be published again. */
   isDoubted: boolean
-  /** Its client has to find another server. */
+  /** The member's client has to find another server, and gets a longer grace period. */
   isMoving: boolean
-  /** A leave may remove another server's row. Once this connection has ended, that row may be of a later join. */
+  /**
+   * Whether a leave may remove a row that another server published. Once this connection has ended, such a row may
+   * belong to a later join.
+   */
   mayClearOthers: boolean
-  /** Its session has resumed, so a join may still be on its way from the former server. */
+  /** The client's session has resumed, so a join may still be on its way from its former server. */
   mayHaveLateJoin: boolean
-  /** Of the last request, whose answer covers the earlier ones. */
+  /** The id of the last request, whose answer also covers the earlier ones. */
   id: number
   isAnswered: boolean
 }
@@ -45,20 +48,23 @@ export interface RoomMembersNeeds extends DeliveryParts {
   readonly memberRows: MemberRows
 }
 
-/** Keeps turns short. */
+/** The most members to reconcile per turn, to keep turns short. */
 const maxPerTurn = 4_096
 const nothing = new Uint8Array(0)
 
 export class RoomMembers implements SessionListener, TreeListener {
   readonly gracePeriods: GracePeriods
-  /** These three are by topic. */
+  /** `#members`, `#toCompare` and `#inFlight` are keyed by the member's topic. */
   readonly #members = new Map<string, Member>()
   readonly #toCompare = new Set<string>()
   readonly #inFlight = new Set<string>()
   readonly #topicsOf = new Map<ClientId, Set<string>>()
   /** The ACLs that the members were last checked against. */
   #rules: unknown
-  /** Barriers in flight since this server attached. Until they have passed, its members may have moved unnoticed. */
+  /**
+   * The number of barriers in flight since this server attached. Until they are applied, its members may have moved
+   * elsewhere unnoticed.
+   */
   #catchUps = 0
 
   constructor(private readonly needs: RoomMembersNeeds) {
@@ -81,7 +87,7 @@ export class RoomMembers implements SessionListener, TreeListener {
     if (refused !== undefined) this.#answer(client, id, refused)
   }
 
-  /** The client logs out, or logs in again. */
+  /** Leaves all of a client's rooms, when it logs out or logs in again. */
   leaveAll({ id }: ClientState): void {
     for (const topic of this.#topicsOf.get(id) ?? []) {
       this.#setBody(topic, undefined)
@@ -102,7 +108,10 @@ export class RoomMembers implements SessionListener, TreeListener {
     this.#topicsOf.delete(id)
   }
 
-  /** The log says so. The root removes its members unless they are published again, there or elsewhere. */
+  /**
+   * Call when the log declares a server gone. The root removes that server's members unless they are published again,
+   * there or elsewhere.
+   */
   serverGone(server: PublisherId): void {
     const { self, role, memberRows, turnChanges } = this.needs
     if (server === self.publisher) return this.endRestart()
@@ -126,7 +135,10 @@ export class RoomMembers implements SessionListener, TreeListener {
     this.needs.ownEntries.publish('barrier', nothing, () => void this.#catchUps--)
   }
 
-  /** The cluster that an orphan joins may also be at a lower feature level. */
+  /**
+   * Whether the retained table may be out of date. The cluster that an orphan joins may also be at a lower feature
+   * level.
+   */
   get #isTableStale(): boolean {
     return this.needs.role.isOrphan || this.#catchUps > 0
   }
@@ -182,7 +194,7 @@ export class RoomMembers implements SessionListener, TreeListener {
       if (whyNot !== undefined) return refusal('no-room', whyNot)
     }
     if (own === undefined) {
-      // Leaving takes a place too, until it is committed.
+      // A leave also occupies a slot until it is committed, so leaves get a higher limit.
       if (topics.size >= (body === undefined ? 2 : 1) * maxFilters)
         return refusal('no-room', `a connection is in at most ${maxFilters} rooms`)
       this.#topicsOf.set(client.id, topics.add(topic))
@@ -201,7 +213,7 @@ export class RoomMembers implements SessionListener, TreeListener {
     return undefined
   }
 
-  /** @returns whether it has published a message */
+  /** Brings a member's row in line with its desired state. @returns whether a message was published */
   #reconcile(topic: string): boolean {
     const { retained, self, role } = this.needs
     const [member, row] = [this.#members.get(topic), retained.of(topic)]
@@ -252,7 +264,7 @@ export class RoomMembers implements SessionListener, TreeListener {
       return true
     }
     this.#settle(member, refusal(tooOld === undefined ? 'no-room' : 'unsupported-version', whyNot))
-    // The former state stays. If another server has published it, the client sends it again.
+    // The update is refused, so keep the previous state. If another server published that, the client sends it again.
     if (member.published === undefined || member.published === body) this.#forget(topic)
     else this.#setBody(topic, member.published)
     return false
@@ -290,7 +302,10 @@ export class RoomMembers implements SessionListener, TreeListener {
     return refusal('forbidden', `${member!.username} may not publish to ${JSON.stringify(roomOf(topic))}`)
   }
 
-  /** A refusal after the answer ends the membership. */
+  /**
+   * Answers the member's last request. A refusal is sent even if that was already answered, and then ends the
+   * membership.
+   */
   #settle(member: Member, refused: Refusal | undefined): void {
     if (member.client !== undefined && (refused !== undefined || !member.isAnswered))
       this.#answer(member.client, member.id, refused)

@@ -1,6 +1,6 @@
 /**
- * A change of a room member may wait in a queue for any time, while the member goes on at another server. So a server
- * that attaches withdraws the queued changes, and their servers decide again from the current table.
+ * A room member's change may stay queued indefinitely, while the member continues at another server. A server that
+ * attaches therefore withdraws the queued changes, and their origin servers decide again from the current table.
  */
 import { EntryRun, metaOf } from '@jwp/protocol'
 import { isMemberTopic, mayRetain, uniformRuns } from '@jwp/protocol/internal'

@@ -45,7 +45,7 @@ const grantedByToken: readonly SessionRule[] = [
   '$SYS/#',
 ].flatMap((filter) => (['publish', 'subscribe'] as const).map((may) => ({ may, filter, verdict: 'allow' })))
 
-/** Entries that neither grant anything nor speak for a user. */
+/** Entry kinds that neither grant access nor act on behalf of a user. */
 export const neutralKinds: readonly PendingEntry['kind'][] = [
   ...(['barrier', 'skip', 'expire', 'keep', 'level', 'resumed', 'delivered'] as const),
 ]
@@ -72,7 +72,7 @@ export class EntryRules {
     for (const entry of entriesOf(runs, 'session'))
       for (const each of this.#read(entry, sessionRows.operationsShape) ?? [])
         if (each.does === 'connect' && this.#admitsUser(each.username)) this.#sessions.add(each.key)
-        // Another server has admitted its connection.
+        // Another server has already admitted this session's connection.
         else if (needs.persistent.sessions.get(each.key)?.home === entry.publisher)
           this.#sessions.add(each.key)
     for (const entry of entriesOf(runs, 'group'))
@@ -81,7 +81,10 @@ export class EntryRules {
           this.#groups.set(each.group, this.#groups.get(each.group) !== false && this.#admitsJoin(each))
   }
 
-  /** @returns the body that may enter: the entry's own, or one without its forbidden parts. Undefined: none. */
+  /**
+   * @returns the body to log: the entry's own, or a copy without its forbidden parts. Undefined if the entry is
+   * rejected.
+   */
   admit(entry: PendingEntry): Uint8Array | undefined {
     const { platform } = this.needs
     const whole = (isAdmitted: boolean): Uint8Array | undefined => (isAdmitted ? entry.body : undefined)
@@ -102,7 +105,7 @@ export class EntryRules {
       account: () => when(accountBodyShape, (body) => this.#admitsAccountChange(body)),
       access: () => when(accessBodyShape, ({ verdict }) => this.admitsRule(verdict)),
       rule: () => when(accessBodyShape, ({ verdict }) => this.admitsRule(verdict)),
-      // Only operators set them, and they grant no access.
+      // Only operators set policies and purges, and neither grants access.
       policy: () => entry.body,
       purge: () => entry.body,
       login: () =>
@@ -133,7 +136,7 @@ export class EntryRules {
    */
   admitsMessage(username: string, topic: string | undefined, body: Uint8Array): boolean {
     const { permissions, options, directory, codec } = this.needs
-    // Only servers publish there.
+    // Only servers publish to system topics.
     if (isSystemTopic(topic)) return true
     if (!this.#admitsUser(username)) return false
     const isExternal =
@@ -149,7 +152,9 @@ export class EntryRules {
     return permissions.now.allows(author, 'publish', topic)
   }
 
-  /** A clear does not say who made it, so it could remove a value that its publisher may not touch. */
+  /**
+   * Clears are rejected: they do not name their user, so one could remove a value that its publisher may not change.
+   */
   admitsRetained(change: RetainedChange | undefined): boolean {
     return (
       change?.message !== undefined &&
@@ -183,7 +188,10 @@ export class EntryRules {
     )
   }
 
-  /** The members are disconnected, so a group matters only if it is new: it keeps its jobs. */
+  /**
+   * Only a join that creates a new group is admitted, so that the group keeps its jobs. The members themselves are
+   * disconnected anyway.
+   */
   #admitsJoin(join: groupRows.OperationOf<'join'>): boolean {
     const { groups, permissions } = this.needs
     if (groups.all.has(join.group) || groups.whyNotJoin(join) !== undefined) return false

@@ -1,4 +1,4 @@
-/** Delays logins, registrations and publishing while this server lacks its cluster's accounts and ACLs, or may. */
+/** Delays logins, registrations and publishing while this server may lack its cluster's accounts and ACLs. */
 import { unavailable } from '@jwp/protocol'
 import type { Command, CommandOf } from '../common/commands.js'
 import type { CatchingUp } from '../logins/catching-up.js'
@@ -10,7 +10,7 @@ export interface LoginGateNeeds extends PlacementParts {
   readonly catchingUp: Pick<CatchingUp, 'wait'>
 }
 
-/** They grant nothing, and keep a reader going. */
+/** Commands that are never delayed, since they grant no access and only maintain or end a connection. */
 const flowCommands: readonly Command['type'][] = ['ping', 'pong', 'confirm', 'credit', 'logout']
 
 /** A client that has just registered may publish at once: the credentials in its message log it in. */
@@ -32,8 +32,8 @@ export class LoginGate {
   }
 
   /**
-   * A session may resume at a server that is catching up: it reads under the ACLs of each entry's index. Whatever else it
-   * asks for waits.
+   * Whether a command must wait. A session may resume at a server that is catching up, since it reads under the ACLs of
+   * each entry's index. Its other requests wait.
    */
   holds(client: ClientState, command: Command): boolean {
     if (this.#isStalled && client.member === undefined)
@@ -57,7 +57,7 @@ export class LoginGate {
     const { time, options, role, catchingUp, decisions, sessions } = this.needs
     const refuse = (why: string): void => sessions.refuse(client, request, unavailable(`${why}, try again`))
     if (this.#isStalled) return refuse('this server has no committing root')
-    // That wait has no limit, so the client is better off at another server.
+    // An orphan may wait for its configured peers indefinitely, so the client should try another server.
     if (options.peers !== undefined && role.isOrphan) return refuse('this server is waiting for its cluster')
     const { decideWithinMs } = options.timing
     const decision: Decision = {

@@ -9,7 +9,7 @@ export interface ScreenHistoryNeeds extends HistoryParts {
   readonly archiver: Pick<Archiver, 'write'>
 }
 
-/** Reads all of that history in one turn. No write may be in progress. */
+/** Reads the unrelated log's whole history in one turn. No archive write may be in progress. */
 export function screenHistory(
   { log, archive, archiver }: ScreenHistoryNeeds,
   admits: (body: Uint8Array, topic: string | undefined) => boolean,

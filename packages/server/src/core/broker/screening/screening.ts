@@ -28,14 +28,14 @@ type MergeRules = Pick<Republish, 'accessChanges' | 'retainedMerge'>
 
 const joined = 'this server has joined an older cluster'
 const ruleKinds: readonly PendingEntry['kind'][] = ['register', 'account', 'access', 'rule']
-/** A longer unapplied tail is assumed to have rules. */
+/** If more entries than this are unapplied, they are assumed to contain accounts or ACLs. */
 const maxSearchedEntries = 10_000
 const maxLoggedUsers = 10
 
 export class Screening implements Screens {
   #waiting: ClientState[] = []
   #rejected = new Rejected()
-  /** Entries that have left the queue, by which later ones are judged. */
+  /** Entries that have already left the outbound queue, kept as context for screening later ones. */
   #overtaken: EntryRun[] = []
   /** Merge rules of a snapshot that was installed during the quarantine. */
   #deferred: ((rules: EntryRules | undefined) => void)[] = []
@@ -175,7 +175,8 @@ export class Screening implements Screens {
     const count = rejected.countOf(member.username, isNumbered ? client.session!.publisher : self.publisher)
     const discarded = count === 0 ? '' : `, and discarded ${count} messages of ${member.username}: ${why}`
     const denial = memberRights.whyNot(member)
-    // A client that resumed would take the barriers for its acknowledged messages. Anonymous plain clients share one count.
+    // Rejected messages become barriers, which a resuming client would mistake for its acknowledged messages, so the
+    // refusal is final. Anonymous plain clients are exempt, since they share one count.
     const isFinal = count > 0 && (isNumbered || member.username !== anonymous)
     const reason: Refusal =
       denial !== undefined
@@ -192,7 +193,7 @@ export class Screening implements Screens {
 class Rejected {
   /** Entries other than messages, rejected wholly or in part. */
   readonly kinds = new Map<string, number>()
-  /** Messages, by user and publisher. */
+  /** Counts of rejected messages, by user and publisher. */
   readonly #messages = new Map<string, Map<PublisherId, number>>()
   #count = 0
 

@@ -22,14 +22,17 @@ export interface PastConnection extends Pick<ClientIdentity, 'clientId' | 'proto
   readonly openedMs?: number
 }
 
-/** About 10,000 clients. The oldest records are dropped. */
+/** The size limit for remembered disconnects, enough for about 10,000 clients. The oldest records are dropped. */
 const maxRememberedCharacters = 3_000_000
 const maxInfoLength = 200
 const maxFound = 100
 const maxRefusedFilters = 4
 
 export class ConnectionLog implements SessionListener {
-  /** By id and user, oldest first. As JSON, a record is compact and keeps no longer string in memory. */
+  /**
+   * The last disconnects, by client id and user, oldest first. Stored as JSON, which is compact and references no
+   * larger strings.
+   */
   readonly #past = new Map<string, string>()
   #characters = 0
   #prefix: string | undefined
@@ -41,13 +44,15 @@ export class ConnectionLog implements SessionListener {
     >,
   ) {}
 
-  /** Differs between servers, and between the runs of one. */
+  /** A connection id that is unique across servers and restarts. */
   connectionOf(client: ClientId): string {
     this.#prefix ??= this.needs.platform.sha256Hex(this.needs.self.id).slice(-8)
     return `${this.#prefix}-${client}`
   }
 
-  /** Only an MQTT client id can be too long, and it never changes. */
+  /**
+   * The client id as operators see it. An abbreviation is cached: only MQTT ids can need one, and they never change.
+   */
   idOf(client: ClientState): string | undefined {
     const id = client.member?.clientId
     return id === undefined || id.length <= maxShownId
@@ -66,7 +71,7 @@ export class ConnectionLog implements SessionListener {
     }
   }
 
-  /** For a client whose adapter completes its login. */
+  /** Reports the login of a client whose adapter completes the login itself. */
   accepted(client: ClientState): void {
     this.#report({ event: 'login', ...this.describe(client) })
   }
@@ -118,7 +123,7 @@ export class ConnectionLog implements SessionListener {
     return { ...change, reason }
   }
 
-  /** The records of the clients with this id, and the newest of this user's. */
+  /** The past connections with this client id, and the most recent ones of the user with this name. */
   pastOf(id: string): PastConnection[] {
     const name = JSON.stringify(id)
     const asUser = `,${name},`
@@ -141,7 +146,7 @@ export class ConnectionLog implements SessionListener {
     this.#past.set(key, record)
     this.#characters += key.length + record.length
     if (this.#characters <= maxRememberedCharacters) return
-    // In one step, since finding the oldest key of a map passes all that were deleted before it.
+    // Evict in bulk, since finding a map's oldest key scans past all the keys deleted before it.
     for (const oldest of this.#past.keys()) {
       if (this.#characters < 0.9 * maxRememberedCharacters) return
       this.#forget(oldest)

@@ -1,4 +1,4 @@
-/** What the clients that are logged in at this server hold, by user. All of it is freed when a client leaves. */
+/** The resources used by this server's logged-in clients, by user. A client's usage is freed when it leaves. */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
@@ -8,18 +8,18 @@ interface Held {
   readonly id: ClientId
   user: string
   memory: number
-  /** The part of `memory` that its login takes. */
+  /** The part of `memory` that the login takes. */
   login: number
   queues: number
   mqttId: string | undefined
-  /** The earlier connection with that id, which is about to be closed. */
+  /** The earlier connection with the same MQTT client id, which is about to be closed. */
   replaces: ClientId | undefined
 }
 
 export class ConnectionUsage implements SessionListener {
   readonly count = new Usage()
   readonly memory = new Usage()
-  /** Messages on their way to MQTT clients. They wait in the log if there is no room, so they refuse nothing. */
+  /** Memory for messages queued for MQTT clients. At the limit, messages wait in the log rather than being refused. */
   readonly queues = new Usage()
   readonly #held = new Map<ClientId, Held>()
   /** The newest connection with each MQTT client id. */
@@ -33,7 +33,7 @@ export class ConnectionUsage implements SessionListener {
     return held?.user === user && !isTakingOver ? held.login : undefined
   }
 
-  /** It had an earlier connection's MQTT client id, and so frees what that one held. */
+  /** Whether the client took over an earlier connection's MQTT client id, which frees that connection's usage. */
   hasTakenOver(client: ClientId): boolean {
     return this.#held.get(client)?.replaces !== undefined
   }
@@ -49,7 +49,7 @@ export class ConnectionUsage implements SessionListener {
     this.#count(held, 1)
   }
 
-  /** Negative: it is freed. Ignored for a client that has left. */
+  /** Adds to a client's memory usage, or frees it if `bytes` is negative. Ignored for a client that has left. */
   add(client: ClientId, bytes: number): void {
     const held = this.#held.get(client)
     if (held === undefined) return

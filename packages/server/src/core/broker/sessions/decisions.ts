@@ -86,7 +86,7 @@ export class Decisions implements SessionListener {
 
   nextDeadlineMs(): number | undefined {
     if (this.#open.size === 0) return undefined
-    // All share one timeout, so the oldest expires first.
+    // All requests have the same timeout, so the oldest expires first.
     for (const { deadlineMs } of this.#open.values()) return deadlineMs
     return undefined
   }

@@ -1,6 +1,6 @@
 /**
- * Projection of the last numbers of the publishers that expired most recently. A client or a server that returns later
- * may still hold their messages, which would otherwise be logged again.
+ * Projection of the last sequence numbers of the publishers that expired most recently. A client or a server that
+ * returns later may still hold their messages, which would otherwise be logged again.
  */
 import { count, pair, type LogEntry, type LogIndex, type PublisherId } from '@jwp/protocol'
 import { levelSix } from '@jwp/protocol/internal'
@@ -20,21 +20,21 @@ export interface ExpiredPublishersNeeds extends Pick<
   readonly sessions: Pick<Sessions, 'appliedNumber'>
 }
 
-/** At about 200 bytes each. */
+/** The default number of expired publishers to remember, at about 200 bytes each. */
 const defaultKept = 20_000
 
 /** Precedes `Sessions` in the list of projections. */
 export class ExpiredPublishers extends KeyedTable<Expiry> {
   /** Expiries below feature level 6, oldest first. They are in no snapshot, so servers may differ in them. */
   readonly #unstored = new Map<PublisherId, Expiry>()
-  /** That map has all expiries after this index. */
+  /** `#unstored` has all expiries after this index. */
   #unstoredAfter: LogIndex = 0
 
   constructor(private readonly needs: ExpiredPublishersNeeds) {
     super(expiredPublishersTable)
   }
 
-  /** The number at which it last expired; 0: no expiry is known. */
+  /** The publisher's last sequence number at its most recent expiry, or 0 if no expiry is known. */
   lastNumberOf(publisher: PublisherId): number {
     return (this.rows.get(publisher) ?? this.#unstored.get(publisher))?.[0] ?? 0
   }

@@ -1,4 +1,6 @@
-/** Connections that do not log in count against no user, so they give way when the server is nearly full. */
+/**
+ * Closes connections that have not logged in when the server is nearly full, since they count against no user's quota.
+ */
 import { unavailable } from '@jwp/protocol'
 import type { Decisions } from './decisions.js'
 import type { ReadFlow } from './read-flow.js'
@@ -20,7 +22,7 @@ export class IdleConnections {
 
   constructor(private readonly needs: IdleConnectionsNeeds) {}
 
-  /** The oldest go first. */
+  /** Closes the oldest idle connections first. */
   tick(): void {
     const { time, sessions, decisions, readFlow } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
@@ -38,7 +40,7 @@ export class IdleConnections {
     return this.#isCrowded ? Math.max(this.#checkedMs + checkEveryMs, this.needs.time.nowMs) : undefined
   }
 
-  /** A limit below 16 has no reserve. */
+  /** Whether more than 15/16 of the connection limit is in use. A limit below 16 therefore has no reserve. */
   get #isCrowded(): boolean {
     const { maxConnections, quotaMemoryBytes = Infinity } = this.needs.options.limits
     const limit = maxConnections ?? connectionsIn(quotaMemoryBytes)

@@ -1,4 +1,4 @@
-/** What the folders above `sessions/` build on. */
+/** The dependencies available to the folders above `sessions/`. */
 import type { CommonParts } from '../common/parts.js'
 import type { Quotas } from '../quotas/quotas.js'
 import type { ConnectionLog } from './connection-log.js'

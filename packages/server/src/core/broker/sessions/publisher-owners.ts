@@ -1,7 +1,7 @@
 /**
  * The user of each publisher session that the log tracks for deduplication. A session's id does not reveal its user, so
- * it is taken from the session's first message, which a restarted server may no longer have. Once a good part of the
- * quota is in use, servers therefore log the owners of the sessions that they admitted, for a table (feature level 5).
+ * that is taken from the session's first message, which a restarted server may no longer have. Once the quota starts to
+ * fill, servers therefore log the owners of the sessions that they admitted into a replicated table (feature level 5).
  */
 import {
   list,
@@ -36,22 +36,24 @@ export const publisherOwnersTable = keyedTable<string>('publisher-owners', userS
 const maxPerEntry = 1_000
 /** The body of a `keep` entry that names owners. One that renews sessions lists only their ids. */
 const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
-/** A first entry that is no message may name its user. */
+/** If a publisher's first entry is a barrier rather than a message, its body may name the user. */
 const firstBarrierShape = record({ user: userShape })
-/** Below this share of the quota, unknown owners leave the reserve almost whole, and cost no entries. */
+/**
+ * Owners are logged only once this share of the quota is in use. Below it, unknown owners barely affect the reserve.
+ */
 const storedFromShare = 1 / 16
 
-/** The others are servers, whose ids have a `#`. */
+/** A publisher is either a session or a server, and only server ids contain `#`. */
 const isSessionPublisher = (publisher: PublisherId): boolean => !publisher.includes('#')
 
 /** Follows `Sessions` in the list of projections. */
 export class PublisherOwners extends KeyedTable<string> {
   /** Owners that this server knows, and the table does not. */
   readonly #unstored = new Map<PublisherId, string>()
-  /** Those of them that this server has admitted and not yet logged. */
+  /** The sessions that this server has admitted, and whose owners it has not logged yet. */
   readonly #toLog = new Set<PublisherId>()
   #isLogging = false
-  /** Each run of a server is a publisher too. Clients cannot add those, so they take no room. */
+  /** Each server process is a publisher too. Clients cannot create those, so they do not count against the quota. */
   readonly #servers = new Set<PublisherId>()
   readonly #usage = new Usage()
 
@@ -146,7 +148,7 @@ export class PublisherOwners extends KeyedTable<string> {
     this.#forget(publisher)
     if (before !== undefined) this.#usage.add(before, -1)
     if (user !== undefined) this.#usage.add(user, 1)
-    // A truncation or a snapshot has taken the row, but not the session.
+    // A truncation or a snapshot has removed the owner's row, but the session still exists.
     else if (before !== undefined && this.needs.sessions.appliedNumber(publisher) > 0)
       this.#remember(publisher, before)
   }
@@ -155,7 +157,10 @@ export class PublisherOwners extends KeyedTable<string> {
     return this.rows.get(publisher) ?? this.#unstored.get(publisher)
   }
 
-  /** @param named by its first entry; only the server that admitted a withdrawal knows whose it is */
+  /**
+   * @param named the user that the publisher's first entry names. If that entry is a withdrawal, only the admitting
+   * server knows the user.
+   */
   #began(publisher: PublisherId, named: string): void {
     if (!isSessionPublisher(publisher)) return void this.#servers.add(publisher)
     const admitted = this.#usage.settle(publisher)

@@ -21,7 +21,10 @@ export class ReadFlow implements SessionListener {
     subscribing: new Set(),
     'not-reading': new Set(),
   }
-  /** The shell paces these for `--max-rate`. That must not keep them from being moved. */
+  /**
+   * The clients that the shell throttles for `--max-rate`. They do not count as paused, which would prevent redirecting
+   * them.
+   */
   readonly #throttled = new Set<ClientState>()
 
   constructor(private readonly needs: ReadFlowNeeds) {}
@@ -37,7 +40,9 @@ export class ReadFlow implements SessionListener {
     return deciding.has(client) || tooFast.has(client) || subscribing.has(client) || notReading.has(client)
   }
 
-  /** Paused although the client reads what it is sent. */
+  /**
+   * Whether the server has paused or throttled the client, for a reason other than the client not reading its replies.
+   */
   isPausedByServer(client: ClientState): boolean {
     return (this.isPaused(client) || this.#throttled.has(client)) && !this.#paused['not-reading'].has(client)
   }

@@ -9,7 +9,7 @@ import type { CommonParts } from '../common/parts.js'
 
 interface Cursor {
   index: LogIndex
-  /** When it was last in use; 0: just loaded from disk. */
+  /** When the cursor was last in use, or 0 if it was just loaded from disk. */
   neededMs: number
 }
 
@@ -26,12 +26,12 @@ export class SessionCursors {
 
   constructor(private readonly needs: SessionCursorsNeeds) {}
 
-  /** Undefined: nothing acknowledged. */
+  /** The session's acknowledged log index, or undefined if it has acknowledged nothing here. */
   of(publisher: PublisherId): LogIndex | undefined {
     return this.#cursors.get(publisher)?.index
   }
 
-  /** From the disk. */
+  /** Adds a cursor that was loaded from disk. */
   restore(publisher: PublisherId, index: LogIndex): void {
     this.#cursors.set(publisher, { index, neededMs: 0 })
   }

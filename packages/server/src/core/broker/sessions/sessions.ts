@@ -62,7 +62,7 @@ export class Sessions implements LogProjection {
     for (const listener of this.needs.listeners) listener.clientLeft(state, departure)
   }
 
-  /** The session continues over this connection. No other connection here has it. */
+  /** Attaches a session to this connection. No other local connection may hold it. */
   bind({ id, publisher }: NumberedSession, state: ClientState): void {
     this.#byPublisher.set(publisher, state)
     this.#bySession.set(id, state)
@@ -77,7 +77,7 @@ export class Sessions implements LogProjection {
     for (const { session } of this.#bySession.values()) if (session !== undefined) yield session
   }
 
-  /** The users whose sessions are connected here. */
+  /** The publisher ids of the sessions that are connected here. */
   publishers(): Iterable<PublisherId> {
     return this.#byPublisher.keys()
   }
@@ -119,7 +119,10 @@ export class Sessions implements LogProjection {
     this.#appliedNumbers.restart(marks)
   }
 
-  /** Tells the client why, and closes its connection. @param logged for the log and metrics; absent: not reported */
+  /**
+   * Sends a refusal to the client, and closes its connection. @param logged details for the log and metrics; if absent,
+   * nothing is reported
+   */
   refuse(
     state: ClientState,
     request: ClosingRequest,

@@ -10,7 +10,7 @@ export interface SocketBuffersNeeds {
 
 interface Holder {
   bytes: number
-  /** The largest buffer last. */
+  /** The clients with their buffer sizes, largest last. */
   readonly clients: (readonly [ClientId, number])[]
 }
 
@@ -45,7 +45,7 @@ export function shedBuffers(
     const client = sessions.get(id)
     if (client === undefined) continue
     const why = unavailable('the socket buffers of this server are full (--quota-memory)')
-    // A library would give up at this, whereas it resumes after a plain close.
+    // Client libraries treat this refusal as fatal, whereas they resume after a plain close.
     if (!client.features.isNegotiated)
       outbox.sendToClient(id, { type: 'refused', request: 'connection', ...why })
     outbox.push({ type: 'close-client', client: id, dropsUnsent: true })

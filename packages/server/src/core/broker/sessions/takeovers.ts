@@ -31,7 +31,7 @@ export interface TakeoversNeeds extends CommonParts {
 export class Takeovers implements LogProjection, TreeListener {
   /** Highest stamp seen. */
   #highestStamp = 0
-  /** Still to be published in the log. */
+  /** The resumptions that have yet to be published in the log. */
   #pending: SessionHolding[] = []
 
   constructor(private readonly needs: TakeoversNeeds) {}
@@ -58,7 +58,7 @@ export class Takeovers implements LogProjection, TreeListener {
     return this.#highestStamp
   }
 
-  /** Its session continues elsewhere, with the holder of this mark. */
+  /** Closes a connection whose session continues elsewhere, with an error if `mark` identifies a different holder. */
   end(before: ClientState, mark: string): void {
     if (before.session?.mark !== mark) {
       const info = 'this session was taken over'
@@ -88,7 +88,7 @@ export class Takeovers implements LogProjection, TreeListener {
     }
   }
 
-  /** Positions after this are truncated: what was published there is on its way again. */
+  /** Resumptions logged after `end` become pending again, since truncated entries are resent. */
   truncateTo(end: LogIndex): void {
     for (const session of this.needs.sessions.numbered())
       if (session.toldAt !== undefined && session.toldAt > end) session.toldAt = undefined
@@ -117,7 +117,7 @@ export class Takeovers implements LogProjection, TreeListener {
     }
   }
 
-  /** The entry may replace entries of this server that no log retains. */
+  /** Republishes the local sessions if a `skip` entry stands for lost entries of this server. */
   #skipped(entry: LogEntry): void {
     const { log, self } = this.needs
     if (log.marksOf(entry).some(([publisher]) => publisher === self.publisher)) this.republish()
@@ -136,8 +136,8 @@ export class Takeovers implements LogProjection, TreeListener {
     if (order > 0) {
       if (!hasMovedHere) this.end(client, mark)
     } else if (order === 0) ours.toldAt = index
-    // It comes after this server's entry, from a server that did not know of it: a log that starts over there has
-    // lost it.
+    // An older resumption was logged after this server's entry, so its server may have missed that entry in a snapshot.
+    // Announce it again.
     else if (ours.toldAt !== undefined && ours.toldAt < index) this.#announce(ours)
   }
 

@@ -14,28 +14,33 @@ const rememberedBytes = 100
 
 const noReaders: readonly Readers[] = []
 
-/** Where a topic remembers its subscribers. Among many topics, each lookup by name misses the CPU's cache. */
+/**
+ * A cache of subscribers on the topic's own object. With many topics, each lookup by name would miss the CPU's cache.
+ */
 export interface TopicMatch {
   readonly topic: string
   readers: readonly Readers[] | undefined
-  /** Of the wildcards, when `readers` was found. */
+  /** The revision of the wildcard filters at which `readers` was computed. */
   revision: number
 }
 
-/** A longer result is left to the lookup cache, whose size is limited. */
+/** The most subscriber sets to cache in a `TopicMatch`. Longer results use the lookup cache, whose size is limited. */
 const maxMatched = 2
 
 type Found = readonly [Set<ClientId>]
 
 interface Subscriber {
   readonly filters: Set<string>
-  /** Shared by all exact filters that only this client has, which saves memory, and lookups when its messages are grouped. */
+  /**
+   * A set of just this client, shared by all exact filters that only it has. This saves memory, and lookups when its
+   * messages are grouped.
+   */
   readonly alone: Found
 }
 
 export class TopicReaders {
   readonly #wildcards = new TopicTree<Readers>()
-  /** By filter. Each value has the shape of a result. */
+  /** The subscribers by filter. Each set is wrapped in an array, so that `of` can return it without allocating. */
   readonly #readers = new Map<string, Found>()
   readonly #subscribers = new Map<ClientId, Subscriber>()
   readonly #found = new Map<string, readonly Readers[]>()
@@ -51,7 +56,7 @@ export class TopicReaders {
     private readonly matchOf?: (topic: string) => TopicMatch | undefined,
   ) {}
 
-  /** As `of`. */
+  /** Like `of`, but caches the result in `match`. */
   matched(match: TopicMatch): readonly Readers[] {
     if (match.readers !== undefined && match.revision === this.#wildcardRevision) return match.readers
     const readers = this.of(match.topic)

@@ -1,9 +1,11 @@
-/** How long readers wait for servers that are not in the tree, before what only those may have counts as lost. */
+/**
+ * Decides how long readers wait for unreachable servers before messages that only those servers may have count as lost.
+ */
 import type { CommonParts } from '../../common/parts.js'
 
-/** After a start or the loss of a neighbour, for the servers that are reattaching. */
+/** How long to wait for servers to reattach after startup or the loss of a neighbour. */
 const graceMs = 5_000
-/** Of `--history-wait`. */
+/** The default of `--history-wait`. */
 const defaultWaitMs = 120_000
 const lookEveryMs = 1_000
 
@@ -40,7 +42,10 @@ export class AbsentServers {
     this.#nextLookMs = 0
   }
 
-  /** Servers of one cluster usually all have a disk, or none has. */
+  /**
+   * Updates the deadline for absent servers. Skipped without a disk, since the other servers then usually have none
+   * either.
+   */
   look(): void {
     const { options, deadpool, time } = this.needs
     if (options.disk === undefined || time.nowMs < this.#nextLookMs) return

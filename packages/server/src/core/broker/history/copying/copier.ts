@@ -27,7 +27,7 @@ const levelOfReads = 5
 const timeoutMs = 30_000
 const retryMs = 1_000
 const pollMs = 100
-/** Determines the pause after each part. */
+/** The copy rate, with and without live traffic. It determines the pause after each fetched part. */
 const bytesPerMs = { alone: 262_144, besideLive: 12_288 }
 /** Parts are written together, up to either limit. */
 const writeBytes = 786_432
@@ -39,19 +39,19 @@ export class Copier implements TreeListener {
   /** Ranges outside the lineage that any server is known to have had. */
   #foreign: readonly Range[] = []
   #offer = noOffer
-  /** The lacking ranges for which `#offer` is current. */
+  /** The missing ranges that other servers have been asked about, with the result in `#offer`. */
   #surveyed: readonly Range[] = []
-  /** Counts the changes that outdate a survey. */
+  /** Counts the changes that invalidate a survey of the other servers' ranges. */
   #changes = 0
   #request: { readonly untilMs: number } | undefined
   #nextRequestMs = 0
-  /** The middle of the pause, so that no live message waits for both a part and its write. */
+  /** Writes happen midway between two fetches, so that no live message is delayed by both. */
   #nextWriteMs = 0
   /** As of the last turn, servers that may have the lacking ranges can still return. */
   #isAwaiting = true
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
-  /** The parent's ages, which apply once this server has its log and policies. */
+  /** The parent's record of message ages, which is adopted once this server has the parent's log and policies. */
   #parentAges: readonly AgeMark[] | undefined
   #received: (readonly [Part, LooseChunk[]])[] = []
   #receivedBytes = 0
@@ -62,7 +62,7 @@ export class Copier implements TreeListener {
     this.#sources = needs.sources
   }
 
-  /** The lacking ranges that are on their way, or may be. */
+  /** The missing ranges that are being copied from other servers, or may yet be. */
   get expected(): readonly Range[] {
     const { lacking } = this.#view
     if (lacking.length === 0 || this.#isAwaiting) return lacking
@@ -70,7 +70,7 @@ export class Copier implements TreeListener {
     return [...unknown, ...this.#coming]
   }
 
-  /** Until then, another server counts as copying from this one. */
+  /** The time until which another server is assumed to be copying history from this one. */
   get servesUntilMs(): number {
     return this.#sources.servesUntilMs
   }
@@ -151,7 +151,7 @@ export class Copier implements TreeListener {
     return nextMs === Infinity ? undefined : nextMs
   }
 
-  /** `news`: foreign ranges of this server that the others do not know of. */
+  /** The ranges that this server lacks, and its ranges from other lineages that it has not announced yet. */
   get #view(): { readonly lacking: Range[]; readonly news: Range[] } {
     const { archive, log, losses } = this.needs
     const key = [archive.coverage, this.#foreign, log.base, log.lastEpoch]
@@ -186,13 +186,19 @@ export class Copier implements TreeListener {
     return without(this.#view.lacking, this.#surveyed).length > 0
   }
 
-  /** Nothing is fetched during a write, which leaves the log's own archiving its turn. */
+  /**
+   * Whether a survey or fetch is due. Nothing is fetched during a write, so that archiving the local log is not
+   * starved.
+   */
   get #hasRequest(): boolean {
     if (this.#request !== undefined || this.#view.lacking.length === 0) return false
     return this.#isSurveyDue || (!this.needs.archiver.isBusy && !this.#isWriteDue && this.#toFetch.length > 0)
   }
 
-  /** Otherwise the messages that it has just received would count as new, and expired ones would be readable here. */
+  /**
+   * Adopts the parent's message ages. Otherwise the messages just received would count as new, and expired ones would
+   * be readable here.
+   */
   #adoptAges(): void {
     const { archive, log, snapshotInstall } = this.needs
     if (this.#parentAges === undefined || this.#caughtUpAt > 0 || snapshotInstall.isWaiting) return
@@ -278,7 +284,7 @@ export class Copier implements TreeListener {
     return rows.map(({ topic }) => topic)
   }
 
-  /** Until the tree changes. */
+  /** Stops copying until the server tree changes. */
   #giveUp(why: string): void {
     this.needs.outbox.report({ event: 'warning', info: `cannot copy history: ${why}` })
     this.#request = undefined

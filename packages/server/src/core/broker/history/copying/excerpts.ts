@@ -1,4 +1,7 @@
-/** What one server, or several together, have of a reader's messages: the start of a range, and the losses in all of it. */
+/**
+ * Excerpts answer remote reads: the matching messages at the start of a range, and the losses in the whole range, from
+ * one server or merged from several.
+ */
 import { MalformedBytes, type LogIndex, type ServerMessageOf } from '@jwp/protocol'
 import type { ArchiveParts } from '../archive-parts.js'
 import { cut, decodeSlices, encodeSlices, lastOf, type Slice } from '../storage/chunks.js'
@@ -11,7 +14,7 @@ export type ExcerptRequest = Omit<ServerMessageOf<'HISTORY_READ'>, 'nonce' | 'ty
 type EncodedExcerpt = Omit<ServerMessageOf<'HISTORY_EXCERPT'>, 'nonce' | 'type'>
 
 export interface Excerpt extends Lost {
-  /** The slices are all that these servers have up to here. */
+  /** `slices` contains all matching messages that the answering servers have up to this index. */
   readonly to: LogIndex
   readonly slices: readonly Slice[]
   /** A server has just been lost, and its branch may return. */
@@ -23,7 +26,7 @@ export interface ExcerptNeeds extends ArchiveParts {
   readonly losses: Losses
 }
 
-/** Of messages and scanning. */
+/** The byte budget of one excerpt, which covers both its messages and the cost of scanning. */
 const maxBytes = 131_072
 const stepBytes = 128
 
@@ -65,7 +68,7 @@ export function ownExcerpt(needs: ExcerptNeeds, request: ExcerptRequest): Excerp
   return { to, slices, ...lostInBoth(own, emptyExcerpt(request)), isProvisional: false }
 }
 
-/** A message is lost only where both may have lost it. */
+/** Merges two excerpts. A range counts as lost only if both report it as lost. */
 export function merged(one: Excerpt, other: Excerpt): Excerpt {
   let to = Math.min(one.to, other.to)
   const slices: Slice[] = []

@@ -79,7 +79,10 @@ function partOf(archive: Archive, chunk: Chunk, { from, to }: Range): LooseChunk
   return slices.length === 0 ? undefined : chunkOf(slices)
 }
 
-/** Read together with the messages, since the source keeps evicting during a copy. */
+/**
+ * The loss records for a range. They are read together with its messages, since the source keeps evicting during a
+ * copy.
+ */
 function lossesIn(archive: Archive, range: Range): Omit<Part, 'chunks'> {
   const removed: [string, Loss][] = []
   const forgotten = archive.forgotten.copy()
@@ -160,7 +163,7 @@ export function chunksIn({ range, chunks }: Part, wanted: Range): LooseChunk[] |
   }
 }
 
-/** Stages a part whose range is not covered. */
+/** Stages a copied part for writing. Its range must not be in the archive yet. */
 export function importPart(
   { archive, log, policies }: ArchiveParts,
   part: Part,

@@ -16,9 +16,9 @@ export interface RemoteReadsNeeds extends ExcerptNeeds {
 
 export interface RemoteRead {
   readonly request: ExcerptRequest
-  /** Undefined until it arrives, and again once it has been dropped. */
+  /** The answer. Undefined until it arrives, and again once it has been dropped from the cache. */
   excerpt: Excerpt | undefined
-  /** A reader must look it up again. */
+  /** The read is not in the cache, so a reader must call `find` again. */
   isDropped: boolean
 }
 
@@ -29,11 +29,11 @@ interface Cached extends RemoteRead {
 }
 
 const maxInFlight = 8
-/** For all answers, and as much again for requests that wait. */
+/** The memory limit for all cached answers. Queued requests have a separate limit of the same size. */
 const maxBytes = 8_388_608
 const requestBytes = 512
 const keepMs = 5_000
-/** More filters are widened to their first levels. */
+/** Above this number, a request's filters are widened to `FIRST_LEVEL/#`. */
 const maxFilters = 256
 
 export class RemoteReads {
@@ -41,7 +41,7 @@ export class RemoteReads {
   revision = 0
   readonly #byKey = new Map<string, Set<Cached>>()
   readonly #queued = new Set<Cached>()
-  /** Oldest first. */
+  /** The answered reads, oldest first. */
   readonly #answered = new Set<Cached>()
   #queuedBytes = 0
   #answeredBytes = 0
@@ -98,7 +98,7 @@ export class RemoteReads {
     })
   }
 
-  /** The tree or the log has changed. */
+  /** Drops the cached answers. Call when the tree or the log has changed. */
   outdate(): void {
     this.#changes++
     for (const read of this.#answered) this.#drop(read)
@@ -112,7 +112,7 @@ export class RemoteReads {
     this.outdate()
   }
 
-  /** Before delivery. */
+  /** Expires old answers and sends queued requests. Call before delivery in each turn. */
   advance(): void {
     const { time, sources } = this.needs
     for (const read of this.#answered) {

@@ -7,7 +7,7 @@ import type { CommonParts } from '../../common/parts.js'
 
 export interface SourcesNeeds extends Pick<CommonParts, 'links' | 'options' | 'time'> {
   readonly archive: Archive
-  /** Meanwhile the archive has not been screened, and is offered to no other server. */
+  /** During quarantine the archive has not been screened, and is offered to no other server. */
   readonly quarantine: { readonly isOn: boolean }
   readonly onRead: (link: LinkId, request: ServerMessageOf<'HISTORY_READ'>) => void
 }
@@ -17,16 +17,16 @@ type FetchRequest = Omit<ServerMessageOf<'HISTORY_FETCH'>, 'nonce' | 'type'>
 type Request<Type extends ServerMessage['type']> = Type extends unknown
   ? Omit<ServerMessageOf<Type>, 'nonce'>
   : never
-/** Without a reply, the link has been lost. */
+/** Called with the reply, or with undefined if the link was lost. */
 type OnReply = (reply?: ServerMessage) => void
 
 export const noOffer: Offer = { disk: [], memory: [] }
 
-/** Longer than the pause between two parts of a copy. */
+/** How long after serving a fetch the copy counts as ongoing. This exceeds the pause between two fetches. */
 const nextFetchWithinMs = 2_000
 
 export class Sources {
-  /** Until then, another server counts as copying from this one. */
+  /** The time until which another server is assumed to be copying history from this one. */
   servesUntilMs = 0
   /** What each neighbour's branch had when it was last asked. */
   readonly #offers = new Map<LinkId, Offer>()
@@ -65,7 +65,7 @@ export class Sources {
     for (const link of this.#others(except)) this.needs.links.send(link, message)
   }
 
-  /** Asks all branches but one what they have. */
+  /** Asks every neighbour but `except` which history ranges its branch has. */
   survey(then: (offer: Offer) => void, except?: LinkId): void {
     const links = this.#others(except)
     let left = links.length + 1
@@ -96,7 +96,7 @@ export class Sources {
     this.needs.links.send(link, { ...request, nonce: this.#nonce })
   }
 
-  /** It is sent with the next `flush` at which its link has drained. */
+  /** Queues a reply, which is sent by the first `flush` after its link has drained. */
   reply(link: LinkId, message: ServerMessage): void {
     this.#held.push([link, message])
   }

@@ -1,4 +1,7 @@
-/** Takes the cutoffs of a retention change (`retention/cutoffs.ts`), and resolves them to a timestamp per topic. */
+/**
+ * Records what had expired at a retention change (`retention/cutoffs.ts`), and resolves those cutoffs to a timestamp
+ * per topic.
+ */
 import {
   filterCovers,
   filtersOverlap,
@@ -18,7 +21,7 @@ import type { Chunk } from '../storage/store.js'
 const maxCached = 16_384
 
 export class CutoffFloors {
-  /** The results of `#beyondCount`. Only a copy or another log can add messages before a cutoff. */
+  /** Caches `#beyondCount`. Only copied history or a new epoch can add messages before a cutoff. */
   readonly #counted = new Map<string, Timestamp>()
   #countedFor = ''
 
@@ -27,7 +30,10 @@ export class CutoffFloors {
     private readonly policyEnds: Pick<PolicyEnds, 'of'>,
   ) {}
 
-  /** What has expired at this applied index, and could return through a change or purge of this filter. */
+  /**
+   * The cutoffs for messages that have expired at this applied index, and that a policy change or purge of this filter
+   * could make readable again.
+   */
   take(filter: string, index: LogIndex, change: 'policy' | 'purge'): CutoffFields {
     const { log, platform, policies } = this.needs
     // A byte limit reaches further back once some of its topics no longer count.
@@ -64,9 +70,9 @@ export class CutoffFloors {
   }
 
   /**
-   * A server that was away cannot count the newer messages that the others have dropped for lack of a policy. Those
-   * before such a loss may have expired, and no policy promises them either.
-   * @returns the timestamp of the newest of them up to `upTo`; 0: there is none
+   * A server that was offline cannot count the newer messages that the others dropped for lack of a policy. Messages
+   * before such a loss may therefore have expired, and no policy promises to keep them.
+   * @returns the timestamp of the newest such message up to `upTo`, or 0 if there is none
    */
   #beforeLoss(topic: string, upTo: Timestamp): Timestamp {
     const { archive, policies } = this.needs
@@ -140,7 +146,10 @@ export class CutoffFloors {
     return 0
   }
 
-  /** Newest first. Of an unreadable chunk, the messages that certainly precede `end` count as if at its start. */
+  /**
+   * The chunk's runs, newest first. If the chunk is unreadable, the messages that certainly precede `end` count as one
+   * run at its start.
+   */
   #runsIn(chunk: Chunk, end: Timestamp): (readonly [first: Timestamp, count: number])[] {
     const content = this.needs.archive.store.read(chunk)
     if (typeof content === 'string')

@@ -8,14 +8,17 @@ const mebibyte = 1_048_576
 /** The default floor is this share of the disk, up to the maximum. */
 const floorShare = 1 / 10
 const maxFloorBytes = 512 * mebibyte
-/** For a checkpoint of the log, a write of the archive and a step of its compaction. */
+/** Enough disk space for a checkpoint of the log, a write of the archive and a step of its compaction. */
 const minReserveBytes = 16 * mebibyte
 /** The log's file takes up to this multiple of the log's size. */
 const logFileFactor = 2
 /** The few entries that an idle server logs must not evict history during a brief shortage. */
 const idleWriteBytes = 65_536
 const lastsMs = 60_000
-/** The share of the free space that history may still take in a dip, and below a default floor. */
+/**
+ * The share of the free space that history may still use during a brief shortage, or below the default free-space
+ * floor.
+ */
 const slackShare = 1 / 8
 const warnEveryMs = 600_000
 
@@ -24,7 +27,10 @@ class Ceiling {
   bytes = Infinity
   #sinceMs = 0
 
-  /** @returns whether the shortage has lasted. The next answer waits again, so that the disk is measured anew. */
+  /**
+   * @returns whether the shortage has persisted. The timer then restarts, so that the disk is measured again before the
+   * next shrink.
+   */
   look(isShort: boolean, atFirst: number, nowMs: number): boolean {
     const isNew = this.bytes === Infinity
     if (!isShort) this.bytes = Infinity
@@ -36,15 +42,15 @@ class Ceiling {
 }
 
 export class DiskFloor {
-  /** Below the floor, for history that nothing waits for. */
+  /** Limits history that no subscriber is waiting for, while free space is below the floor. */
   readonly plain = new Ceiling()
-  /** Below the reserve, for pending work too. */
+  /** Limits all history, including undelivered messages, while free space is below the reserve. */
   readonly all = new Ceiling()
   #wasAbove = false
   #lastUsed = Infinity
   /** The largest size of the log so far. Its file does not shrink. */
   #logPeakBytes: number | undefined
-  /** The log's `appendedBytes` when the shortage began, or when the archive last shrank for them. */
+  /** The log's `appendedBytes` when the shortage began, or when the archive last shrank to make space for appends. */
   #appendedBefore: number | undefined
   #warned = { level: 0, atMs: 0 }
 
@@ -72,7 +78,7 @@ export class DiskFloor {
 
   /**
    * @param used the archive's size
-   * @param plainBytes how much of it nothing waits for
+   * @param plainBytes the size of the part that no subscriber is waiting for
    * @param incomingBytes the size of the log entries that are about to be archived
    */
   look(used: number, plainBytes: () => number, incomingBytes: () => number): void {
@@ -85,7 +91,7 @@ export class DiskFloor {
     const atFirst = Math.max(least, used + (this.#wasAbove ? slack : 0))
     if (this.plain.look(belowFloor > 0, atFirst, time.nowMs) && plainBytes() >= belowFloor)
       this.plain.bytes = Math.max(least, used - belowFloor)
-    // What the last write has taken from the reserve is given back at once.
+    // Space that the last write took from the reserve is freed at once.
     const beforeWrite = Math.max(used - belowReserve, Math.min(used, this.#lastUsed))
     this.#lastUsed = used
     if (this.all.look(belowReserve > 0, beforeWrite, time.nowMs) && used >= belowReserve)

@@ -1,4 +1,4 @@
-/** Decides what the archive takes, and evicts the heaviest topics' oldest messages when space runs out. */
+/** Decides which topics the archive admits, and evicts the largest topics' oldest messages when space runs out. */
 import type { LossCause } from '../../common/loss-ledger.js'
 import { heapCosts } from '../../quotas/heap-costs.js'
 import { heapFor } from '../../quotas/quotas.js'
@@ -14,12 +14,12 @@ import type { ArchiveParts } from '../archive-parts.js'
 /** Defaults of `--history-bytes`. */
 const memoryBytes = 67_108_864
 const diskBytes = 10_737_418_240
-/** Eviction goes this far below a limit, since choosing victims visits every topic. */
+/** Eviction shrinks the archive to this fraction of its limit, since choosing victims visits every topic. */
 const lowWater = 0.95
 const lowWaterOfManyTopics = 0.7
-/** What pending work leaves to other history, so that one greedy subscription cannot erase it. */
+/** The share reserved for history that no subscriber is waiting for, so that one large backlog cannot erase it. */
 const plainShare = 1 / 4
-/** A topic with more pending chunks counts as pending as a whole. */
+/** The most chunks to examine per topic. Beyond this, the whole topic counts as undelivered. */
 const maxWalked = 4_096
 /** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
 const topicBytes = 8_192
@@ -27,16 +27,19 @@ const freeTopics = 1_024
 /** As with quotas, a filter's topics take at most this many times the heap that stays free. */
 const reserveRatio = 15
 
-/** The part of a topic that nothing waits for, or the rest. */
+/** Either the undelivered messages of a topic, or those that no subscriber is waiting for. */
 interface Portion {
   readonly row: TopicRow
   readonly topic: string
   readonly bytes: number
-  /** The size of the topic's pending messages, if this portion is the other part. */
+  /** For a portion that no subscriber is waiting for, the size of the topic's undelivered messages. Otherwise 0. */
   readonly newer: number
 }
 
-/** What they count against the limit on their own. Many topics thus cost only those that have them. */
+/**
+ * The cost of these portions against the size limit. The overhead of many topics is charged only to the set that
+ * contains them.
+ */
 const costOf = (portions: readonly Portion[]): number =>
   bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
 
@@ -52,7 +55,7 @@ export class Eviction {
     this.floor = new DiskFloor(needs)
   }
 
-  /** The most that the archive may hold now, unless pending work needs more. */
+  /** The most bytes that the archive may hold at present. Undelivered messages may exceed this on a low disk. */
   get capacity(): number {
     const { plain, all, floorBytes } = this.floor
     const toFloor = this.#used + this.needs.archive.store.spareBytes - floorBytes
@@ -63,7 +66,7 @@ export class Eviction {
     return this.#used > Math.min(this.#limit, this.floor.all.bytes, this.floor.plain.bytes)
   }
 
-  /** `--history-bytes` */
+  /** The value of `--history-bytes`, or its default. */
   get #limit(): number {
     const { options } = this.needs
     const byDefault =
@@ -75,16 +78,17 @@ export class Eviction {
     this.floor.look(this.#used, () => bytesIn(this.#portions(rules()).plain), incomingBytes)
   }
 
-  /** The heap of each filter is counted again. */
+  /** Discards the cached heap estimates of the filters. */
   recount(): void {
     this.#counted.clear()
   }
 
   /**
-   * Decides which topics of one batch the archive takes. A branch with so many topics that they would soon be evicted
-   * gets no further ones, unless a rule names them. Those that a rule names also have half of the heap for topics to
-   * themselves, of which the heaviest filter leaves a reserve.
-   * @returns for a topic, and whether a session would get its messages, the cause of a refusal
+   * Decides which new topics of one batch the archive admits. A branch with so many topics that they would soon be
+   * evicted gets no more, unless a policy or durable filter matches them. Half of the topic heap is reserved for such
+   * matched topics, and no single filter may use all of it.
+   * @returns a function that gives the cause for refusing a topic, if any; `isReliable` means that an MQTT session
+   * would get its messages
    */
   admission(rules: Rules): (topic: string, isReliable: boolean) => LossCause | undefined {
     const { archive, options } = this.needs
@@ -109,7 +113,10 @@ export class Eviction {
     }
   }
 
-  /** False for a new topic that `admission` refuses unless a rule names it. */
+  /**
+   * Returns a test that is false for a new topic that `admission` would refuse unless a policy or durable filter
+   * matches it.
+   */
   room(): (topic: string) => boolean {
     const { archive, options } = this.needs
     const { topics } = archive
@@ -123,7 +130,7 @@ export class Eviction {
     }
   }
 
-  /** The topics of one branch that count for half of the limit. */
+  /** The most topics per branch: the number whose overhead takes half of the size limit. */
   get #maxBranch(): number {
     return freeTopics + this.#limit / 2 / topicBytes
   }
@@ -146,7 +153,10 @@ export class Eviction {
     return bytes + topicBytes * Math.max(0, filled - freeTopics)
   }
 
-  /** Plain history goes first, then large backlogs. Those that fit half of the room share at least that half. */
+  /**
+   * Evicts history that no subscriber is waiting for first, then large backlogs. Backlogs that each fit in half of the
+   * space share at least that half.
+   */
   makeRoom(rules: Rules): void {
     const { archive, options } = this.needs
     const { floor, removals } = this
@@ -200,7 +210,8 @@ export class Eviction {
     )) {
       if (isDone() || this.removals.isSpent) break
       const before = row.bytes
-      // A small topic costs most for its rows. Shortening each of them would free little, and give all readers a gap.
+      // Evict a small topic entirely, since its cost is mostly overhead. Shortening every small topic would free
+      // little, and give all readers a gap.
       const goesWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
       const goes = (chunk: Chunk): boolean | 'skip' => {
         if (!goesWhole && (row.bytes - newer <= share || isDone())) return false
@@ -241,7 +252,7 @@ export class Eviction {
     return Math.min(bytes, row.bytes)
   }
 
-  /** The portions of the durable filters for which at most this much is pending. */
+  /** The portions of the durable filters whose backlog is at most `maxBytes`. */
   #smallBacklogs(pending: readonly Portion[], rules: Rules, maxBytes: number): Set<Portion> {
     const byFilter = new Map<string, Portion[]>()
     for (const portion of pending)

@@ -8,16 +8,19 @@ import type { Kept, Rules, Span } from './rules.js'
 import type { Chunk } from '../storage/store.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
-/** Per step, to keep turns short. */
+/** The most topics to visit per step, to keep turns short. */
 const maxRows = 1_000
-/** A policy's limit moves with every message, so it cuts a topic's oldest chunk this rarely, and this many per step. */
+/**
+ * A policy's limit moves with every message, so a topic's oldest chunk is trimmed at most this often, and `maxCuts`
+ * chunks per step.
+ */
 const cutEveryMs = 20_000
 const maxCuts = 128
 
-/** @param count and `bytes`: of the topic's archived messages up to the span's end */
+/** Decides whether a span is kept. `count` and `bytes` total the topic's archived messages up to the span's end. */
 type Judge = (span: Span, count: number, bytes: number) => Kept
 
-/** With the number of its leased jobs. */
+/** A span with the number of leased group jobs in it. */
 type LeasedSpan = Span & { readonly leased: number }
 
 export interface ExpiryNeeds extends ArchiveParts {
@@ -25,10 +28,10 @@ export interface ExpiryNeeds extends ArchiveParts {
 }
 
 export class Expiry {
-  /** The position of the round. */
+  /** The position in the current pass over all topics. */
   #round: Iterator<TopicRow> | undefined
   #cutsLeft = 0
-  /** The thinned chunks that hold leased jobs. */
+  /** By topic, the chunks that were reduced to undelivered messages and still hold leased jobs. */
   readonly #leased = new WeakMap<TopicRow, LeasedSpan[]>()
 
   constructor(
@@ -36,7 +39,7 @@ export class Expiry {
     private readonly removals: Removals,
   ) {}
 
-  /** Continues the round. @returns whether it has ended */
+  /** Continues the pass over all topics. @returns whether the pass has ended */
   advance(rules: Rules): boolean {
     const { archive, log } = this.needs
     const archivedUpTo = archive.endIn(log)
@@ -82,7 +85,7 @@ export class Expiry {
     const kept = judge(oldest, 1, 0)
     if (kept !== 'all') removals.evict(row, rules, goes)
     if (row.count === 0 || removals.isSpent) return
-    // Until the write, the store still lists the chunks that were evicted behind a lease.
+    // Stop here: until the write, the store still lists the evicted chunks that follow a leased one.
     if (leasedBytes > 0 && row.count < countBefore) return
     // A chunk is rewritten at most once per write.
     if (this.#trim(row, rules)) return
@@ -90,8 +93,8 @@ export class Expiry {
   }
 
   /**
-   * Cuts a chunk beyond the quota of sessions down to its leased jobs, which have a quota of their own.
-   * @returns the size of the rest; 0: it has none, and is unchanged
+   * Reduces a chunk that exceeds the MQTT sessions' quota to its leased jobs, which have their own quota.
+   * @returns the remaining size, or 0 if the chunk has no leased jobs and is left unchanged
    */
   #keepLeased(chunk: Chunk, span: Span, rules: Rules): number {
     const { topic } = chunk
@@ -107,7 +110,7 @@ export class Expiry {
     return sizeOf(rest[0])
   }
 
-  /** As `#cutOfOldest`, for a policy's age or count. */
+  /** The timestamp up to which a policy's age or count limit trims the oldest chunk, or 0. */
   #cutByPolicy(row: TopicRow, rules: Rules): Timestamp {
     const { time, policies, history } = this.needs
     if (time.nowMs < row.nextCutMs || this.#cutsLeft <= 0 || !policies.of(row.topic || undefined)) return 0
@@ -117,18 +120,24 @@ export class Expiry {
     return timestamp
   }
 
-  /** This end of a policy, if it precedes the end of the oldest chunk, and no backlog waits for that; else 0. */
+  /**
+   * Returns `timestamp` if the oldest chunk can be trimmed up to it: the chunk ends later, and no backlog needs it.
+   * Otherwise 0.
+   */
   #cutOfOldest(row: TopicRow, rules: Rules, timestamp: Timestamp): Timestamp {
     if (timestamp <= row.trimmedUpTo || timestamp >= row.oldestTimestamp) return 0
     const [chunk] = this.needs.archive.store.ofTopic(row.topic, row.oldestTimestamp)
     if (chunk === undefined) return 0
     const { first, index } = this.removals.spanOf(chunk)
-    // With a chunk from the other side of a partition, any of this log may be cut too.
+    // If the oldest chunk is from the other side of a partition, the trim may also affect any chunk of this log.
     const span = { first, index: index || Infinity, timestamp }
     return rules.keeps(row.topic, span, { count: Infinity, bytes: 0 }) === 'none' ? timestamp : 0
   }
 
-  /** Cuts messages out of the chunks that also hold later ones. @returns whether there were any */
+  /**
+   * Removes expired and purged messages from chunks that also hold later ones. @returns whether there were any such
+   * chunks
+   */
   #trim(row: TopicRow, rules: Rules): boolean {
     const { archive, policies } = this.needs
     const { removals } = this
@@ -140,7 +149,7 @@ export class Expiry {
     )
     if (upTo <= row.trimmedUpTo) return false
     row.trimmedUpTo = upTo
-    // Only the sides of a partition overlap in time.
+    // Archived ranges overlap in time only if they come from different sides of a partition.
     const sides = archive.coverage.filter((it) => it.fromTimestamp < upTo && upTo < it.toTimestamp)
     const mixed: Chunk[] = []
     for (const chunk of archive.store.ofTopic(row.topic, Math.max(upTo + 1, row.oldestTimestamp))) {
@@ -162,7 +171,10 @@ export class Expiry {
     return mixed.length > 0
   }
 
-  /** Leaves only their messages in the chunks that are kept for MQTT sessions or leases alone, and counts them. */
+  /**
+   * Reduces chunks that are kept only for MQTT sessions or leases to the messages that those need, and updates the
+   * totals.
+   */
   #thin(row: TopicRow, rules: Rules, judge: Judge): void {
     const { archive } = this.needs
     const { removals } = this
@@ -178,7 +190,10 @@ export class Expiry {
     }
   }
 
-  /** Finished jobs must not gather behind an unfinished one. */
+  /**
+   * Removes finished jobs from chunks that were kept for leases, so that they do not accumulate behind an unfinished
+   * job.
+   */
   #thinSettled(row: TopicRow, rules: Rules, judge: Judge): void {
     const earlier = this.#leased.get(row)
     if (earlier === undefined) return
@@ -211,7 +226,7 @@ export class Expiry {
     if (leased > 0) (this.#leased.get(row) ?? this.#leased.set(row, []).get(row)!).push({ ...span, leased })
   }
 
-  /** As `Rules.wantedOf`, but it reads the chunk only if need be. Undefined: it stays as it is. */
+  /** Like `Rules.wantedOf`, but reads the chunk only if necessary. Returns undefined if the chunk stays unchanged. */
   #wantedOf(chunk: Chunk, row: TopicRow, rules: Rules): readonly Slice[] | undefined {
     const span = this.removals.spanOf(chunk)
     const hasSession = rules.cursorsOf(row.topic).reliable < span.index

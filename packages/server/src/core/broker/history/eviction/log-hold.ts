@@ -14,7 +14,10 @@ export interface LogHoldNeeds extends Pick<TableParts, 'log' | 'options' | 'pres
 /** The part of the history's capacity that a purge may fill with backlogs. */
 const releasedShare = 1 / 4
 
-/** The hold begins after the last purge, unless moving the backlogs to the history could shorten one. */
+/**
+ * The oldest backlog that the log must keep. It starts after the last purge, unless moving earlier entries to the
+ * history could shorten a backlog.
+ */
 export function logHold(needs: LogHoldNeeds): OldestBacklog {
   const { archiver, log, purges } = needs
   const oldest = archiver.oldestBacklog

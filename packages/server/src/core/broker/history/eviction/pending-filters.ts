@@ -9,7 +9,7 @@ import type { PendingFilter } from '../../mqtt-sessions/rows.js'
 
 export interface Subscriber {
   readonly id: string
-  /** Its filters and cursors are the same as long as these values are. */
+  /** The subscriber's filters and cursors are unchanged as long as these values are. */
   readonly version: readonly unknown[]
   readonly filters: () => Iterable<PendingFilter>
 }
@@ -17,7 +17,7 @@ export interface Subscriber {
 export class PendingFilters {
   /** Changes with the set of filters. */
   revision = 0
-  /** Of the subscribers in the last `update`. */
+  /** The version of each subscriber at the last `update`. */
   #versions = new Map<string, Subscriber['version']>()
   readonly #bySubscriber = new Map<string, readonly PendingFilter[]>()
   /** The subscribers by their lowest cursors. */
@@ -26,7 +26,7 @@ export class PendingFilters {
   readonly #byFilter = new Map<string, PendingFilter | Set<PendingFilter>>()
   readonly #tree = new TopicTree<string>()
 
-  /** Infinity: nothing waits. */
+  /** The lowest cursor of any subscriber, or Infinity if none is waiting. */
   get oldestCursor(): LogIndex {
     return this.#cursors.nextMs
   }

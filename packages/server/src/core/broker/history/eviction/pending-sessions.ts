@@ -7,12 +7,18 @@ import type { PendingFilters } from './pending-filters.js'
 type Table = Pick<PersistentSessions, 'all' | 'get' | 'markOf' | 'onPending' | 'pendingOf' | 'sessions'>
 
 export class PendingSessions {
-  /** Undefined: any may have changed. */
+  /** The sessions that have changed since the last update, or undefined if any may have. */
   #changed: Set<string> | undefined
   readonly #listed = new Set<string>()
-  /** By their marks: the sessions that the archive has not reached, unless a watermark covers them. */
+  /**
+   * The sessions that the archive has not reached, by delivery position. Excludes those that follow their server's
+   * watermark.
+   */
   #ahead = new DeadlineQueue<string>()
-  /** The watermarks that the archive has passed. Their followers wait too. */
+  /**
+   * The servers' delivery watermarks that the archive has passed. The sessions that follow them need archived messages
+   * too.
+   */
   #passed = ''
   #upTo: LogIndex = 0
 
@@ -21,7 +27,7 @@ export class PendingSessions {
     private readonly filters: Pick<PendingFilters, 'set'>,
   ) {
     table.onPending = (key) => {
-      // Without an archive nothing takes the changes.
+      // Bound the set, since nothing drains it while no messages are being archived.
       if (this.#changed !== undefined && this.#changed.add(key).size > 2 * table.sessions.size + 1_024)
         this.#changed = undefined
     }

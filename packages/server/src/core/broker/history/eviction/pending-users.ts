@@ -14,11 +14,11 @@ export type PendingUser = readonly [recipient: string, stored: PresenceRow, curr
 export class PendingUsers {
   /** Any row may have changed. */
   #isStale = true
-  /** Those that may have waited for the archive at the last step. */
+  /** The recipients that may have needed archived messages at the last step. */
   readonly #listed = new Set<string>()
-  /** The others, by a lower bound for their start. */
+  /** The recipients not in `#listed`, ordered by a lower bound of their backlog's start. */
   readonly #ahead = new DeadlineQueue<string>()
-  /** By the start of what nobody is reading. */
+  /** The recipients, ordered by the start of the backlog that no connection is reading. */
   readonly #unread = new DeadlineQueue<string>()
 
   constructor(
@@ -31,13 +31,13 @@ export class PendingUsers {
     }
   }
 
-  /** Of offline users, and of held subscriptions. */
+  /** The oldest backlog of an offline user, or of a durable subscription that is not being read. */
   get oldest(): OldestBacklog {
     this.#refresh()
     return { from: this.#unread.nextMs, recipient: this.#unread.next }
   }
 
-  /** Those whose backlog or durable subscriptions start before this index. */
+  /** The recipients whose backlog or durable subscriptions start before this index. */
   *before(upTo: LogIndex): Generator<PendingUser> {
     this.#refresh()
     for (const recipient of this.#ahead.takeDue(upTo - 1)) this.#listed.add(recipient)

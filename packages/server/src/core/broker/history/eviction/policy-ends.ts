@@ -13,17 +13,20 @@ import type { TopicRow } from '../storage/topic-rows.js'
 
 export interface PolicyEndsNeeds extends ArchiveParts {
   readonly scan: (query: Query) => Iterable<Found>
-  /** What purges and the policy's other limits hide of a topic. */
+  /** The timestamp up to which purges and the policy's other limits hide a topic's messages. */
   readonly hiddenUpTo: (topic: string) => Timestamp
 }
 
-/** A search of more steps is reused for a while, so that searching takes a small share of the time. */
+/**
+ * The result of a search with more steps than this is reused for a while, so that searching takes a small share of CPU
+ * time.
+ */
 const freeSteps = 2_000
 const stepsPerMs = 50
 const runsPerStep = 16
 
 interface End {
-  /** While it is the same, the end only moves forwards. */
+  /** The byte limit and epoch of the search. While they are unchanged, `upTo` only moves forwards. */
   readonly basis: string
   readonly revision: string
   /** A copy from another server adds older messages, which changes only the archive's coverage. */
@@ -33,7 +36,7 @@ interface End {
 }
 
 export class PolicyEnds {
-  /** By filter. */
+  /** The last search result for each policy, by filter. */
   readonly #ends = new Map<string, End>()
   #version = 0
   #limited = 0
@@ -46,7 +49,10 @@ export class PolicyEnds {
     return policy.bytes === Infinity ? 0 : (this.#last(policy)?.upTo ?? 0)
   }
 
-  /** The policy excludes its messages up to this timestamp. No additions to the archive may be staged. */
+  /**
+   * The timestamp up to which the policy's byte limit excludes messages. Call only while no additions to the archive
+   * are staged.
+   */
   of(policy: RetentionPolicy): Timestamp {
     if (policy.bytes === Infinity) return 0
     const { archive, commit, time } = this.needs
@@ -74,7 +80,7 @@ export class PolicyEnds {
     return end?.basis === this.#basisOf(policy) ? end : undefined
   }
 
-  /** A merge gives messages new timestamps. */
+  /** The cache key includes the epoch, because a partition merge gives messages new timestamps. */
   #basisOf({ bytes }: RetentionPolicy): string {
     return `${bytes} ${this.needs.log.lastEpoch}`
   }
@@ -121,7 +127,7 @@ export class PolicyEnds {
     return end
   }
 
-  /** Announces the end of each chunk, and subtracts its size once a merge has passed it. */
+  /** Yields the end of each chunk, and subtracts the chunk's size from `excess` once the merged scan has passed it. */
   *#subtract({ topic, oldestTimestamp }: TopicRow, excess: { bytes: number }): Generator<Found> {
     yield { index: 0, timestamp: oldestTimestamp }
     for (const chunk of this.needs.archive.store.ofTopic(topic, oldestTimestamp)) {

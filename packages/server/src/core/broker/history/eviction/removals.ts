@@ -12,7 +12,7 @@ import type { Rules, Span } from './rules.js'
 import type { Chunk } from '../storage/store.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
-/** Per step, to keep turns short. Reading a chunk counts as several. */
+/** The most chunks to process per step, to keep turns short. Reading a chunk counts as `readCost` chunks. */
 const maxChunks = 4_096
 const readCost = 8
 /** Beyond this many topics, losses are tracked by ranges of names, by policy and by durable filter. */
@@ -52,7 +52,7 @@ export class Removals {
     this.#chunksLeft = maxChunks
   }
 
-  /** Counts a chunk against the step. */
+  /** Counts a chunk against the step's budget. */
   spend(): void {
     this.#chunksLeft--
   }
@@ -63,7 +63,7 @@ export class Removals {
     return isOurs ? { first, index: last, timestamp } : { first: 0, index: 0, timestamp }
   }
 
-  /** Undefined: it is damaged. */
+  /** Reads a chunk, or returns undefined if it is damaged. */
   read(chunk: Chunk): readonly Slice[] | undefined {
     this.#chunksLeft -= readCost
     try {
@@ -76,8 +76,8 @@ export class Removals {
   }
 
   /**
-   * Removes the topic's oldest chunks while the condition holds. At most once per topic and write.
-   * @param cause given if they go for lack of space
+   * Removes the topic's oldest chunks while the condition holds. Call at most once per topic and write.
+   * @param cause given if the chunks are evicted for lack of space
    */
   evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean | 'skip', cause?: LossCause): void {
     const { archive } = this.needs
@@ -101,17 +101,17 @@ export class Removals {
     }
   }
 
-  /** These messages are gone. @param reliable those of them that an MQTT session would get */
+  /** Records that messages were removed. @param reliable those of them that an MQTT session would get */
   removed(topic: string, span: Span, count: number, reliable: Amount, rules: Rules, cause?: LossCause): void {
     const leased = Math.min(count, rules.leasedIn(topic, span).length)
     this.#record(topic, span, { count, reliable, leased }, rules, cause)
   }
 
   /**
-   * Gives up at once the messages of a flood: of topics that nothing names, and that get neither room nor a mark. One by
-   * one, they would cost more than their delivery.
-   * @param slices may be mixed
-   * @returns the other messages, in uniform slices
+   * Drops a flood of new topics in bulk: those that no policy or filter matches, and for which there is neither space
+   * nor a per-topic loss record. Dropping their messages one by one would cost more than delivering them.
+   * @param slices may mix topics
+   * @returns the remaining messages, in single-topic slices
    */
   withoutFlood(slices: readonly Slice[], rules: Rules, hasRoom: (topic: string) => boolean): Slice[] {
     const { archive, persistent } = this.needs
@@ -138,7 +138,10 @@ export class Removals {
     return rest
   }
 
-  /** So many are gone from this span, and `Rules.wantedOf` stay. */
+  /**
+   * Records that `count` messages were removed from a span, while those that sessions or leases need (`Rules.wantedOf`)
+   * remain.
+   */
   thinned(topic: string, span: Span, count: number, rules: Rules): void {
     const reliable =
       rules.cursorsOf(topic).reliable < span.index ? amountOf([]) : { count, index: span.index }
@@ -172,7 +175,7 @@ export class Removals {
     this.#mark(topic, { index, timestamp, intervals: parts }, reliable.index, rules)
   }
 
-  /** Gives up the topic's mark once no reader needs it to be exact. */
+  /** Replaces the topic's own loss record by a coarser one, once no reader needs it to be exact. */
   review(row: TopicRow, rules: Rules): void {
     const { topic, removedIndex: index, removedTimestamp: timestamp, removedReliableIndex, removedIn } = row
     if (timestamp === 0 || rules.isMissed(topic, { index, timestamp })) return
@@ -181,7 +184,10 @@ export class Removals {
       this.#mark(topic, { index, timestamp, intervals: removedIn }, removedReliableIndex, rules)
   }
 
-  /** An upper bound. The chunk is read only if a session depends on the answer. */
+  /**
+   * An upper bound of the chunk's messages that an MQTT session would get. The chunk is read only if a session depends
+   * on the answer.
+   */
   #reliableIn(chunk: Chunk, row: TopicRow, { index }: Span, rules: Rules): Amount {
     if (row.reliableUpTo < chunk.firstTimestamp) return amountOf([])
     const isOpen = row.unreliableUpTo >= chunk.firstTimestamp && rules.cursorsOf(row.topic).reliable < index
@@ -207,7 +213,9 @@ export class Removals {
     if (!rules.isExpired(topic, last)) archive.untracked = Math.max(archive.untracked, last.timestamp)
   }
 
-  /** Call before any mark is given up, here or in a copy. */
+  /**
+   * Starts tracking losses per durable filter. Call before any per-topic loss record is discarded, here or in a copy.
+   */
   #trackDurable({ durable }: Rules): void {
     if (this.#trackedFor !== durable.revision) this.needs.archive.forgotten.track(durable.keys())
     this.#trackedFor = durable.revision

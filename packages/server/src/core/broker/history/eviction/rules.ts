@@ -28,7 +28,10 @@ export interface RulesNeeds extends Pick<
 /** A topic without a policy keeps this share of `--retention-bytes`, whatever other topics publish. */
 const defaultShare = 1 / 16
 
-/** Per topic: for one without a policy and for users' backlogs, and for durable filters. */
+/**
+ * The byte quotas per topic: `shareBytes` for topics without a policy and for users' backlogs, `backlogBytes` for
+ * durable filters.
+ */
 export function quotasOf(
   limits: RulesNeeds['options']['limits'],
 ): Record<'shareBytes' | 'backlogBytes', number> {
@@ -42,14 +45,20 @@ export const maxExactBytes = 2_097_152
 /** Some messages of one topic, from the index `first` up to this position. */
 export interface Span extends Position {
   readonly first: LogIndex
-  /** Where in that range they are. Absent: anywhere. */
+  /** The index intervals that contain the messages. If absent, they may be anywhere in the span. */
   readonly parts?: readonly Interval[] | undefined
 }
 
-/** `some`: only MQTT sessions or leases wait for them, so only `wantedOf` are kept, and count for the quota. */
+/**
+ * How much of a span is kept. `some`: only the messages that MQTT sessions or leases need (`wantedOf`), and only those
+ * count against the quota.
+ */
 export type Kept = 'all' | 'some' | 'none'
 
-/** The lowest cursors of those that wait for all messages, the reliable ones, and leased jobs. Infinity: there is none. */
+/**
+ * The lowest cursors of the subscribers that need all messages, those above QoS 0, and leased jobs. Infinity if there
+ * is none.
+ */
 type Cursors = Record<'all' | 'reliable' | 'leased', LogIndex>
 
 interface Waiting extends Cursors {
@@ -57,26 +66,26 @@ interface Waiting extends Cursors {
   readonly jobs: readonly LogIndex[]
 }
 
-/** Valid for one turn, until the next one is built. */
+/** An instance is valid for one turn, until the next instance is built. */
 export class Rules {
   readonly shareBytes: number
   readonly backlogBytes: number
   /** The cursor of the oldest backlog; Infinity if there is none. */
   readonly #oldestCursor: LogIndex
-  /** By durable filter. */
+  /** The cursors and leased jobs of each durable filter, computed on demand. */
   readonly #waiting = new Map<string, Waiting>()
-  /** What users' backlogs may ask for, whatever the topic: their filters are known only at login. */
+  /** The log ranges that users' backlogs may need, for any topic, since their filters are known only at login. */
   readonly #owed: readonly Interval[]
   readonly #owedToAbsent: readonly Interval[]
-  /** Each user's ranges, and on demand those of them that have ended and contain messages, in order. */
+  /** The backlog ranges of all users. `#windows` caches those that have ended and contain messages, in order. */
   readonly #ranges: readonly Interval[]
   #windows: readonly Interval[] | undefined
-  /** By age. */
+  /** Caches `expiredUpTo` by age. */
   readonly #expired = new Map<number, Timestamp>()
 
   /**
-   * @param durable must list the MQTT sessions; groups and devices are brought up to date
-   * @param endOf of a policy's byte limit
+   * @param durable must already list the MQTT sessions; groups and devices are updated here
+   * @param endOf the timestamp at which a policy's byte limit ends
    * @param cutoffOf the newest timestamp of a topic that an earlier policy had expired
    * @param upTo only messages up to this index are asked about
    */
@@ -113,7 +122,7 @@ export class Rules {
     this.#oldestCursor = Math.min(this.#owed[0]?.[0] ?? Infinity, durable.oldestCursor)
   }
 
-  /** The filters of the policy and of the durable subscriptions that ask for such a message. */
+  /** The filters of the policy and of the durable subscriptions that would keep a message of this topic. */
   filtersFor(topic: string, isReliable: boolean): string[] {
     const policy = this.needs.policies.of(topic)
     const durable = this.durable.matchedBy(topic).filter((filter) => {
@@ -123,7 +132,7 @@ export class Rules {
     return policy === undefined ? durable : [policy.filter, ...durable]
   }
 
-  /** Whether a policy, a purge or a durable filter matches it. */
+  /** Whether a policy, a purge or a durable filter matches the topic. */
   names(topic: string): boolean {
     const { policies } = this.needs
     return (
@@ -160,7 +169,10 @@ export class Rules {
     return overlaps(this.#owedToAbsent, first, first) || overlaps(this.#owedToAbsent, index, index)
   }
 
-  /** Whether this interval contains a whole online period of some backlog, which losses around it must not cover. */
+  /**
+   * Whether this interval contains a whole online period of some user's backlog. Loss records must not be merged across
+   * such an interval.
+   */
   readonly containsWindow = ([after, upTo]: Interval): boolean => {
     const windows = (this.#windows ??= this.#ranges
       .filter(
@@ -182,20 +194,20 @@ export class Rules {
     return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
   }
 
-  /** The index of the last such message; 0: none. */
+  /** The index of the last message that an offline MQTT session would get, or 0 if there is none. */
   lastReliableOf(slices: readonly Slice[]): LogIndex {
     let index = 0
     for (let at = slices.length - 1; at >= 0 && index === 0; at--) index = this.lastReliableIn(slices[at]!)
     return index
   }
 
-  /** The same from position `from` up to before `to`. */
+  /** Like `lastReliableOf`, for the positions [`from`, `to`) of one slice. */
   lastReliableIn({ run, index }: Slice, from = 0, to = run.count): LogIndex {
     for (let k = to - 1; k >= from; k--) if (this.#isReliable(run, k)) return index + k
     return 0
   }
 
-  /** What stays of a span of which `some` are kept. */
+  /** The messages of a span that MQTT sessions or leases need, for when `keeps` returns `some`. */
   wantedOf(topic: string, span: Span, slices: readonly Slice[]): Slice[] {
     const leased = new Set(this.leasedIn(topic, span))
     const hasSession = this.cursorsOf(topic).reliable < span.index
@@ -209,7 +221,7 @@ export class Rules {
     return timestamp <= this.needs.policies.purgedUpTo(topic || undefined)
   }
 
-  /** @param newer the topic's messages after these */
+  /** @param newer the totals of the topic's messages after the span */
   keeps(topic: string, span: Span, newer: { readonly count: number; readonly bytes: number }): Kept {
     if (this.isPurged(topic, span)) return 'none'
     const policy = this.needs.policies.of(topic || undefined)
@@ -224,7 +236,7 @@ export class Rules {
     return reliable < span.index || hasLease ? 'some' : 'none'
   }
 
-  /** Whether readers must be told exactly that this topic has lost this message. */
+  /** Whether the removal of this message needs an exact per-topic loss record for readers. */
   isMissed(topic: string, message: Position): boolean {
     return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
   }
@@ -235,12 +247,12 @@ export class Rules {
     return policy !== undefined && policy.bytes <= maxExactBytes ? Math.max(0, this.endOf(policy) - 1) : 0
   }
 
-  /** As far as its age and the byte limit tell. */
+  /** Whether the topic's policy would keep this message, judging only by its age and the byte limit. */
   isWantedByPolicy(topic: string, message: Position): boolean {
     return this.needs.policies.of(topic || undefined) !== undefined && !this.isExpired(topic, message)
   }
 
-  /** It is beyond its policy's age or byte limit, or an earlier policy has expired it. */
+  /** Whether the message is beyond its policy's age or byte limit, or an earlier policy has expired it. */
   isExpired(topic: string, { index, timestamp }: Position): boolean {
     const policy = this.needs.policies.of(topic || undefined)
     if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true
@@ -263,7 +275,7 @@ export class Rules {
     return upTo
   }
 
-  /** Some backlog has yet to pass it, whatever its topic. */
+  /** Whether any backlog has yet to pass this message, regardless of topic. */
   #mayBePending(message: Position): boolean {
     return message.index > this.#oldestCursor && !this.isPastBacklogAge(message)
   }

@@ -1,6 +1,6 @@
 /**
- * The damaged chunks of batches that are otherwise intact. A copy replaces whole batches, so those count as holes. Until
- * then, only the readers of these chunks lose anything.
+ * Tracks damaged chunks in otherwise intact batches. A copy replaces whole batches, so such a batch counts as missing.
+ * Until it is replaced, only readers of the damaged chunks lose messages.
  */
 import { within, without, type Range } from '../storage/ranges.js'
 import type { Selection } from '../reading/scan.js'
@@ -8,20 +8,20 @@ import type { Chunk } from '../storage/store.js'
 
 export interface DamageRow {
   readonly topic: string
-  /** Of the chunk's messages. */
+  /** The log range of the damaged chunk's messages. */
   readonly range: Range
-  /** The parts of its batch that were covered. */
+  /** The parts of the chunk's batch that the archive covered before the damage. */
   readonly batch: readonly Range[]
 }
 
-/** Beyond this, a whole batch counts as lost. */
+/** Beyond this many damaged chunks, a further one makes its whole batch count as lost. */
 const maxRows = 256
 
 export class Damage {
   rows: readonly DamageRow[] = []
 
   /**
-   * @param covered the parts of its batch that are covered; none if another chunk has uncovered them
+   * @param covered the parts of the chunk's batch that the archive covers; empty if the batch was already found damaged
    * @returns whether readers lose more than was known
    */
   add(chunk: Chunk, covered: readonly Range[]): boolean {
@@ -43,7 +43,7 @@ export class Damage {
     return true
   }
 
-  /** The batches that overlap this range are no longer known to be intact otherwise. */
+  /** Drops the records of the batches that overlap this range, so that their other chunks no longer count as intact. */
   forget(range: Pick<Range, 'epoch' | 'from' | 'to'>): void {
     const gone = this.#rowsOf(range)
     if (gone.length > 0) this.rows = this.rows.filter((row) => !gone.includes(row))

@@ -1,4 +1,7 @@
-/** Tells the operator of waiting messages that go although the history has them: by a purge, or with their subscriber. */
+/**
+ * Reports to the operator the undelivered messages that are dropped by a purge, or because their subscriber has
+ * expired.
+ */
 import { filterCovers, filtersOverlap, isDeadLetterTopic, type LogIndex } from '@jwp/protocol'
 import type { LossCause } from '../../common/loss-ledger.js'
 import { durableCursors } from '../../durable/rows.js'
@@ -7,18 +10,21 @@ import type { RulesNeeds } from '../eviction/rules.js'
 
 type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
 
-/** More filters are counted as the purged one. */
+/** If a purge affects more subscriptions than this, the purged filter is counted instead of theirs. */
 const maxCounted = 16
 
 export class DroppedBacklogs {
   constructor(private readonly needs: HistoryParts & RulesNeeds) {}
 
-  /** These subscriptions end, since their subscriber has been away for `--backlog-age`. */
+  /** Counts the backlogs of subscriptions that end because their subscriber has been offline for `--backlog-age`. */
   expire(cursors: Iterable<Cursor>): void {
     for (const cursor of cursors) this.#record('backlog-age', [cursor])
   }
 
-  /** Call before the purge is applied. The logged cursors of connected subscribers trail them, and do not count. */
+  /**
+   * Call before the purge is applied. Connected subscribers are not counted, since their logged cursors lag behind
+   * delivery.
+   */
   purge(purged: string): void {
     const { groups, persistent, presence } = this.needs
     const cursors: Cursor[] = [...groups.pending(Infinity)].filter(([filter]) => !isDeadLetterTopic(filter))

@@ -1,7 +1,8 @@
 /**
- * Up to where messages have expired without a trace in their topic's row, per retention policy. A reader from before
- * that position may have missed something. While too many topics lose messages to mark each, the filters of backlogs
- * have positions of their own, which only their topics advance. `LostTopics` narrows the answer for all other filters.
+ * Tracks, per retention policy, the position up to which messages were removed without a per-topic loss record. A
+ * reader that starts before that position may have missed messages. When too many topics lose messages to record each,
+ * durable filters get their own positions, which only their topics advance. `LostTopics` narrows the answer for all
+ * other filters.
  */
 import { filtersOverlap, type LogIndex, type Timestamp } from '@jwp/protocol'
 import type { Policies } from '../../retention/policies.js'
@@ -23,10 +24,10 @@ export const later = (a: Position, b: Position): Position => ({
   timestamp: Math.max(a.timestamp, b.timestamp),
 })
 
-/** By the filter of a policy or of a backlog. */
+/** The position up to which messages are gone, by the filter of a policy or of a backlog. */
 export type ForgottenRows = readonly (readonly [filter: string, Position])[]
 
-/** The same losses by topic name. `unnamed` covers those whose topics are not known. */
+/** Losses by ranges of topic names. `unnamed` covers those whose topics are not known. */
 export interface NamedLosses {
   readonly ranges: readonly LostRange[]
   readonly unnamed: Position
@@ -34,7 +35,7 @@ export interface NamedLosses {
 
 const everything: Position = { index: Infinity, timestamp: Infinity }
 const byDefault = ''
-/** In place of a filter or topic. */
+/** The key that stands for broadcasts, in place of a filter or topic. */
 const broadcasts = ''
 
 const earlier = (a: Position, b: Position): Position => ({
@@ -44,14 +45,17 @@ const earlier = (a: Position, b: Position): Position => ({
 
 export class Forgotten {
   readonly #positions = new Map<string, Position>()
-  /** The policies' positions include these losses too, so a tracked filter can be dropped at any time. */
+  /**
+   * Loss positions by durable filter. The policies' positions include these losses too, so an entry can be dropped at
+   * any time.
+   */
   readonly #tracked = new Map<string, Position>()
-  /** Every write of the history asks for them. Undefined after a change. */
+  /** Caches `tracked`, which every write of the history needs. Undefined after a change. */
   #trackedRows: ForgottenRows | undefined
   readonly #trackedTree = new TopicTree<string>()
   readonly #named = new LostTopics()
   #unnamed = origin
-  /** The revision of the filters beyond which none is tracked. */
+  /** The revision of the pending filters at the last `trackOnly`. */
   #prunedFor: number | undefined
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
@@ -69,7 +73,7 @@ export class Forgotten {
   }
 
   /**
-   * For the topics that match this filter; undefined: for broadcasts.
+   * The position up to which messages of this filter may be gone. An undefined filter means broadcasts.
    * @param reliableOnly the index is that of a message that an MQTT session would get
    * @param reader leaves out the topics that it may not read
    */
@@ -85,7 +89,7 @@ export class Forgotten {
     return earlier(named, this.#tracked.get(filter ?? broadcasts) ?? this.#byPolicies(filter))
   }
 
-  /** Where the messages up to `of` were, in no particular order. */
+  /** The index intervals in which this filter's messages may be gone, in no particular order. */
   intervalsOf(filter: string | undefined, reader: Pick<Selection, 'mayRead' | 'reliableOnly'>): Interval[] {
     const named = this.#named
       .matching(filter ?? broadcasts)
@@ -98,7 +102,10 @@ export class Forgotten {
     )
   }
 
-  /** From here on, losses of other topics do not count for these filters, nor for broadcasts. */
+  /**
+   * Starts tracking these filters and broadcasts separately, so that later losses of other topics do not count for
+   * them.
+   */
   track(filters: Iterable<string>): void {
     for (const filter of [broadcasts, ...filters])
       if (!this.#tracked.has(filter)) this.#setTracked(filter, this.of(filter || undefined))
@@ -115,7 +122,7 @@ export class Forgotten {
     }
   }
 
-  /** The topic's messages up to this position are gone. */
+  /** Records that the topic's messages up to this position are gone. */
   add(topic: string, position: Loss, reliableIndex = position.index): void {
     this.#named.add({
       low: topic,
@@ -133,7 +140,7 @@ export class Forgotten {
     }
   }
 
-  /** As `add`, for single topics in log order that no policy or tracked filter matches. */
+  /** A bulk `add` for losses, in log order, of topics that no policy or tracked filter matches. */
   addUnwanted(losses: readonly TopicLoss[]): void {
     const { index, timestamp } = losses.at(-1)!
     this.#named.addAll(losses)
@@ -164,7 +171,7 @@ export class Forgotten {
     for (const { filter } of this.policies.all()) this.#advance(filter, origin)
   }
 
-  /** @param upTo what these rows say of later positions is ignored */
+  /** @param upTo positions in the given rows are capped at this one */
   merge(
     rows: ForgottenRows,
     tracked: ForgottenRows = [],

@@ -20,14 +20,14 @@ export interface LossesNeeds extends Pick<CommonParts, 'log' | 'options'> {
     'ages' | 'coverage' | 'damage' | 'forgotten' | 'skips' | 'topics' | 'untracked'
   >
   readonly policies: Pick<PolicyTable, 'all' | 'covering' | 'of'>
-  /** Those of these missing ranges, and any others, that are expected from other servers. */
+  /** Given the archive's missing ranges, returns all ranges that are expected to be copied from other servers. */
   readonly expected: (holes: readonly Range[]) => readonly Range[]
 }
 
-/** Bounds a reader's work per message. */
+/** The most loss intervals that a reader gets, which bounds its work per message. */
 const maxIntervals = 256
 
-/** Where a reader's messages may be gone, and those of its durable filters. */
+/** The intervals in which a reader's messages may be gone: for all its filters, and for its durable ones. */
 export interface Lost {
   readonly lost: readonly Interval[]
   readonly lostDurable: readonly Interval[]
@@ -51,13 +51,13 @@ export class Losses {
     }))
   }
 
-  /** The holes that no copy will fill. */
+  /** The missing ranges that no copy from another server will fill. */
   get unfilled(): Range[] {
     const { holes } = this
     return holes.length === 0 ? holes : without(holes, this.needs.expected(holes))
   }
 
-  /** Those that a policy would still keep. */
+  /** The unfilled ranges that are recent enough for a retention policy to keep. */
   get missing(): Range[] {
     return this.unfilled.filter((hole) => hole.toTimestamp > this.#oldestKept)
   }
@@ -172,7 +172,9 @@ export class Losses {
     )
   }
 
-  /** The same among the policies of this filter's topics; undefined: of broadcasts. */
+  /**
+   * The timestamp up to which all of this filter's topics have expired by age. An undefined filter means broadcasts.
+   */
   #oldestKeptOf(filter: string | undefined): Timestamp {
     const { policies } = this.needs
     if (filter === undefined || isExactFilter(filter))

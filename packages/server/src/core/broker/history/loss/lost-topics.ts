@@ -8,10 +8,13 @@ import { firstWhere } from '../../common/first-where.js'
 import { between, coarsened, type Interval } from '../storage/intervals.js'
 
 export interface Loss {
-  /** Of the newest lost message. */
+  /** The index and timestamp of the newest lost message. */
   readonly index: LogIndex
   readonly timestamp: Timestamp
-  /** Where the lost messages were. Absent, as from older releases: anywhere up to `index`. */
+  /**
+   * The intervals that contained the lost messages. If absent, as in older releases, they may be anywhere up to
+   * `index`.
+   */
   readonly intervals?: readonly Interval[] | undefined
 }
 
@@ -21,7 +24,7 @@ export const intervalsOf = ({ index, intervals = [[0, index]] }: Loss): Interval
 export interface LostRange extends Loss {
   readonly low: string
   readonly high: string
-  /** Of the newest that an MQTT session would get. */
+  /** The index of the newest lost message that an MQTT session would get. */
   readonly reliableIndex: LogIndex
 }
 
@@ -38,7 +41,7 @@ const maxIntervals = 4
 const maxNameLength = 64
 
 export class LostTopics {
-  /** By their lowest name. They may overlap. */
+  /** The ranges of topic names, keyed by their lowest name. They may overlap. */
   readonly #ranges = new Map<string, LostRange>()
 
   get ranges(): readonly LostRange[] {
@@ -52,7 +55,7 @@ export class LostTopics {
     if (this.#ranges.size > maxRanges) this.#halve()
   }
 
-  /** As `add` for each loss. Those within a range that is merged already only advance it. */
+  /** Adds many losses at once. A loss inside an already merged range of names only advances that range's position. */
   addAll(losses: readonly TopicLoss[]): void {
     const merged = this.ranges
       .filter(({ low, high }) => low < high)
@@ -120,7 +123,9 @@ class Tally {
   }
 }
 
-/** @param singles of one name each; they are sorted and changed */
+/**
+ * Merges tallies with similar names. @param singles tallies of one name each, which are sorted and modified in place
+ */
 function fewer(singles: Tally[]): Tally[] {
   const isBoundary = boundariesIn(singles.sort(byName))
   const tallies: Tally[] = []
@@ -133,8 +138,9 @@ function fewer(singles: Tally[]): Tally[] {
 }
 
 /**
- * Which ranges stay apart from the previous one: at most `maxRanges / 2`, at which names differ soonest.
- * @param sorted more than `maxRanges`
+ * For each range, whether it stays separate from the previous one. At most `maxRanges / 2` do: those with the shortest
+ * common prefix.
+ * @param sorted more than `maxRanges` ranges
  */
 function boundariesIn(sorted: readonly Names[]): boolean[] {
   let reach = ''
@@ -195,7 +201,7 @@ export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp)
   reliableIndex: Math.min(range.reliableIndex, index),
 })
 
-/** It keeps the order of names, and splits no surrogate pair. */
+/** Truncates a name, preserving sort order and surrogate pairs. */
 const shortened = (name: string): string =>
   name.length <= maxNameLength
     ? name

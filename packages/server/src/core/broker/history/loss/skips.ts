@@ -1,18 +1,24 @@
 /**
- * The numbers that `skip` entries stand for. A merge appends the other side's messages to this log, or else logs a skip
- * for them. So of that side's archive, the skipped numbers are the ones that this log lacks.
+ * The sequence numbers that `skip` entries stand for. A partition merge either appends the other side's messages to
+ * this log or logs a skip for them. The skipped numbers therefore identify the messages that only that side's archive
+ * has.
  */
 import type { Epoch, LogIndex, PublisherId } from '@jwp/protocol'
 import { cut, type Slice } from '../storage/chunks.js'
 import { without, type Range } from '../storage/ranges.js'
 
-/** The entry at this position stands for these numbers, which only the other side of a partition had. */
+/**
+ * The `skip` entry at this position stands for these sequence numbers, which only the other side of a partition had.
+ */
 export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
 
-/** The ranges in which that side had them. A publisher that has changed sides may have them in a third log too. */
+/**
+ * The log ranges in which the other side had a skip's messages. Those of a publisher that changed sides may be in a
+ * third log too.
+ */
 export type SkipOrigin = readonly [epoch: Epoch, index: LogIndex, ranges: readonly Range[]]
 
-/** A publisher's numbers, inclusive. */
+/** An inclusive range of a publisher's sequence numbers. */
 type Numbers = readonly [from: number, to: number]
 
 const maxSkips = 10_000
@@ -51,7 +57,7 @@ export class Skips {
    */
   uniqueIn(slice: Slice, ours: readonly Range[], readable: readonly Range[]): Slice[] {
     const { run } = slice
-    // Its skip may have been evicted.
+    // The table is full, so the skip for this slice may have been evicted.
     if (this.#rows.length === maxSkips) return [slice]
     const found = [...this.#skippedIn(slice, [run.firstN, run.lastN], ours, readable)]
     const parts: Slice[] = []
@@ -64,7 +70,10 @@ export class Skips {
     return parts
   }
 
-  /** Those of these numbers for which the skips in `log` refer to this slice, directly or through earlier merges. */
+  /**
+   * The sequence numbers in [`low`, `high`] for which the skips in `log` refer to this slice, directly or through
+   * earlier merges.
+   */
   *#skippedIn(
     slice: Slice,
     [low, high]: Numbers,

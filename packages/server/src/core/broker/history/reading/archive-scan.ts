@@ -134,7 +134,7 @@ function* askedIn(lane: readonly Chunk[], query: Query): Generator<Chunk> {
     if (isAskedFor(lane[k]!, query)) yield lane[k]!
 }
 
-/** Announces each chunk before reading it, so that a merge reads only those that it reaches. */
+/** Yields each chunk's position before reading it, so that a merged scan reads only the chunks that it reaches. */
 function* scanChunks(
   archive: Archive,
   chunks: Iterable<Chunk>,

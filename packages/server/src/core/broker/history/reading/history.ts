@@ -27,7 +27,7 @@ export type PolicyFloors = (topic: string) => Timestamp
 export interface Wanted {
   readonly filters: readonly string[]
   readonly broadcasts: boolean
-  /** From `policyFloors`. Absent for a backlog, which outlasts its topics' policies. */
+  /** The retention limits from `policyFloors`. Absent for a backlog, which outlasts its topics' policies. */
   readonly floors?: PolicyFloors | undefined
   /** Losses of QoS 0 messages do not count. */
   readonly reliableOnly?: boolean
@@ -66,7 +66,10 @@ export class History {
     return end <= log.base ? ofArchive : `${ofArchive} ${logTopics.revision} ${log.base}`
   }
 
-  /** The ages that a copy of the log needs in order to hide what has expired in it; undefined: it needs none. */
+  /**
+   * The message ages that a server copying this log needs in order to hide expired messages, or undefined if it needs
+   * none.
+   */
   get agesForCopy(): AgeMark[] | undefined {
     const { archive, log, options, policies } = this.needs
     const hasExpired =
@@ -74,7 +77,10 @@ export class History {
     return hasExpired || policies.all().some(({ ageMs }) => ageMs < Infinity) ? archive.ages.marks : undefined
   }
 
-  /** Floors that do not rise while a reader uses them, so that it gets each later message or reports it as missed. */
+  /**
+   * Returns each topic's retention limit, fixed at first use, so that a reader either gets each later message or
+   * reports it as missed.
+   */
   policyFloors(): PolicyFloors {
     const { archive, options, policies } = this.needs
     const expired = archive.ages.olderThan(options.limits.retentionMs)
@@ -117,7 +123,10 @@ export class History {
     return Math.max(purged + 1 - run.firstTimestamp, persistent.voids.has(first) ? 1 : 0)
   }
 
-  /** The highest floor of the selected topics, including those that a scan has not reached. A lower bound. */
+  /**
+   * A lower bound of the newest hidden timestamp among the selected topics, including those that a scan has not
+   * reached.
+   */
   hiddenUpTo(selection: Selection): Timestamp {
     const { archive, logTopics } = this.needs
     for (const topics of [logTopics.all, archive.topics.matching(selection)]) {
@@ -171,7 +180,7 @@ export class History {
     }
   }
 
-  /** The same by timestamp, with the messages that only the other side of a partition has ordered. */
+  /** Scans by timestamp, including the messages that only the other side of a partition has ordered. */
   *inTimeOrder(query: Query): Generator<Found> {
     const { log, archive, logTopics } = this.needs
     const { isBackward, afterTimestamp, beforeTimestamp } = query
@@ -183,7 +192,7 @@ export class History {
     const isInTime = (range: Range): boolean =>
       topics?.length !== 0 && range.toTimestamp > afterTimestamp && range.fromTimestamp < beforeTimestamp
     const dropped = rangesOf(log.lineage, 0, log.base)
-    // A damaged batch is not covered, but its other chunks are intact.
+    // Scan the missing ranges too: a damaged batch counts as missing, but its other chunks are intact.
     const ours = [...within(archive.coverage, dropped), ...without(dropped, archive.coverage)].filter(
       isInTime,
     )
@@ -202,7 +211,7 @@ export class History {
     }
   }
 
-  /** The number of selected messages after this index. It reads only the chunks that count in part. */
+  /** The number of selected messages after this index. Only partly selected chunks are read. */
   countAfter(afterIndex: LogIndex, selection: Selection): number {
     const { archive, log, logTopics } = this.needs
     let count = logTopics.countAfter(afterIndex, selection)
@@ -211,7 +220,7 @@ export class History {
     return count
   }
 
-  /** The selected messages of one topic that the archive has of this range of the log. */
+  /** Totals one topic's selected messages in the archive, within this range of the log. */
   archivedTotals(
     { topic, newestTimestamp }: Pick<TopicRow, 'newestTimestamp' | 'topic'>,
     [afterIndex, upTo]: Interval,
@@ -237,12 +246,18 @@ export class History {
     return totals
   }
 
-  /** Whether the archive reaches this timestamp. That of a side whose clock was ahead reaches beyond this log. */
+  /**
+   * Whether the archive reaches this timestamp. History from a partition whose clock was ahead can reach beyond this
+   * log.
+   */
   reaches(timestamp: Timestamp): boolean {
     return this.needs.archive.coverage.some(({ toTimestamp }) => timestamp <= toTimestamp + 1)
   }
 
-  /** An index that precedes all kept messages from this timestamp on: the last one, if it is still in the log. */
+  /**
+   * An index that precedes all kept messages from this timestamp on. It is the highest such index if that is still in
+   * the log.
+   */
   indexBefore(timestamp: Timestamp, end: LogIndex, holes: readonly Range[]): LogIndex {
     const { log, archive } = this.needs
     let [low, high] = [log.base, Math.max(log.base, end)]
@@ -265,7 +280,10 @@ export class History {
     return archive.store.isLost === true ? 0 : hole
   }
 
-  /** What only this range of another side has. Expired publishers have no skip. */
+  /**
+   * Filters a scan of another partition's range to the messages that exist nowhere else. Old messages always pass,
+   * since expired publishers get no `skip` entry.
+   */
   *#unique(scan: Iterable<Found>, { toTimestamp }: Range, isBackward: boolean): Generator<Found> {
     const { archive, log, options } = this.needs
     const ours = rangesOf(log.lineage, 0, Infinity)
@@ -298,7 +316,8 @@ export class History {
     const row = archive.topics.all.get(topic)
     let excess = logTopics.totalsAfter(topic, archive.endIn(log)).count + (row?.count ?? 0) - policy.messages
     if (excess < 0) return expired
-    // The removals before a full count are no gap. But a copy's mark is an upper bound, and may follow kept messages.
+    // If the policy's count is met, earlier removals are not a gap. A copied loss record is only an upper bound, so cap
+    // it before the first kept message.
     const removedBefore = (first: Timestamp): Timestamp =>
       Math.max(expired, Math.min(row?.removedTimestamp ?? 0, first - 1))
     for (const chunk of archive.store.ofTopic(topic, 0)) {
@@ -311,7 +330,7 @@ export class History {
     return removedBefore(inLog === 0 ? Infinity : logTopics.timestampBehind(topic, inLog - 1))
   }
 
-  /** Of the chunk's message with this ordinal, from 1 on. */
+  /** The timestamp of the chunk's nth message, counting from 1. */
   #timestampIn(chunk: Chunk, ordinal: number): Timestamp {
     const content = this.needs.archive.store.read(chunk)
     let left = ordinal
@@ -336,7 +355,7 @@ function* scanRange(
       yield item
     }
   } catch (error) {
-    // A scan relies on finding again what it has seen.
+    // A lost store can break a scan in any way, so report that as the cause if it applies.
     archive.assertIntact()
     throw error
   }

@@ -28,7 +28,7 @@ export function eachUnexpired(
   }
 }
 
-/** The messages at the start of the run, in the direction of reading, that have all expired or all not. */
+/** Counts the leading messages of the run, in reading direction, that are either all expired or all unexpired. */
 export function firstStretchOf(
   needs: Parameters<typeof isPastExpiry>[0],
   run: LogRun,

@@ -34,13 +34,13 @@ export interface ReaderNeeds extends Pick<TableParts, 'log' | 'platform' | 'read
 export type ReadPosition = number
 
 export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
-  /** Only what this client may read now. Default: everything. */
+  /** Return only messages that this client may currently read. Default: all messages. */
   readonly client?: ClientId
-  /** The ACLs at each message's index must allow it too. */
+  /** The ACLs at each message's index must also allow the client to read it. */
   readonly isBacklog?: boolean
   /** As `isBacklog`, for the messages of these durable subscriptions only. */
   readonly backlogOf?: readonly DurableFilter[]
-  /** Exclusive. */
+  /** The position at which reading starts, exclusive. */
   readonly start: ReadPosition
   /** The last position of a forward read. A backward read ends with the oldest message. */
   readonly end: ReadPosition
@@ -69,13 +69,13 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   readonly asks?: 'none' | 'known'
 }
 
-/** What is left for one step, in bytes. Scanning counts as well as the messages. */
+/** The remaining budget for one step, in bytes. Both scanning and the messages count against it. */
 export interface Budget {
   bytes: number
 }
 
 export interface Picked {
-  /** One message each. */
+  /** The messages that were found, one per slice. */
   readonly slices: Slice[]
   readonly missing: Map<LogIndex, 'denied' | 'lacked' | 'purged'>
 }
@@ -89,11 +89,14 @@ interface Section extends Lost {
   readonly selection: Selection
   readonly scan: Iterator<Found>
   readonly end: ReadPosition
-  /** It is valid while the history and the ACLs have this revision; undefined: for the current step only. */
+  /**
+   * The revision of the history and ACLs for which the section is valid. If undefined, it is valid for the current step
+   * only.
+   */
   revision: string | undefined
-  /** The result that the scan is at. */
+  /** The scan's current result. */
   head: Found | undefined
-  /** It is valid while that read is in the same state. */
+  /** The remote read that the section depends on. The section is valid while that read's state is unchanged. */
   readonly remote?: RemoteState
 }
 
@@ -107,7 +110,7 @@ interface RemoteState {
 export class Reader {
   /** Everything up to here, in the direction of reading, has been returned or passed. */
   position: ReadPosition
-  /** What it needs next is being copied from another server. */
+  /** The next messages are still being copied from another server. */
   isWaiting = false
   #request: ReadRequest
   #isBackward: boolean
@@ -118,9 +121,9 @@ export class Reader {
   /** The losses up to `#counted` that `takeGap` has yet to report. */
   #missed = 0
   #counted: LogIndex
-  /** The log that it reads equals this server's up to this index. */
+  /** The log that the reader started on equals this server's current log up to this index. */
   #common: LogIndex = Infinity
-  /** The truncated messages after that index, and the ranges that a snapshot has replaced. */
+  /** The truncated messages after `#common`, and the ranges that a snapshot has replaced. */
   #truncated: Slice[] = []
   readonly #replaced: Interval[] = []
 
@@ -147,7 +150,10 @@ export class Reader {
     return this.#hasReached(this.#isBackward ? 1 : this.#request.end)
   }
 
-  /** Until other servers have answered for good, what it reports as missing ahead is this server's view, or the latest. */
+  /**
+   * Whether the losses ahead are final. Until other servers have given a final answer, they reflect this server's view
+   * or the latest answer.
+   */
   get lossesAre(): RemoteState['state'] {
     return this.#current.remote?.state ?? 'final'
   }
@@ -191,7 +197,7 @@ export class Reader {
       if (!this.#hasReached(first)) {
         this.skipTo(first - sign)
         if (budget.bytes <= 0 && this.position !== this.#stepStart) return undefined
-        // The section ends first, and the next one may have earlier messages from another server.
+        // The section ends before this result, and the next section may have earlier messages from another server.
         if (!this.#hasReached(first - sign)) continue
       } else if (run !== undefined && !isByTime) {
         this.#split(Math.min(run.count, sign * (this.position - first) + 1))
@@ -259,7 +265,7 @@ export class Reader {
     return picked
   }
 
-  /** A skip ends with its section, and the next one may have earlier messages. */
+  /** Peeks at the first messages at or after `index`. It loops because `skipTo` stops at the end of each section. */
   #peekAt(index: LogIndex): Slice | undefined {
     for (;;) {
       this.skipTo(index - 1)
@@ -268,7 +274,9 @@ export class Reader {
     }
   }
 
-  /** For a message that it has not found. In the archive, only a purge leaves no record of a loss that counts. */
+  /**
+   * Whether a message that was not found has been purged. In the archive, only a purge leaves no relevant loss record.
+   */
   #isPurged(index: LogIndex, selection: Selection): boolean {
     const { log, losses } = this.needs
     if (index > log.base) return selection.floorOf(log.runFrom(index, index).topic ?? '') < Infinity
@@ -277,7 +285,10 @@ export class Reader {
     return (losses.after(index - 1, wanted, true)[0]?.[0] ?? index) >= index
   }
 
-  /** The messages after its position, from the indexes. It is not final while part of the history is missing. */
+  /**
+   * Counts the messages after the reader's position from the indexes. The count is not final while part of the history
+   * is missing.
+   */
   count(): { count: number; isFinal: boolean } {
     const { history, log, losses } = this.needs
     const isFinal = this.position >= log.base || losses.holes.length === 0
@@ -290,14 +301,17 @@ export class Reader {
     this.#startAt(this.needs.history.indexBefore(since, end, this.needs.losses.holes))
   }
 
-  /** Passes everything up to this position, but no range that is being copied. */
+  /** Skips to this position, but not past a range that is being copied. */
   skipTo(position: ReadPosition): void {
     const { end } = this.#current
     if (this.#hasReached(position)) return
     this.position = this.#isBackward ? Math.max(position, end) : Math.min(position, end)
   }
 
-  /** An upper bound for the messages that are missing from what it has passed since the last call, in log order. */
+  /**
+   * An upper bound of the messages missing from the range read since the last call. Applies only to forward reads in
+   * log order.
+   */
   takeGap(): number {
     this.#count()
     const missed = this.#missed
@@ -305,7 +319,10 @@ export class Reader {
     return missed
   }
 
-  /** The same for (`after`, `upTo`], which it need not have reached. It counts the messages of all topics. */
+  /**
+   * An upper bound of the messages missing in (`after`, `upTo`], counting all topics. The reader need not have reached
+   * that range.
+   */
   missedIn(after: LogIndex, upTo: LogIndex): number {
     const skipped =
       this.#request.ignoresSkips === true
@@ -351,7 +368,7 @@ export class Reader {
     return this.needs.losses.isAwaited(after, before)
   }
 
-  /** Why messages between these timestamps may be missing. The end of what a policy keeps is no gap. */
+  /** Why messages between these timestamps may be missing. Messages beyond a policy's limits do not count as a gap. */
   gapBetween(after: Timestamp, before: Timestamp): HistoryGap | undefined {
     const { losses } = this.needs
     if (this.isAwaited(after, before)) return 'catching-up'
@@ -371,18 +388,24 @@ export class Reader {
     )
   }
 
-  /** Whether only their policies limit the selected messages after this timestamp. */
+  /** Whether retention policies are the only reason why selected messages after this timestamp could be missing. */
   endsWithPolicies(after: Timestamp): boolean {
     return this.needs.losses.endsWithPolicies(this.#current.selection, after)
   }
 
-  /** As `goneUpTo`, for those that policies and purges hide. @param looksAhead also in topics that it has not reached */
+  /**
+   * The timestamp up to which policies and purges hide selected messages. @param looksAhead include topics that the
+   * reader has not reached
+   */
   hiddenUpTo(looksAhead: boolean): Timestamp {
     const { selection } = this.#current
     return looksAhead ? this.needs.history.hiddenUpTo(selection) : selection.highestFloor
   }
 
-  /** Turns a backward reader in log order round, so that it reads what it has passed. @param isShort it found too few */
+  /**
+   * Switches a backward reader in log order to read forwards over the same range. @param isShort the backward scan
+   * found too few messages
+   */
   reverse(isShort: boolean): void {
     const { losses } = this.needs
     let { reportedUpTo = 0 } = this.#request
@@ -430,7 +453,7 @@ export class Reader {
   }
 
   #mayRead(topic: string | undefined, index: LogIndex, client = this.#request.client): boolean {
-    // Presence has no past.
+    // Room presence is never replayed from history.
     if (topic !== undefined && isMemberTopic(topic)) return false
     if (client === undefined) return true
     const { readingRights } = this.needs
@@ -474,7 +497,7 @@ export class Reader {
     this.#counted = this.position
   }
 
-  /** What it has passed is judged by the losses at that time. */
+  /** Closes the section, first counting its losses in the range that has been read. */
   #close(): void {
     this.#count()
     this.#section = undefined
@@ -569,7 +592,10 @@ export class Reader {
     return remote.read.isDropped || remote.state !== this.#stateOf(remote.read, remote.hasLosses)
   }
 
-  /** The archive is read by itself, so that changes of the log do not invalidate its scan. */
+  /**
+   * The range of the next section. The archive gets a separate section, so that changes of the log do not invalidate
+   * its scan.
+   */
   #nextRange(isTruncated: boolean): Interval {
     const { log, losses } = this.needs
     const { end, policiesUpTo = 0 } = this.#request
@@ -593,7 +619,7 @@ function* withSlices(scan: Iterator<Found>, read: RemoteRead, query: Query): Gen
   }
 }
 
-/** As `History.inLogOrder`. */
+/** Scans in-memory slices, with results in the form of `History.inLogOrder`. */
 function* scanSlices(slices: readonly Slice[], query: Query): Generator<Found> {
   const parts = slices.flatMap((slice) => clip(slice, query) ?? [])
   yield* query.isBackward ? parts.reverse() : parts

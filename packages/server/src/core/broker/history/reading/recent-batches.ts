@@ -7,20 +7,23 @@ import type { Batch, Chunk } from '../storage/store.js'
 
 export interface ListedBatch {
   readonly batch: Batch
-  /** Its chunks. Those of one lane are in log order and do not overlap, so only the lanes need merging. */
+  /**
+   * The batch's chunks, split into lanes. A lane's chunks are in log order and do not overlap, so only the lanes need
+   * merging.
+   */
   readonly lanes: readonly (readonly Chunk[])[]
-  /** What has been read of them. Undefined at the first visit, which for a replay is the only one. */
+  /** A cache of decoded chunks. Undefined at the first visit, since a replay visits a batch only once. */
   contents: Map<Chunk, readonly Slice[]> | undefined
 }
 
-/** Each takes up to 2 MB. */
+/** A cached batch takes up to 2 MB. */
 const maxBatches = 4
 
 export class RecentBatches {
   /** Least recently used first. */
   #listed: ListedBatch[] = []
 
-  /** @param list its chunks, in any order */
+  /** @param list returns the batch's chunks, in any order */
   visit(batch: Batch, list: () => Chunk[]): ListedBatch {
     const known = this.#listed.find((each) => each.batch.to === batch.to && each.batch.epoch === batch.epoch)
     if (known !== undefined) known.contents ??= new Map()
@@ -36,7 +39,7 @@ export class RecentBatches {
 
 function inLanes(chunks: Chunk[]): Chunk[][] {
   const lanes: Chunk[][] = []
-  // Topics mostly take turns, so the lane that has waited longest is the one to try.
+  // Topics mostly alternate, so try the lane that was extended least recently.
   const turns: Chunk[][] = []
   let next = 0
   for (const chunk of chunks.sort((a, b) => a.first - b.first)) {

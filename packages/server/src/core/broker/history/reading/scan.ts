@@ -17,7 +17,8 @@ export class Selection {
   readonly #readable = new Map<LostRange, boolean>()
 
   /**
-   * @param hiddenUpTo of a matching topic (empty: broadcasts); Infinity hides all of it
+   * @param hiddenUpTo the newest hidden timestamp of a matching topic (empty: broadcasts); Infinity hides the whole
+   * topic
    * @param reliableOnly only the losses of messages that an MQTT session would get count
    * @param bounds gives the reader's ACLs; default: none
    */
@@ -43,13 +44,13 @@ export class Selection {
     return floor
   }
 
-  /** False: it selects none of these topics. */
+  /** False if the selection certainly matches none of these topics. */
   mayMatch(topics: LevelSketch): boolean {
     this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(sketchKeysOf)
     return this.#sketchKeys.some((keys) => topics.mayMatch(keys))
   }
 
-  /** False: the reader may not read these topics, so that their losses are none of its own. */
+  /** False if the reader may not read any topic in this range, so that their losses do not concern it. */
   mayRead(range: LostRange): boolean {
     if (this.bounds === undefined) return true
     let verdict = this.#readable.get(range)
@@ -58,7 +59,7 @@ export class Selection {
     return verdict
   }
 
-  /** The highest floor of the selected topics that were looked at. */
+  /** The newest hidden timestamp among the selected topics looked up so far. */
   get highestFloor(): Timestamp {
     let highest = 0
     for (const floor of this.#floors.values()) if (floor < Infinity) highest = Math.max(highest, floor)
@@ -83,7 +84,7 @@ export const unbounded = {
   beforeTimestamp: Infinity,
 }
 
-/** Nothing is left before this position, in scan order. */
+/** A progress marker: the scan has no more results before this position, in scan order. */
 export interface Progress {
   readonly index: LogIndex
   readonly timestamp: Timestamp
@@ -155,7 +156,7 @@ export function* merge(scans: Iterable<Iterator<Found>>, isBackward: boolean): G
 const secondKey = (heap: readonly Head[]): number =>
   Math.min(heap[1]?.key ?? Infinity, heap[2]?.key ?? Infinity)
 
-/** Moves the first head to its place. */
+/** Sifts the root of the heap down. */
 function sink(heap: Head[]): void {
   const head = heap[0]
   if (head === undefined) return

@@ -21,13 +21,13 @@ export interface ArchiveState {
   readonly skipOrigins?: readonly SkipOrigin[]
   readonly byName?: NamedLosses
   readonly damage?: readonly DamageRow[]
-  /** For the operator, who should see them after a restart too. */
+  /** The loss counts, stored so that operators still see them after a restart. */
   readonly losses?: readonly LossStatus[]
   readonly untracked: Timestamp
   readonly ages: readonly AgeMark[]
 }
 
-/** A scan has met a damaged chunk. Its range is no longer covered. */
+/** Thrown when a scan meets a damaged chunk, whose range then counts as missing from the archive. */
 export class DamagedChunk extends Error {}
 
 export class Archive {
@@ -36,7 +36,10 @@ export class Archive {
   readonly ages = new MessageAges()
   readonly damage = new Damage()
   readonly skips = new Skips()
-  /** Up to here, messages that their policy still wanted may have been removed without a mark in their topic's row. */
+  /**
+   * Up to this timestamp, messages that a policy should have kept may have been removed without a per-topic loss
+   * record.
+   */
   untracked: Timestamp = 0
   readonly recent = new RecentBatches()
   #revision = 0
@@ -46,16 +49,16 @@ export class Archive {
   isImporting = false
   /** Counts the completed writes of copies, and the replacements of the store. */
   imports = 0
-  /** The ranges that this run has found damaged. */
+  /** The ranges found to be damaged since the server started. */
   damagedRanges: readonly Range[] = []
-  /** What the previous run has stored of its ledger. */
+  /** The loss counts that were stored before the last restart. */
   readonly earlierLosses: readonly LossStatus[] = []
   /** The ranges that were archived, whatever has been removed from them since. Replaced on each change. */
   #coverage: readonly Range[] = []
   #staged: { add: HistoryWrite['add'][number][]; remove: Chunk[]; ranges: Range[] } | undefined
   /** The ranges of the write in progress. */
   #writing: readonly Range[] | undefined
-  /** It does more than append. */
+  /** The write in progress changes existing history, rather than only appending. */
   #isRewriting = false
 
   constructor(
@@ -101,7 +104,7 @@ export class Archive {
     return end
   }
 
-  /** Nothing may be added or deleted meanwhile. */
+  /** Whether a write is in progress or the store is lost. No chunk may be added or deleted while this is true. */
   get isWriting(): boolean {
     return this.#writing !== undefined || this.store.isLost === true
   }
@@ -127,7 +130,7 @@ export class Archive {
   }
 
   /**
-   * Covers a range that is not covered yet, replacing what is left of it after damage.
+   * Adds a range that the archive does not cover yet, replacing any chunks left over from damage.
    * @param chunks the messages to keep
    */
   add(range: Range, chunks: readonly LooseChunk[]): void {
@@ -178,7 +181,9 @@ export class Archive {
     return typeof content === 'string' ? undefined : content
   }
 
-  /** Uncovers the chunk's batch, so that it is fetched again. @returns whether that is news */
+  /**
+   * Marks the chunk's batch as missing, so that it is fetched again. @returns whether the damage is newly discovered
+   */
   damaged(chunk: Chunk): boolean {
     const { epoch, from, to, firstTimestamp, lastTimestamp } = chunk.batch
     const range = { epoch, from, to, fromTimestamp: firstTimestamp - 1, toTimestamp: lastTimestamp }

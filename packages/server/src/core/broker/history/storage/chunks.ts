@@ -21,12 +21,12 @@ export const lastOf = ({ run, index }: Slice): LogIndex => index + run.count - 1
 export const countIn = (slices: readonly Slice[]): number =>
   slices.reduce((sum, { run }) => sum + run.count, 0)
 
-/** The messages from position `from` up to before `to`. */
+/** The part of a slice at positions [`from`, `to`). */
 export function cut({ run, index }: Slice, from: number, to = run.count): Slice {
   return { run: run.slice(from, to), index: index + from }
 }
 
-/** @param holds for a slice's message at this position */
+/** The parts of the slices whose messages satisfy `holds`, which gets a slice and a position in it. */
 export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: number) => boolean): Slice[] {
   const parts: Slice[] = []
   for (const slice of slices) {
@@ -41,8 +41,8 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
 }
 
 /**
- * Cuts mixed runs into uniform ones, without their void messages.
- * @param takes decides on each part, from position `from` up to before `to`, before an object is made for it
+ * Splits mixed runs into uniform ones, omitting the messages in `voids`.
+ * @param takes filters each part [`from`, `to`) before an object is allocated for it
  */
 export function uniformSlices(
   slices: readonly Slice[],
@@ -63,7 +63,7 @@ export function uniformSlices(
   return parts
 }
 
-/** The messages with later timestamps. */
+/** The parts of the slices that are newer than `timestamp`. */
 export const slicesAfter = (slices: readonly Slice[], timestamp: Timestamp): Slice[] =>
   slices
     .filter(({ run }) => run.lastTimestamp > timestamp)

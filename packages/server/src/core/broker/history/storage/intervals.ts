@@ -50,6 +50,6 @@ export function coarsened(
   return covering
 }
 
-/** The inverse of `flat`. */
+/** Groups a flat list of bounds into intervals. */
 export const inPairs = (bounds: readonly LogIndex[]): Interval[] =>
   Array.from({ length: bounds.length / 2 }, (_, k) => [bounds[2 * k]!, bounds[2 * k + 1]!])

@@ -12,14 +12,14 @@ import { clip, type Found, type Query } from '../reading/scan.js'
 export interface TopicTotals {
   readonly topic: string
   count: number
-  /** As counted against `--retention-bytes`. */
+  /** The size of the topic's messages, as counted against `--retention-bytes`. */
   bytes: number
 }
 
 /** One object per topic, for as long as the log has a message of it. */
 export type LoggedTopic = TopicTotals &
   TopicMatch & {
-    /** The index of its newest message. After a truncation, an upper bound. */
+    /** The index of the topic's newest message. After a truncation, this is an upper bound. */
     last: LogIndex
   }
 
@@ -41,11 +41,11 @@ class Page {
   readonly timestamps = new Float64Array(pageRuns)
   readonly counts = new Uint32Array(pageRuns)
   readonly sizes = new Uint32Array(pageRuns)
-  /** Made on demand. */
+  /** The page's distinct topics and their Bloom filter, both built on demand. */
   distinct: readonly TopicTotals[] | undefined
   sketch: LevelSketch | undefined
 
-  /** The index of its last message. */
+  /** The index of the page's last message. */
   get last(): LogIndex {
     const k = this.topics.length - 1
     return this.indexes[k]! + this.counts[k]! - 1
@@ -56,7 +56,7 @@ class Page {
   }
 
   mayMatch(filters: Pick<Query['selection'], 'mayMatch'>): boolean {
-    // A page that still grows would need a new sketch for each scan.
+    // A page that is still growing would need a new Bloom filter for each scan.
     if (this.topics.length < pageRuns || this.#distinct.length <= fewTopics) return true
     return filters.mayMatch((this.sketch ??= new LevelSketch(this.#distinct, this.#distinct.length)))
   }
@@ -84,7 +84,7 @@ const stopKinds: readonly EntryKind[] = ['marker', 'skip', 'access', 'rule', 're
 export class LogTopics implements LogProjection {
   /** Changes when entries are removed, which invalidates scans. */
   revision = 0
-  /** What its topics take. */
+  /** The estimated heap used by the indexed topics. */
   heapBytes = 0
   #pages: Page[] = []
   readonly #totals = new Map<string, LoggedTopic>()
@@ -107,7 +107,7 @@ export class LogTopics implements LogProjection {
     return this.#totals.get(topic)
   }
 
-  /** The topic of the last run that begins at or before this index. It is fastest for one run after the other. */
+  /** The topic of the last run that begins at or before this index. Sequential lookups are fastest. */
   at(index: LogIndex): LoggedTopic | undefined {
     let page = this.#pages[this.#nearPage]
     let k = this.#near + 1
@@ -120,8 +120,9 @@ export class LogTopics implements LogProjection {
   }
 
   /**
-   * How far a stream can move from `after` without passing a message that it takes, or an entry that concerns all streams.
-   * @param filters must match every topic that it takes
+   * How far a stream can skip from `after` without passing a message that it subscribes to, or an entry that concerns
+   * all streams.
+   * @param filters must match every topic that the stream subscribes to
    */
   lastUntaken(
     [after, upTo]: readonly [LogIndex, LogIndex],
@@ -166,7 +167,7 @@ export class LogTopics implements LogProjection {
     }
   }
 
-  /** Of the topic's newest message. */
+  /** The timestamp of the topic's newest message. */
   newestOf({ last }: LoggedTopic): Timestamp {
     const page = this.#pages[this.#pageOf(last)]
     if (page === undefined) return 0
@@ -174,7 +175,7 @@ export class LogTopics implements LogProjection {
     return page.timestamps[k]! + Math.min(page.counts[k]! - 1, last - page.indexes[k]!)
   }
 
-  /** -1: all pages begin later. */
+  /** The last page that begins at or before `index`, or -1 if all begin later. */
   #pageOf(index: LogIndex): number {
     return firstWhere(this.#pages, ({ indexes, start }) => indexes[start]! > index) - 1
   }
@@ -184,7 +185,10 @@ export class LogTopics implements LogProjection {
     return this.named(topic) ?? { topic, count: 0, bytes: 0 }
   }
 
-  /** The same after an index. It visits all runs up to there, so the index should be near the base. */
+  /**
+   * A topic's totals after `index`. This visits all runs up to that index, which should therefore be near the log's
+   * base.
+   */
   totalsAfter(topic: string, index: LogIndex): TopicTotals {
     const all = this.totalsOf(topic)
     const totals = { topic, count: all.count, bytes: all.bytes }
@@ -212,7 +216,7 @@ export class LogTopics implements LogProjection {
     if (stopKinds.includes(kind)) this.#stops.push(index)
   }
 
-  /** Adds the uniform part of the run from position `from`, which is at the index `first`, up to before `to`. */
+  /** Indexes the single-topic part [`from`, `to`) of a run, whose first message is at the index `first`. */
   #add(run: LogRun, from: number, to: number, first: LogIndex): void {
     const { columns } = run
     const topic = topicAt(run, from) ?? ''
@@ -225,7 +229,7 @@ export class LogTopics implements LogProjection {
       )
       this.heapBytes += heapCosts.loggedTopic(topic)
     }
-    // An equal string, so that the log keeps one per topic instead of one per run.
+    // Intern the topic, so that the log keeps one string per topic instead of one per run.
     else if (topic !== '' && columns === undefined) (run as { topic: string }).topic = totals.topic
     else if (topic !== '') for (let k = from; k < to; k++) columns!.topics[columns!.from + k] = totals.topic
     let page = this.#pages[this.#pages.length - 1]
@@ -304,8 +308,9 @@ export class LogTopics implements LogProjection {
   }
 
   /**
-   * Goes back over the selected messages after an index, until they exceed these bytes.
-   * @returns the bytes left; if negative, also about the newest timestamp that does not fit; and the runs visited
+   * Walks backwards over the selected messages after `afterIndex`, until they exceed `bytes`.
+   * @returns the bytes left and the runs visited. If `left` is negative, `upTo` is roughly the newest timestamp that
+   * does not fit.
    */
   newestWithin(
     bytes: number,

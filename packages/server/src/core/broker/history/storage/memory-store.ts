@@ -62,7 +62,7 @@ export class MemoryHistoryStore implements HistoryStore {
 
   #add(chunk: Chunk, content: Uint8Array): void {
     const { epoch, to } = chunk.batch
-    // A copied chunk would keep the whole frame that brought it.
+    // Copy content that is a view of a larger buffer, or a fetched chunk would keep its whole network frame in memory.
     this.#contents.set(chunk, content.length < content.buffer.byteLength ? new Uint8Array(content) : content)
     const chunks = listIn(this.#byTopic, chunk.topic)
     const place = firstWhere(chunks, ({ lastTimestamp }) => lastTimestamp > chunk.lastTimestamp)

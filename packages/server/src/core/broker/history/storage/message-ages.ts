@@ -1,5 +1,5 @@
 /**
- * How old messages are at least, measured by the monotonic clock and kept across restarts. Timestamps only name the
+ * Lower bounds of message ages, measured by the monotonic clock and kept across restarts. Timestamps only identify the
  * messages here, so a wall clock that jumps ahead expires nothing early.
  */
 import type { Timestamp } from '@jwp/protocol'
@@ -14,7 +14,7 @@ const longestGapMs = 10_000
 const resolution = 0.03
 
 export class MessageAges {
-  /** Timestamps rise and ages fall. */
+  /** When each timestamp was seen, oldest first. */
   #marks: (readonly [upTo: Timestamp, atMs: number])[] = []
   #seenMs: number | undefined
   #awakeMs = 0
@@ -47,7 +47,7 @@ export class MessageAges {
     this.#thinOut()
   }
 
-  /** Later timestamps may be given to new messages. */
+  /** Drops the marks after `timestamp`, since a log truncation lets new messages reuse those timestamps. */
   truncateTo(timestamp: Timestamp): void {
     this.#marks = this.#marks.filter(([upTo]) => upTo <= timestamp)
   }

@@ -39,7 +39,9 @@ function unionByEpoch(ranges: readonly Range[]): ReadonlyMap<Epoch, readonly Ran
   return byEpoch
 }
 
-/** What is left is bounded by the timestamps of the ranges that were cut out, where those have any. */
+/**
+ * Subtracts `others` from `ranges`. The timestamp bounds of the subtracted ranges, if any, narrow those of the result.
+ */
 export function without(ranges: readonly Range[], others: readonly Range[]): Range[] {
   const byEpoch = unionByEpoch(others)
   return ranges.flatMap((range) => {

@@ -9,7 +9,7 @@ export interface Batch {
   readonly epoch: Epoch
   readonly from: LogIndex
   readonly to: LogIndex
-  /** Of the messages in its chunks. */
+  /** The first and last timestamps of the messages in the batch's chunks. */
   readonly firstTimestamp: Timestamp
   readonly lastTimestamp: Timestamp
 }
@@ -24,14 +24,14 @@ export interface Chunk {
   readonly firstTimestamp: Timestamp
   readonly lastTimestamp: Timestamp
   readonly count: number
-  /** The length of its content. */
+  /** The length of the chunk's encoded content, in bytes. */
   readonly length: number
 }
 
 /** Numbers that the history keeps per topic; opaque to the store. */
 export type TopicRecord = readonly number[]
 
-/** Applied in the order of the fields, all or nothing. */
+/** An atomic write. Its fields are applied in the order of their declaration. */
 export interface HistoryWrite {
   /** Unknown chunks are ignored. */
   readonly remove: readonly Chunk[]
@@ -48,14 +48,16 @@ export interface HistoryContents extends Pick<HistoryWrite, 'add' | 'state'> {
 }
 
 export interface HistoryStore {
-  /** As last written; undefined in a new store. */
+  /** The state from the last write, or undefined in a new store. */
   state(): unknown
   topics(): Iterable<readonly [topic: string, TopicRecord]>
-  /** Lazily, in order of `lastTimestamp`: those at or after `timestamp`, or backwards those at or before it. */
+  /** Iterates lazily over a topic's chunks by `lastTimestamp`, forwards or backwards from `timestamp` inclusive. */
   ofTopic(topic: string, timestamp: Timestamp, isBackward?: boolean): Iterable<Chunk>
-  /** Lazily, in order of `batch.to`: those at or after `to`, or backwards those at or before it. */
+  /** Iterates lazily over an epoch's chunks by `batch.to`, forwards or backwards from `to` inclusive. */
   ofEpoch(epoch: Epoch, to: LogIndex, isBackward?: boolean): Iterable<Chunk>
-  /** The caller may keep the result. `removed`: by a write in progress. */
+  /**
+   * Reads a chunk's content, which the caller may keep. Returns `removed` if a write in progress has deleted the chunk.
+   */
   read(chunk: Chunk): Uint8Array | 'damaged' | 'removed'
   /**
    * The index has proved corrupt, possibly during the last read. Until the input `history-replaced`, reads end early or
@@ -71,5 +73,5 @@ export interface HistoryStore {
 }
 
 export type HistoryEffect =
-  /** One at a time. Answered by `history-stored`, `history-replaced` or `store-failed`. */
+  /** Only one write runs at a time. The shell answers with `history-stored`, `history-replaced` or `store-failed`. */
   { readonly type: 'store-history'; readonly write: HistoryWrite }

@@ -9,7 +9,10 @@ function hashOf(position: number, name: string, from = 0, to = name.length): num
   return hash ^ (hash >>> 15)
 }
 
-/** What a topic has, or what a filter requires of one: each literal level, and the number of levels. */
+/**
+ * The Bloom filter keys of a topic or topic filter: one per literal level, and one for the number of levels unless it
+ * ends in `#`.
+ */
 export function sketchKeysOf(name: string): number[] {
   const levels = name.split('/')
   const keys = levels.at(-1) === '#' ? [] : [hashOf(levels.length, '/')]
@@ -18,7 +21,7 @@ export function sketchKeysOf(name: string): number[] {
 }
 
 export class LevelSketch {
-  /** How many more topics it can take before it rules out too little. */
+  /** How many more topics fit before false positives become too frequent. */
   room: number
   readonly #words: Int32Array
 
@@ -30,7 +33,7 @@ export class LevelSketch {
 
   add(topic: string): void {
     this.room--
-    // The keys of `sketchKeysOf`, without its arrays.
+    // Sets the same keys as `sketchKeysOf`, without allocating arrays.
     let levels = 0
     for (let from = 0; from <= topic.length; levels++) {
       const slash = topic.indexOf('/', from)
@@ -41,7 +44,7 @@ export class LevelSketch {
     this.#set(hashOf(levels, '/'))
   }
 
-  /** @param keys of a filter. False: it matches none of the topics. */
+  /** False if the topic filter with these keys certainly matches none of the topics. */
   mayMatch(keys: readonly number[]): boolean {
     return keys.every((key) => (this.#words[this.#wordOf(key)]! & maskOf(key)) === maskOf(key))
   }

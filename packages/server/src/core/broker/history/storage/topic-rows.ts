@@ -21,18 +21,23 @@ export interface TopicRow {
   /** The newest message that was removed although a reader may still ask for it; 0: none. */
   removedIndex: LogIndex
   removedTimestamp: Timestamp
-  /** The same among the messages that an MQTT session would get. */
+  /** Like `removedIndex`, but only among the messages that an offline MQTT session would get. */
   removedReliableIndex: LogIndex
   /** All removed messages up to `removedIndex` lie in these intervals. */
   removedIn: readonly Interval[]
-  /** The ends of the newest chunks that may hold such messages, and others. */
+  /**
+   * The end of the newest chunk that may hold messages that an offline MQTT session would get. `unreliableUpTo` is the
+   * same for all other messages.
+   */
   reliableUpTo: Timestamp
   unreliableUpTo: Timestamp
-  /** The oldest chunks, as far as they are known to hold no others. Not stored. */
+  /**
+   * Totals of the oldest chunks that have been reduced to the messages that MQTT sessions or leases need. Not stored.
+   */
   readonly thinned: { upTo: Timestamp; count: number; bytes: number }
   /** No chunk holds messages from both sides of this timestamp. Not stored. */
   trimmedUpTo: Timestamp
-  /** When its policy may next cut a chunk. Not stored. */
+  /** When the topic's policy may next trim a chunk. Not stored. */
   nextCutMs: number
 }
 
@@ -65,12 +70,12 @@ export class TopicRows {
   count = 0
   /** The number of topics that have messages. */
   filled = 0
-  /** The same by first level. */
+  /** The number of topics that have messages, by first topic level. */
   readonly #filledBranches = new Map<string, number>()
-  /** The heap that those topics take. */
+  /** The estimated heap used by the topics that have messages. */
   heapBytes = 0
   readonly #tree = new TopicTree<TopicRow>()
-  /** Made on demand. Removed topics stay in it until it is full. */
+  /** A Bloom filter of the topics, built on demand. Removed topics stay in it until it is full. */
   #sketch: LevelSketch | undefined
   readonly #changed = new Set<TopicRow>()
 
@@ -84,7 +89,7 @@ export class TopicRows {
       const row = this.#open(topic)
       for (const [k, field] of fields.entries()) row[field] = record[k] ?? 0
       if (record.length < fields.length) {
-        // Older releases did not tell messages apart.
+        // Older releases did not distinguish messages by QoS.
         row.removedReliableIndex = row.removedIndex
         row.reliableUpTo = row.unreliableUpTo = row.newestTimestamp
       }
@@ -108,13 +113,13 @@ export class TopicRows {
     return this.#filledBranches.get(branchOf(topic)) ?? 0
   }
 
-  /** A row comes once per matching filter. */
+  /** Yields each row once per filter that matches it. */
   *matching({ filters, broadcasts }: Pick<Selection, 'broadcasts' | 'filters'>): Generator<TopicRow> {
     if (broadcasts && this.all.has('')) yield this.all.get('')!
     for (const filter of filters) if (this.#mayMatch(filter)) yield* this.#tree.matching(filter)
   }
 
-  /** The tree would visit every topic below a `+` to find that none has the levels after it. */
+  /** Checks the Bloom filter first, since the tree would visit every topic below a `+` even if none matches. */
   #mayMatch(filter: string): boolean {
     if (!filter.includes('+')) return true
     if ((this.#sketch?.room ?? -1) < 0) this.#sketch = new LevelSketch(this.all.values(), 2 * this.all.size)
@@ -149,7 +154,7 @@ export class TopicRows {
     this.#count(this.#edit(chunk.topic), chunk, -1)
   }
 
-  /** @param matters as for `coarsened` */
+  /** @param matters whether a gap between two loss intervals should be kept open; see `coarsened` */
   markRemoved(
     topic: string,
     loss: Loss,
@@ -172,14 +177,14 @@ export class TopicRows {
     this.withRemovals.delete(row)
   }
 
-  /** For an empty store: nothing is left to write. */
+  /** Empties the table after the store was replaced, without recording changes to write. */
   clear(): void {
     for (const topic of this.all.keys()) if (topic !== '') this.#tree.delete(topic)
     for (const rows of [this.all, this.withRemovals, this.#filledBranches, this.#changed]) rows.clear()
     this.bytes = this.count = this.filled = this.heapBytes = 0
   }
 
-  /** Later indexes belong to another log. */
+  /** Caps the loss records at `end`, since later indexes belong to a different log. */
   truncateTo(end: LogIndex): void {
     for (const row of this.withRemovals) {
       if (row.removedIndex > end) this.#edit(row.topic).removedIndex = end

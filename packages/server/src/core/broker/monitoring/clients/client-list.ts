@@ -13,19 +13,19 @@ import { countRanges, tallyOf, type Tally } from './range-counts.js'
 
 /** A client must match every field that is given. */
 export interface ClientSelection {
-  /** Part of its id, connection, user or address, in any case. */
+  /** A case-insensitive substring of the client's id, connection id, user name or address. */
   readonly search?: string | undefined
   readonly username?: string | undefined
   readonly server?: string | undefined
   readonly protocol?: ClientProtocol | undefined
-  /** One of its filters matches this topic. */
+  /** A topic that one of the client's filters must match. */
   readonly topic?: string | undefined
   readonly isLagging?: boolean | undefined
 }
 
 /**
- * Undefined stands for a batch of clients that are left out.
- * @param isWanted a first test, which saves the allocations for each of thousands of clients
+ * Yields the connected clients, and undefined after a batch of skipped ones, so that the job can pause.
+ * @param isWanted a cheap first test, which saves the allocations for each of thousands of clients
  */
 export function* connectedClients(
   needs: QueryParts,
@@ -34,7 +34,7 @@ export function* connectedClients(
   const all = [...needs.sessions.all()]
   for (let k = 0; k < all.length; k++) {
     const client = all[k]!
-    // One that has only registered, and has closed its side, lingers for a moment.
+    // A client that has only registered and then half-closed its connection lingers briefly, and is not listed.
     const isOver =
       needs.sessions.get(client.id) !== client || (client.hasEnded && client.member === undefined)
     if (!isOver && isWanted(client)) yield connectedClient(needs, client)
@@ -42,7 +42,10 @@ export function* connectedClients(
   }
 }
 
-/** Every server has the same. Undefined stands for a row that is left out, so that a job can pause there too. */
+/**
+ * Yields the offline clients, which are the same on every server. Yields undefined for a skipped row, so that the job
+ * can pause there too.
+ */
 function* offlineClients(needs: QueryParts): Generator<KnownClient | undefined> {
   for (const [key, row] of needs.persistent.sessions)
     yield row.endedAt === undefined ? undefined : storedSession(needs, key, row)
@@ -62,7 +65,7 @@ export function* listClients(
   const { isLagging = false } = selection
   const needsCounts = isLagging || sort === 'subscriptions' || sort === 'in-flight' || sort === 'lag'
   const hasNoLag = isLagging || sort === 'lag' ? noLagTest(needs) : () => false
-  // Clients that can be sorted without counts get theirs only if they are on the page.
+  // If sorting needs no message counts, they are computed only for the clients on the page.
   const collector = new PageCollector<KnownClient | ClientSummary>(request)
   const matches = matcherOf(selection)
   let skipped = 0
@@ -103,7 +106,7 @@ export function* listClients(
   }
 }
 
-/** A quick test, which nearly all connections pass. */
+/** Returns a cheap test that a client has no lag. Nearly all connections pass it. */
 function noLagTest({ outbox, streams, commit, presence }: QueryParts): (client: ClientState) => boolean {
   const backlogged = new Set(outbox.adapter?.backlogged())
   return (client) =>
@@ -112,14 +115,17 @@ function noLagTest({ outbox, streams, commit, presence }: QueryParts): (client: 
     deviceRowOf(presence, client)?.held === undefined
 }
 
-/** In the same order. */
+/** The summaries of these clients, in the same order. */
 export function* summariesOf(needs: QueryParts, clients: readonly KnownClient[]): Job<ClientSummary[]> {
   const summaries = new Map<string, ClientSummary>()
   yield* summarise(needs, clients, (summary, key) => summaries.set(key, summary))
   return clients.map(({ key }) => summaries.get(key)!)
 }
 
-/** A client that is up to date is visited at once. Objects that lived until the end would lengthen garbage collections. */
+/**
+ * An up-to-date client is visited immediately, since keeping its summary until the end would lengthen garbage
+ * collections.
+ */
 function* summarise(
   needs: QueryParts,
   clients: Iterable<KnownClient | undefined>,

@@ -34,7 +34,7 @@ export interface Lookup {
   readonly id: string
   readonly username?: string | undefined
   readonly protocol?: ClientProtocol | undefined
-  /** Offline clients count only if no connected one is meant equally well. */
+  /** Return offline clients only if no connected client matches equally well. */
   readonly prefersConnected?: boolean
   /** Also tell whether the client would get a message of this topic. */
   readonly topic?: string | undefined
@@ -45,7 +45,7 @@ export interface Match {
   readonly verdict?: DeliveryVerdict | undefined
 }
 
-/** What one server knows. */
+/** One server's current and past connections that match a lookup. */
 export interface Findings {
   readonly connected: readonly Match[]
   readonly past: readonly PastConnection[]
@@ -69,7 +69,7 @@ export function* findHere(needs: QueryParts, given: Lookup): Job<Findings> {
     client.member?.username === lookup.id ||
     needs.connectionLog.idOf(client) === lookup.id
   const found = yield* bestOf(connectedClients(needs, mayBeMeant), lookup)
-  // A connection may be named by its own id, and has the past of its client.
+  // If the lookup names a connection id, also find the past connections of that connection's client.
   const ids = new Set([
     lookup.id,
     ...found.map(({ identity }) => identity.clientId ?? identity.username ?? ''),
@@ -100,12 +100,12 @@ export function* resolveClient(
     const { identity } = each
     if (known.has(ownerOf(identity))) return
     known.add(ownerOf(identity))
-    // Its server no longer has the connection, and is about to log that.
+    // The client's server no longer has the connection, and is about to log the disconnect.
     const hasLeft = identity.server !== undefined && answered.has(identity.server)
     offline.push(hasLeft ? { ...each, identity: { ...identity, state: 'offline', server: undefined } } : each)
   }
   yield* findStored(needs, lookup.id, addIfNew, past)
-  // A client of which nothing is left must not make the id of an existing one ambiguous.
+  // A past client without stored state must not make the id of an existing client ambiguous.
   const existing = [...connected.map(({ client }) => client), ...offline.map(({ identity }) => identity)]
   if (existing.every((identity) => rankOf(identity, lookup) < 3))
     for (const each of past.toSorted((a, b) => b.disconnect.atMs - a.disconnect.atMs))
@@ -151,8 +151,8 @@ function pastOf(
 }
 
 /**
- * Of the servers' own records only that of the newest connection counts, since a server that was paused ends an older one
- * late. It says more than the log's row, which follows it closely.
+ * The client's last disconnect. Among the servers' local records only the newest connection counts, since a paused
+ * server ends an older one late. A local record is more detailed than the log's slightly later row, and is preferred.
  */
 function lastOf(past: readonly PastConnection[]): Disconnection | undefined {
   const newest = Math.max(...past.map(({ openedMs = 0 }) => openedMs))
@@ -162,7 +162,7 @@ function lastOf(past: readonly PastConnection[]): Disconnection | undefined {
     ?.disconnect
 }
 
-/** Nothing is stored for it, as for a clean session. */
+/** Describes a past client that has no stored state, such as a clean session. */
 function goneClient(
   needs: QueryParts,
   { username, clientId, protocol, disconnect }: PastConnection,
@@ -182,7 +182,7 @@ function goneClient(
   }
 }
 
-/** The same for all connections of one session or device. */
+/** A key that is the same for all connections of one session or device. */
 const ownerOf = ({
   username,
   clientId,
@@ -190,7 +190,7 @@ const ownerOf = ({
 }: Pick<ClientIdentity, 'clientId' | 'protocol' | 'username'>): string =>
   JSON.stringify([username, clientId, protocol === 'mqtt'])
 
-/** 0: it is not meant. */
+/** How well a client matches the lookup. Higher is better, and 0 means no match. */
 function rankOf({ connection, clientId, username, state, protocol }: ClientIdentity, lookup: Lookup): number {
   if (lookup.username !== undefined && username !== lookup.username) return 0
   if (lookup.protocol !== undefined && protocol !== lookup.protocol) return 0

@@ -1,4 +1,4 @@
-/** `jwp clients why`: whether a client would get a message of a topic, and what keeps it from that. */
+/** `jwp clients why`: whether a client would get a message of a topic, and if not, what prevents it. */
 import {
   anonymous,
   broadcastFilter,
@@ -39,7 +39,7 @@ export function verdictFor(
     return denial === undefined ? { verdict: 'maybe', reasons: [reason] } : no(denial, reason)
   }
   const absence = state === 'offline' ? whileOffline(view, best) : undefined
-  // Only its durable subscriptions are known while it is offline.
+  // Only a client's durable subscriptions are known while it is offline.
   const isUnknown = absence !== undefined && view.subscriptions.length === 0
   if (denial !== undefined || best === undefined)
     return no(
@@ -116,7 +116,7 @@ function delaysOf(
       code: 'socket-full',
       info: 'its socket buffer is full: the client reads more slowly than messages arrive',
     })
-  // At QoS 0 a message needs no slot, but it does not overtake those that wait for one.
+  // A QoS 0 message needs no slot in the window, but it does not overtake messages that are waiting for one.
   if (view.isWindowFull === true && (best.qos !== 0 || view.queued > 0))
     delays.push({
       code: 'window-full',
@@ -184,7 +184,7 @@ function distanceOf(filter: string, topic: string): number {
   let [start, end] = [0, 0]
   while (start < shorter && a[start] === b[start]) start++
   while (start + end < shorter && a[a.length - 1 - end] === b[b.length - 1 - end]) end++
-  // Relative, so that a short filter without anything in common is not the nearest.
+  // The distance is relative to the length, so that a short filter with nothing in common is not the nearest.
   return 1 - (start + end) / Math.max(a.length, b.length, 1)
 }
 

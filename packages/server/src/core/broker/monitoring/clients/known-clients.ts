@@ -25,12 +25,12 @@ import type { QueryParts } from '../parts.js'
 
 export interface KnownClient {
   readonly identity: ClientIdentity
-  /** No other client has it. */
+  /** A key that is unique among all clients. */
   readonly key: string
   readonly subject: Subject
-  /** Its connection to this server. */
+  /** The client's connection to this server, if any. */
   readonly client?: ClientState
-  /** As of the call. */
+  /** The client's subscriptions and delivery state at the time of the call. */
   view(): ClientView
 }
 
@@ -65,7 +65,10 @@ export function connectedClient(needs: QueryParts, client: ClientState): KnownCl
   }
 }
 
-/** An MQTT session by its rows. One that they show as connected is `unreachable` until its server says otherwise. */
+/**
+ * Describes an MQTT session from its stored rows. A session stored as connected is `unreachable` until its server
+ * answers.
+ */
 export function storedSession(needs: QueryParts, key: string, row: SessionRow): KnownClient {
   const { username, clientId, endedAt, home } = row
   return {
@@ -84,7 +87,7 @@ export function storedSession(needs: QueryParts, key: string, row: SessionRow): 
   }
 }
 
-/** The same for a device, or for a user's connections without one. */
+/** Describes a device from its presence row, or a user's connections that have no device. */
 export function storedRecipient(needs: QueryParts, recipient: string, row: PresenceRow): KnownClient {
   const [username, clientId] = [userOfRecipient(recipient), deviceNameOf(recipient)]
   const owner = row.connections.at(-1)?.[0]
@@ -110,7 +113,7 @@ export const offlineSubject = ({ options }: QueryParts, username: string, client
   rules: hasOutsideUsers(options) && username !== anonymous ? unknownRules : undefined,
 })
 
-/** For a client that reads a stream without an adapter's queue. */
+/** The delivery state of a client that reads its stream directly, without an adapter's send queue. */
 function viewOfStream(needs: QueryParts, client: ClientState): ClientView {
   const { streams, topicReaders, commit, members, presence, tracker, clientWindows } = needs
   const stream = streams.of(client.id)
@@ -184,7 +187,10 @@ function viewOfRows({ persistent, commit }: QueryParts, key: string, row: Sessio
   }
 }
 
-/** Its other filters are not stored, so only its next login tells what they add. */
+/**
+ * The backlog of a user or device from its presence row. Non-durable filters are not stored, so their messages are not
+ * counted.
+ */
 function viewOfRecipient(
   { presence, commit, options }: QueryParts,
   recipient: string,
@@ -207,7 +213,7 @@ function viewOfRecipient(
   }
 }
 
-/** @param holes ascending */
+/** The parts of a range that lie outside `holes`, which must be in ascending order. */
 function rangesBeside(holes: readonly Interval[], { filter, after, upTo }: FilterRange): FilterRange[] {
   const starts = [after, ...holes.map(([, end]) => end)]
   return starts.map((start, k) => ({

@@ -5,14 +5,16 @@ import type { Permissions } from '../../acl/permissions.js'
 import type { Subject } from '../../acl/rule.js'
 import { between, type Interval } from '../../history/storage/intervals.js'
 
-/** Each earlier set of rules takes as long to build as there are rules. */
+/**
+ * The most ACL changes to examine, since building each earlier rule set takes time proportional to the number of rules.
+ */
 const maxChanges = 8
 
-/** For one query. */
+/** An instance serves one query. */
 export class PastRights {
   /** Up to this index the rules are not examined. */
   readonly unknownUpTo: LogIndex
-  /** The periods between the last changes, oldest first. The current one is not among them. */
+  /** The periods between the most recent ACL changes, oldest first, excluding the current period. */
   readonly #periods: { readonly interval: Interval; rules?: AccessRules }[]
 
   constructor(private readonly permissions: Pick<Permissions, 'changeIndexes' | 'forMessageAt' | 'now'>) {
@@ -21,7 +23,7 @@ export class PastRights {
     this.#periods = changes.slice(1).map((end, k) => ({ interval: [changes[k]!, end] }))
   }
 
-  /** @param intervals ascending and disjoint, as is the result */
+  /** The parts of `intervals` in which the subject may read the topic. Input and result are ascending and disjoint. */
   allowedOf(
     subject: Subject,
     topic: string | undefined,

@@ -12,13 +12,13 @@ import type { HistoryParts } from '../../history/parts.js'
 import { forEach, maxReads, type Job } from '../job.js'
 import { PastRights } from './past-rights.js'
 
-/** The messages in any of these ranges that the subject may read. `countRanges` fills in the rest. */
+/** Counts the messages in any of these ranges that the subject may read. `countRanges` fills in the results. */
 export interface Tally {
   readonly subject: Subject
   readonly ranges: readonly FilterRange[]
   count: number
   isUpperBound: boolean
-  /** This server has dropped some of them. */
+  /** This server has dropped some of the messages in the ranges. */
   hasMissed: boolean
 }
 
@@ -33,7 +33,7 @@ export const tallyOf = (subject: Subject, ranges: readonly FilterRange[] = []): 
 /** A set of log indexes that grows at its end. */
 class IndexSet {
   readonly #lasts: LogIndex[] = []
-  /** The size of the set up to each of those. */
+  /** The size of the set up to each index in `#lasts`. */
   readonly #sums: number[] = []
 
   add(index: LogIndex, count = 1): void {
@@ -59,7 +59,7 @@ interface TopicMessages {
   readonly topic: string
   readonly all: IndexSet
   readonly reliable: IndexSet
-  /** Some were counted without being read. */
+  /** Some messages were counted without checking their expiry or QoS. */
   isUpperBound: boolean
 }
 
@@ -152,7 +152,7 @@ function* countInLog(
   })
 }
 
-/** By this server's record of what it has evicted. Other servers are not asked. */
+/** Whether this server has evicted any of the tally's messages. Other servers are not asked. */
 function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo]: Interval): boolean {
   const old = ranges.filter((range) => range.after < upTo)
   const filters = [...new Set(old.map(({ filter }) => filter))].filter((filter) => filter !== broadcastFilter)
@@ -162,7 +162,7 @@ function hasMissed({ openReader }: HistoryParts, { ranges }: Tally, [after, upTo
   return reader.lostIn(after, upTo) > 0
 }
 
-/** It reads the archive's index, which has neither the QoS nor the expiry of each message. */
+/** Counts from the archive's index, which has neither the QoS nor the expiry of each message. */
 function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedOf: AllowedOf): Job<void> {
   const { archive, history } = needs
   const wantedBy = (filter: string) =>
@@ -188,7 +188,7 @@ function* countInArchive(needs: Counting, tally: Tally, base: LogIndex, allowedO
   }
 }
 
-/** A message counts once, however many of the filters match it. */
+/** Groups the ranges by topic, so that a message counts once, however many filters match it. */
 function* rangesByTopic<Topic>(
   { ranges }: Tally,
   topicsOf: (filter: string) => Iterable<Topic>,

@@ -15,7 +15,7 @@ export interface MessageRequest {
   /** `$broadcast` selects the messages without a topic. */
   readonly filter: string
   readonly limit: number
-  /** Both are exclusive. */
+  /** Exclusive timestamp bounds for the messages. */
   readonly before?: Timestamp | undefined
   readonly after?: Timestamp | undefined
   /** How much of each payload is shown. */
@@ -35,7 +35,7 @@ export function previewOf(
   const payload = retain === 'clear' ? new Uint8Array(0) : payloadOfRecord(body, platform)
   const bytes = payload.length
   let end = Math.min(bytes, maxBytes)
-  // Cuts between characters.
+  // Move back to a UTF-8 character boundary.
   for (let back = 0; back < 3 && end < bytes && (payload[end]! & 0xc0) === 0x80; back++) end--
   const text = platform.decodeUtf8(payload.subarray(0, end))
   if (!unprintable.test(text)) return { bytes, encoding: 'text', data: text, isTruncated: end < bytes }

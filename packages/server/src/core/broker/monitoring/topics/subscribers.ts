@@ -7,7 +7,7 @@ import { offlineSubject } from '../clients/known-clients.js'
 import { forEach, type Job } from '../job.js'
 import type { QueryParts } from '../parts.js'
 
-/** Of this server's clients, in the same order. */
+/** The number of this server's clients that subscribe to each topic, in the order of `topics`. */
 export function* subscribersOf(needs: QueryParts, topics: readonly string[]): Job<number[]> {
   const { topicReaders, streams, sessions, permissions } = needs
   const counts: number[] = []

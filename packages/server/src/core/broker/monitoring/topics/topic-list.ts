@@ -17,7 +17,7 @@ import type { QueryParts } from '../parts.js'
 import { recentMessages, reportOf } from './messages.js'
 import { offlineSubscribersOf } from './subscribers.js'
 
-/** `subscribers` is 0: the servers are asked for that afterwards. */
+/** Reports by topic. Their `subscribers` field is 0 until each server has been asked for its count. */
 type Reports = Map<string, TopicReport>
 
 /** How much of a payload is shown in a list, and for a single topic. */
@@ -121,11 +121,11 @@ function* eachTopic(
   yield* forEach(archive.topics.all.values(), ({ topic, count }) => {
     if (count > 0 && logTopics.named(topic) === undefined) consider(topic)
   })
-  // An update moves a row to the end of its table, where it would be visited again.
+  // Iterate over a copy of the topics: an update moves a row to the end of its table, where it would be visited again.
   yield* forEach(retained.topics(), (topic) => matches(topic) && visit(topic))
 }
 
-/** 0: it has no message. */
+/** The timestamp of the topic's newest message, or 0 if it has none. */
 function newestOf({ logTopics, archive }: QueryParts, name: string): Timestamp {
   const logged = logTopics.named(name)
   if (logged !== undefined) return logTopics.newestOf(logged)
@@ -133,7 +133,7 @@ function newestOf({ logTopics, archive }: QueryParts, name: string): Timestamp {
   return row === undefined || row.count === 0 ? 0 : row.newestTimestamp
 }
 
-/** By the indexes' totals, which include hidden messages until those are dropped. */
+/** Sorts by the indexes' totals, which include expired and purged messages until those are dropped. */
 function sortValueOf(needs: QueryParts, topic: string, sort: TopicSort): string | number {
   if (sort === 'topic') return topic
   const name = storedName(topic)
@@ -150,7 +150,7 @@ interface Totals {
   readonly floor: Timestamp
   count: number
   bytes: number
-  /** The index of its newest message in the log. */
+  /** The index of the topic's newest message in the log. */
   last: LogIndex
 }
 
@@ -189,11 +189,11 @@ function* reportsOf(needs: QueryParts, topics: readonly string[]): Job<Reports> 
   return reports
 }
 
-/** Of the messages that a history request would return. */
+/** Totals, per topic, the messages that a history request would return. */
 function* totalsOf(needs: QueryParts, names: readonly string[]): Job<Map<string, Totals>> {
   const { history, archive, log, logTopics, commit } = needs
   const floors = history.policyFloors()
-  // The history reads an archived message from the log for as long as that has it.
+  // A message that is in both the archive and the log is counted from the log.
   const { base } = log
   const all = new Map<string, Totals>()
   let reads = maxReads
