@@ -55,7 +55,7 @@ export interface SimulationOutcome extends SimulationSummary {
 }
 
 /** How often to yield to the event loop for signals and timers. Runs are too short to yield after each. */
-const breatheEveryMs = 50
+const yieldEveryMs = 50
 /** Bounds the time spent shrinking: a run takes a few tenths of a second at most. */
 const maxShrinkRuns = 400
 
@@ -67,18 +67,18 @@ export async function runSimulation(options: SimulationOptions = {}): Promise<Si
     out(visibleJson(line))
   }
   const tally = new Tally(faults)
-  let breathedMs = performance.now()
+  let yieldedMs = performance.now()
   for (let seed = firstSeed; seed < firstSeed + seeds && options.signal?.aborted !== true; seed++) {
     const watch = (world: World): Observer => (trace && !json ? new Transcript(world, write) : {})
     const plan = drawPlan(seed, faultMixes[faults])
     const result = options.shrink === true ? runShrunk(plan, watch) : runPlan(plan, nodePlatform, watch)
     tally.add(seed, result)
     if (!json && result.violations.length > 0) linesOfFailure(seed, faults, result).forEach(write)
-    if (result.violations.length > 0) options.keepTranscript?.(seed, storyOf(result.plan))
+    if (result.violations.length > 0) options.keepTranscript?.(seed, transcriptOf(result.plan))
     options.onProgress?.({ seed, done: tally.count, of: seeds, failed: tally.failedCount })
-    if (performance.now() - breathedMs > breatheEveryMs) {
+    if (performance.now() - yieldedMs > yieldEveryMs) {
       await new Promise((resolve) => setImmediate(resolve))
-      breathedMs = performance.now()
+      yieldedMs = performance.now()
     }
   }
   const summary = tally.summary()
@@ -87,7 +87,7 @@ export async function runSimulation(options: SimulationOptions = {}): Promise<Si
   return { ...summary, exitCode: summary.failures.length === 0 ? 0 : 1 }
 }
 
-function storyOf(plan: WorldPlan): string[] {
+function transcriptOf(plan: WorldPlan): string[] {
   const lines: string[] = []
   runPlan(plan, nodePlatform, (world) => new Transcript(world, (line) => lines.push(line)))
   return lines

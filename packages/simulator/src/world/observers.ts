@@ -94,7 +94,7 @@ export interface Observer {
   clientComplains?(client: ClientProcess, info: string): void
   /** An incompatible server got a request from `host`. `foreignAnswered` reports the replies to its own requests. */
   foreignAsked?(foreign: ForeignServer, host: string, message: ServerMessage): void
-  foreignAnswered?(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void
+  foreignAnswered?(foreign: ForeignServer, target: Address, answers: readonly ServerMessage[]): void
   /** A scheduled fault is injected. `text` describes it. */
   faultStruck?(text: string): void
 }

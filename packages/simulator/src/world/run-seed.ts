@@ -1,18 +1,17 @@
 /** Runs one simulation from start to end: the fault phase, recovery, and the final checks. */
 import type { Platform } from '@jwp/protocol'
-import { introduceUnknownServers } from './acquaintance.js'
+import { introduceUnknownServers } from './isolated-servers.js'
 import { Judge, type Verdict } from './checks/judge.js'
 import { whyNotConverged } from './checks/convergence.js'
 import { whyGroupsAreBusy } from './checks/groups-at-rest.js'
 import { whyTooManyClients } from './checks/memory.js'
 import { whyRoomsAreWrong } from './checks/room-presence.js'
-import { whyPresenceIsWrong } from './checks/who-is-online.js'
+import { whyPresenceIsWrong } from './checks/online-users.js'
 import type { FaultFamily } from './faults/draw-faults.js'
 import type { Observer } from './observers.js'
 import { drawPlan } from './plan/draw-plan.js'
 import type { Violation } from './checks/violation.js'
-import { hasUsers } from './plan/has-users.js'
-import type { WorldPlan } from './plan/world-plan.js'
+import { hasUsers, type WorldPlan } from './plan/world-plan.js'
 import { keepAliveMs } from './processes/mqtt/mqtt-client.js'
 import { outnumberedGraces, simulatedTiming } from './simulated-timing.js'
 import { World } from './world.js'
@@ -34,7 +33,7 @@ const steadyWithRetentionMs = 3_000
 /** A server that still wants to move clients does so within this time. */
 const calmMs = 3_000
 /** An entry in flight reaches all servers within this share of the recovery limit. Both grow with link latency. */
-const underWayShare = 0.1
+const inFlightShare = 0.1
 /** After convergence, presence settles within a heartbeat timeout and a membership sweep. */
 const presenceWithinMs = 1_500
 /** Longer than any job, lease or backoff, and shorter than the dispatcher's sweep, which would hide a stall. */
@@ -61,14 +60,14 @@ export function runPlan(plan: WorldPlan, platform: Platform, watch?: (world: Wor
   const { judge, world } = worldOf(plan, platform)
   if (watch !== undefined) world.observe(watch(world))
   world.advance(plan.harmMs)
-  return healed(world, judge)
+  return healAndCheck(world, judge)
 }
 
 /** Returns the first violation, or undefined if there is none. Faster than a full run, since it stops early. */
 export function firstViolation(plan: WorldPlan, platform: Platform): Violation | undefined {
   const { judge, world } = worldOf(plan, platform)
   const isBroken = (): boolean => judge.violations.length > 0
-  if (!world.advanceUntil(isBroken, plan.harmMs)) healed(world, judge)
+  if (!world.advanceUntil(isBroken, plan.harmMs)) healAndCheck(world, judge)
   return judge.violations[0]
 }
 
@@ -92,9 +91,9 @@ function recoveryLimitMs(world: World): number {
 }
 
 /** Ends the faults, waits for the cluster to converge, and runs the final checks. */
-function healed(world: World, judge: Judge): RunResult {
+function healAndCheck(world: World, judge: Judge): RunResult {
   const { plan } = world
-  const underWayMs = underWayShare * plan.healWithinMs
+  const inFlightMs = inFlightShare * plan.healWithinMs
   world.heal()
   judge.harmIsOver()
   world.say('the harm is over')
@@ -114,7 +113,7 @@ function healed(world: World, judge: Judge): RunResult {
     const hasBacklog = world.alive().some(({ core }) => core.inspect().hasArchivedBacklog())
     // An entry may be in flight just now, such as a `keep` entry for idle sessions. The end of a backlog from the
     // history cannot be compared with the log, so it needs another round to arrive.
-    isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10) && !hasBacklog
+    isSteady = world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10) && !hasBacklog
   }
   const healedInMs = world.elapsedMs - healsFromMs
   if (isSteady && world.mqttClients.length > 0) awaitWills(world)
@@ -133,7 +132,7 @@ function healed(world: World, judge: Judge): RunResult {
   if (isSteady && world.mqttClients.length > 0)
     world.advanceUntil(() => whyTooManyClients(world) === undefined, 10_250)
   // A periodic `keep` entry for idle sessions may be in flight just now.
-  if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, underWayMs, 10)
+  if (isSteady) world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightMs, 10)
   judge.judgeEnd()
   return {
     ...judge.verdict(),
@@ -197,12 +196,12 @@ function awaitRooms(world: World): void {
 /** Checks that presence settles to the true state, and that the log then stops growing. */
 function watchPresence(world: World, judge: Judge): void {
   // A redirected user that never arrives is reported as offline only after a timeout.
-  world.advanceUntil(() => !isAnybodyMoving(world), simulatedTiming.movedWithinMs)
+  world.advanceUntil(() => !isAnyUserMoving(world), simulatedTiming.movedWithinMs)
   world.advanceUntil(() => whyPresenceIsWrong(world) === undefined, presenceWithinMs)
   const connections = world.eventSources[0]?.connections
   world.advance(presenceWithinMs)
   // On high-latency links, the last entry may still be on its way down the tree.
-  world.advanceUntil(() => whyNotConverged(world) === undefined, underWayShare * world.plan.healWithinMs)
+  world.advanceUntil(() => whyNotConverged(world) === undefined, inFlightShare * world.plan.healWithinMs)
   const lastIndexes = (): number[] => world.alive().map((server) => server.core.inspect().lastIndex)
   let before = lastIndexes()
   world.advance(presenceWithinMs)
@@ -231,7 +230,7 @@ function hasOnlyCursorsAfter(world: World, lastIndexes: readonly number[]): bool
   return kinds.length > 0 && kinds.every((kind) => kind === 'session' || kind === 'group' || kind === 'level')
 }
 
-function isAnybodyMoving(world: World): boolean {
+function isAnyUserMoving(world: World): boolean {
   const rows = world.alive().flatMap(({ core }) => core.inspect().presence().users)
   return rows.some(([, { moving }]) => moving !== undefined)
 }

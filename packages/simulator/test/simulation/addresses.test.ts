@@ -9,13 +9,13 @@ import { drawPlan, shrinkPlan, type WorldPlan } from '@jwp/simulator/world'
 const seedsPerMix = 400
 const partitioned: FaultMix = 'all'
 
-interface Goer {
+interface PlannedClient {
   readonly servers: readonly string[]
 }
 
-const twinsOf = ({ faults }: WorldPlan): Goer[] => faults.filter((fault) => fault.kind === 'twin')
+const twinsOf = ({ faults }: WorldPlan): PlannedClient[] => faults.filter((fault) => fault.kind === 'twin')
 
-const goersOf = (plan: WorldPlan): Goer[] => [
+const clientsOf = (plan: WorldPlan): PlannedClient[] => [
   // The publishers of a long split stay on their sides. No server dies in those runs. A probe measures one server.
   ...plan.clients.filter(({ name, isProbe }) => name !== 'left' && name !== 'right' && isProbe !== true),
   ...(plan.mqttClients ?? []),
@@ -31,7 +31,7 @@ for (const mix of Object.keys(faultMixes).filter((name) => !name.startsWith('str
     for (let seed = 1; seed <= seedsPerMix; seed++) {
       const plan = drawPlan(seed, faultMixes[mix])
       const names = plan.servers.map(({ name }) => name).sort()
-      for (const { servers } of goersOf(plan)) t.deepEqual([...servers].sort(), names, `seed ${seed}`)
+      for (const { servers } of clientsOf(plan)) t.deepEqual([...servers].sort(), names, `seed ${seed}`)
       twins += twinsOf(plan).length
     }
     t.is(twins > 0, faultMixes[mix].length > 0 && mix !== 'outages' && mix !== 'absences')
@@ -45,6 +45,6 @@ test('after a plan is shrunk, its clients know exactly the remaining servers', (
     const smallest = shrinkPlan(plan, (smaller) => twinsOf(smaller).length > 0, 100)
     const names = smallest.servers.map(({ name }) => name)
     t.is(names.length, 1, `seed ${seed}`)
-    for (const { servers } of goersOf(smallest)) t.deepEqual(servers, names, `seed ${seed}`)
+    for (const { servers } of clientsOf(smallest)) t.deepEqual(servers, names, `seed ${seed}`)
   }
 })

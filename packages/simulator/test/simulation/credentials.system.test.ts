@@ -1,13 +1,13 @@
 /** Checks that simulation runs actually exercise login tickets and tokens. */
 import test from 'ava'
-import { keepsItsPromises } from '../support/worlds.js'
+import { assertGuarantees } from '../support/assert-guarantees.js'
 
 test('token clients renew, present expired tokens, and lose nothing', (t) => {
-  const judged = [1, 2, 3, 4].map((seed) => keepsItsPromises(t, seed, 'tokens').credentials)
+  const judged = [1, 2, 3, 4].map((seed) => assertGuarantees(t, seed, 'tokens').credentials)
   t.true(judged.some(({ renewals }) => renewals > 0))
   t.true(judged.some(({ expiredTokens }) => expiredTokens > 0))
 })
 
 test('users with passwords resume with tickets', (t) => {
-  t.true([1, 2, 3, 4, 5, 6].some((seed) => keepsItsPromises(t, seed, 'people').credentials.tickets > 0))
+  t.true([1, 2, 3, 4, 5, 6].some((seed) => assertGuarantees(t, seed, 'people').credentials.tickets > 0))
 })

@@ -3,7 +3,7 @@ import test from 'ava'
 import { faultMixes, nodePlatform } from '@jwp/simulator'
 import { runSeed, Transcript } from '@jwp/simulator/world'
 
-function storyOf(seed: number): string[] {
+function transcriptOf(seed: number): string[] {
   const lines: string[] = []
   runSeed(seed, faultMixes.all, nodePlatform, (world) => new Transcript(world, (line) => lines.push(line)))
   return lines
@@ -11,12 +11,12 @@ function storyOf(seed: number): string[] {
 
 for (const seed of [3, 17, 40]) {
   test(`seed ${seed} gives the same transcript twice`, (t) => {
-    const story = storyOf(seed)
+    const story = transcriptOf(seed)
     t.true(story.length > 100)
-    t.deepEqual(storyOf(seed), story)
+    t.deepEqual(transcriptOf(seed), story)
   })
 }
 
 test('different seeds give different transcripts', (t) => {
-  t.notDeepEqual(storyOf(3), storyOf(17))
+  t.notDeepEqual(transcriptOf(3), transcriptOf(17))
 })

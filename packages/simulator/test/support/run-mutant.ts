@@ -32,32 +32,32 @@ const mutated = (await import(`${import.meta.resolve('@jwp/simulator/world')}?mu
  * Seeds to try with the stored plan. It runs quickly, and other random delays often restore a timing that a code change
  * has shifted.
  */
-const maxOtherChances = 400
+const maxOtherSeeds = 400
 
 const smallPlan = mutantPlanOf(mutant.title)
 if (!isKeeping) {
-  if (smallPlan !== undefined) tell('its small world', smallPlan)
-} else if (smallPlan === undefined || !lookAround(smallPlan)) await lookFurther()
+  if (smallPlan !== undefined) reportIfExposed('its small world', smallPlan)
+} else if (smallPlan === undefined || !tryOtherSeeds(smallPlan)) await searchNewPlan()
 
 /** The same servers, clients and faults, with other delays. */
-function lookAround(plan: WorldPlan): boolean {
-  for (let seed = 1; seed <= maxOtherChances; seed++)
-    if (tell(`its small world with seed ${seed}`, { ...plan, seed })) return true
+function tryOtherSeeds(plan: WorldPlan): boolean {
+  for (let seed = 1; seed <= maxOtherSeeds; seed++)
+    if (reportIfExposed(`its small world with seed ${seed}`, { ...plan, seed })) return true
   return false
 }
 
-async function lookFurther(): Promise<void> {
+async function searchNewPlan(): Promise<void> {
   if (mutant.in === 'its plan') return
   if (mutant.in.endsWith('.json')) {
     const plan = new URL(`../../kept-plans/${mutant.in}`, import.meta.url)
-    tell(mutant.in, JSON.parse(await readFile(plan, 'utf8')) as WorldPlan)
+    reportIfExposed(mutant.in, JSON.parse(await readFile(plan, 'utf8')) as WorldPlan)
     return
   }
   for (let seed = 1; seed <= maxRuns; seed++)
-    if (tell(`seed ${seed}`, drawPlan(seed, faultMixes[mutant.in as FaultMix]))) return
+    if (reportIfExposed(`seed ${seed}`, drawPlan(seed, faultMixes[mutant.in as FaultMix]))) return
 }
 
-function tell(where: string, plan: WorldPlan): boolean {
+function reportIfExposed(where: string, plan: WorldPlan): boolean {
   const broken = brokenByMutant(plan)
   if (broken === undefined) return false
   const { promise, atMs, what } = broken

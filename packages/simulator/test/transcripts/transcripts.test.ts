@@ -5,8 +5,8 @@
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import test from 'ava'
-import { playStory } from '../support/play-story.js'
-import { formatTranscript, parseTranscript } from '../support/story-script.js'
+import { runScript } from '../support/run-script.js'
+import { formatTranscript, parseTranscript } from '../support/transcript-script.js'
 
 // Compiled tests run from test/dist/transcripts; the texts stay with their sources.
 const folder = new URL('../../transcripts/', import.meta.url)
@@ -18,7 +18,7 @@ for (const file of readdirSync(folder)
   const title = file.replace(/\.txt$/, '').replaceAll('-', ' ')
   test(title, (t) => {
     const { script, commands, story } = parseTranscript(readFileSync(new URL(file, folder), 'utf8'))
-    const played = playStory(commands)
+    const played = runScript(commands)
     // Checked even when updating: no guarantee is violated, and the cluster converges.
     t.deepEqual(played.wrong, [])
     if (isUpdating) writeFileSync(new URL(file, folder), formatTranscript(script, played.text))

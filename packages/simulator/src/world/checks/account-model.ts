@@ -7,9 +7,9 @@ import { jsonOf } from './read-bytes.js'
 type Mark = readonly [publisher: string, n: number]
 
 /** The account id under which the log has the ban of a name: "outside" in hex. */
-const ofTheName = '6f757473696465'
+const nameBanAccount = '6f757473696465'
 
-interface Said {
+interface AccountChange {
   readonly username: string
   readonly account: string
   readonly does: 'ban' | 'secret' | 'delete' | 'kick'
@@ -46,25 +46,25 @@ export class AccountModel {
   readonly verifiers = new Set<string>()
   readonly #owners = new Map<string, Registered>()
   readonly #deleted = new Set<string>()
-  readonly #changes: (Said & { readonly mark: Mark })[] = []
+  readonly #changes: (AccountChange & { readonly mark: Mark })[] = []
 
   /** @returns the username, if this entry removed or replaced its owner */
   apply({ kind, publisher, n, body }: Entry): string | undefined {
     if (kind !== 'register' && kind !== 'account') return undefined
-    const said = jsonOf(body) as Said & Registered
-    const { username } = said
-    const verifier = kind === 'register' ? said.verifier : said.secret?.verifier
+    const parsed = jsonOf(body) as AccountChange & Registered
+    const { username } = parsed
+    const verifier = kind === 'register' ? parsed.verifier : parsed.secret?.verifier
     if (verifier !== undefined) this.verifiers.add(verifier)
     const before = this.#ownerOf(username)
     if (kind === 'account') {
-      if (said.does === 'delete') this.#deleted.add(`${username} ${said.account}`)
-      else this.#changes.push({ ...said, mark: said.first ?? [publisher, n] })
+      if (parsed.does === 'delete') this.#deleted.add(`${username} ${parsed.account}`)
+      else this.#changes.push({ ...parsed, mark: parsed.first ?? [publisher, n] })
       return before !== undefined && this.#ownerOf(username) === undefined ? username : undefined
     }
-    for (const account of said.after ?? []) this.#deleted.add(`${username} ${account}`)
-    if (this.#ownerOf(username) !== undefined || this.isDeleted(username, said.account ?? said.salt))
+    for (const account of parsed.after ?? []) this.#deleted.add(`${username} ${account}`)
+    if (this.#ownerOf(username) !== undefined || this.isDeleted(username, parsed.account ?? parsed.salt))
       return undefined
-    this.#owners.set(username, said)
+    this.#owners.set(username, parsed)
     return this.#hadOthers(username) ? username : undefined
   }
 
@@ -81,7 +81,7 @@ export class AccountModel {
     const owner = this.#ownerOf(username)
     if (owner === undefined) return undefined
     const account = owner.account ?? owner.salt
-    const secrets = this.#standing(username, account, 'secret').map(({ secret }) => secret!)
+    const secrets = this.#changesInEffect(username, account, 'secret').map(({ secret }) => secret!)
     const { salt, verifier } = secrets.findLast(({ isOperators }) => isOperators) ?? secrets.at(-1) ?? owner
     return { account, salt, verifier, isBanned: this.isBanned(username) }
   }
@@ -89,13 +89,13 @@ export class AccountModel {
   /** Whether the name or its current account is banned. */
   isBanned(username: string): boolean {
     const owner = this.#ownerOf(username)
-    return [ofTheName, ...(owner === undefined ? [] : [owner.account ?? owner.salt])].some((account) =>
-      this.#standing(username, account, 'ban').some(({ ban }) => ban!.isBanned),
+    return [nameBanAccount, ...(owner === undefined ? [] : [owner.account ?? owner.salt])].some((account) =>
+      this.#changesInEffect(username, account, 'ban').some(({ ban }) => ban!.isBanned),
     )
   }
 
   /** The changes still in effect. A change is superseded by a later one whose author had seen it. */
-  #standing(username: string, account: string, does: Said['does']): readonly Said[] {
+  #changesInEffect(username: string, account: string, does: AccountChange['does']): readonly AccountChange[] {
     const about = this.#changes.filter(
       (change) => change.username === username && change.account === account && change.does === does,
     )

@@ -23,11 +23,11 @@ import { excuseOnEitherSide, type Fork } from './forks.js'
 import { isVisit, visitorOf } from './is-visit.js'
 import { positionsByKey, type ShadowLog } from './log-shadow.js'
 import { PresenceModel, recipientOf, type ModelUser } from './presence-model.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 import { asciiOf, jsonOf } from './read-bytes.js'
 
 /** One login of a client process, and what the server delivered on that connection. */
-interface Sitting {
+interface LoginRecord {
   readonly server: ServerProcess
   readonly visit: string
   /** The connection's number, since a user may log in twice in one turn. Undefined if it closed within that turn. */
@@ -57,8 +57,8 @@ interface Hold {
 }
 
 export class Backlog extends Checker implements Observer {
-  readonly #open = new Map<ServerProcess, Map<ClientId, Sitting>>()
-  readonly #sittings: Sitting[] = []
+  readonly #open = new Map<ServerProcess, Map<ClientId, LoginRecord>>()
+  readonly #logins: LoginRecord[] = []
   readonly #holds: Hold[] = []
   /** The number of messages checked that a backlog had to include. */
   judged = 0
@@ -85,34 +85,34 @@ export class Backlog extends Checker implements Observer {
 
   clientSays({ host }: ClientProcess, command: ClientCommand): void {
     if (command.command !== 'DELIVERED' || command.cursors === undefined) return
-    const sitting = this.#sittings.findLast(({ visit }) => visit === host)
-    if (sitting === undefined) return
+    const connection = this.#logins.findLast(({ visit }) => visit === host)
+    if (connection === undefined) return
     this.#holds.push({
       visit: host,
       atMs: this.world.queue.nowMs,
-      appliedUpTo: sitting.server.core.inspect().applied,
+      appliedUpTo: connection.server.core.inspect().applied,
       cursors: command.cursors.filter(([, at]) => at < command.index),
     })
   }
 
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void {
-    const sitting = this.#open.get(server)?.get(client)
-    if (sitting === undefined) return
+    const connection = this.#open.get(server)?.get(client)
+    if (connection === undefined) return
     const { plan, elapsedMs } = this.world
-    const isDelayed = isDisturbed(plan.faults, elapsedMs, elapsedMs + heardWithinMs, [
+    const isDelayed = isDisturbed(plan.faults, elapsedMs, elapsedMs + receivedWithinMs, [
       server.host,
-      sitting.visit,
+      connection.visit,
     ])
     const text = lines.map((line) => asciiOf(line)).join('')
     for (const line of text.split('\n')) {
       if (line === '') continue
-      const said = JSON.parse(line) as Extract<ServerCommand, { command: 'ACTIVITY_BROADCAST' }>
-      if (said.command !== 'ACTIVITY_BROADCAST') continue
-      const { publisher, n, activity, topic } = said
+      const message = JSON.parse(line) as Extract<ServerCommand, { command: 'ACTIVITY_BROADCAST' }>
+      if (message.command !== 'ACTIVITY_BROADCAST') continue
+      const { publisher, n, activity, topic } = message
       const key = publisher === undefined ? textOf(activity) : `${publisher}:${n}`
-      sitting.written.push(key)
-      if (isDelayed) sitting.delayed.add(key)
-      if (topic !== undefined) sitting.onTopics.add(key)
+      connection.written.push(key)
+      if (isDelayed) connection.delayed.add(key)
+      if (topic !== undefined) connection.onTopics.add(key)
     }
   }
 
@@ -123,7 +123,7 @@ export class Backlog extends Checker implements Observer {
     const policy = plan.limits?.offline ?? 'missed'
     const model = new PresenceModel(log, log.entries.length)
     this.forgotten = model.forgettings
-    const places = positionsByKey(log)
+    const indexes = positionsByKey(log)
     const byText = new Map<string, string>()
     for (const { isActivity, key, body } of log.entries)
       if (isActivity) byText.set(textOf(activityOf(body)), key)
@@ -131,7 +131,7 @@ export class Backlog extends Checker implements Observer {
       const row = model.users.get(recipient(user))
       if (row === undefined || !user.visits.some((visit) => visit.isAlive)) continue
       if (policy !== 'none') this.#judgeBacklog(user, row, log, byText, policy)
-      if (policy !== 'all') this.#judgeOutsideBacklog(user, model, places, byText, policy)
+      if (policy !== 'all') this.#judgeOutsideBacklog(user, model, indexes, byText, policy)
       this.#judgeOnce(user, model, log)
     }
   }
@@ -144,7 +144,7 @@ export class Backlog extends Checker implements Observer {
   #precededLogin(index: number | undefined, visitor: string, { servers, toMs }: Fork): boolean {
     return (
       index !== undefined &&
-      this.#sittings.some(
+      this.#logins.some(
         ({ visit, server, beganAtMs, appliedUpTo }) =>
           visitorOf(visit) === visitor &&
           servers.has(server) &&
@@ -157,7 +157,7 @@ export class Backlog extends Checker implements Observer {
   #began(server: ServerProcess, client: ClientId, visit: string): void {
     const { applied, numberOf } = server.core.inspect()
     const isResumed = this.#hasSession(visit)
-    const sitting: Sitting = {
+    const connection: LoginRecord = {
       server,
       visit,
       number: numberOf(client),
@@ -168,9 +168,9 @@ export class Backlog extends Checker implements Observer {
       delayed: new Set(),
       onTopics: new Set(),
     }
-    const open = this.#open.get(server) ?? new Map<ClientId, Sitting>()
-    this.#open.set(server, open.set(client, sitting))
-    this.#sittings.push(sitting)
+    const open = this.#open.get(server) ?? new Map<ClientId, LoginRecord>()
+    this.#open.set(server, open.set(client, connection))
+    this.#logins.push(connection)
   }
 
   #receivedBy(user: User, byText: ReadonlyMap<string, string>): Set<string> {
@@ -179,9 +179,11 @@ export class Backlog extends Checker implements Observer {
       ...(visit instanceof VisitClient ? visit.read : []),
     ])
     // Unless a fault delays it, what is written to a plain client is read within a second, or is in the backlog again.
-    const written = this.#sittings
-      .filter(({ visit }) => visitorOf(visit) === user.plan.name && !this.#isCareful(user, visit))
-      .flatMap((sitting) => (hasNotLoggedOut(user, sitting.visit) ? [...sitting.delayed] : sitting.written))
+    const written = this.#logins
+      .filter(({ visit }) => visitorOf(visit) === user.plan.name && !this.#confirmsDeliveries(user, visit))
+      .flatMap((connection) =>
+        hasNotLoggedOut(user, connection.visit) ? [...connection.delayed] : connection.written,
+      )
     return new Set([...received, ...written].map((text) => byText.get(text) ?? text))
   }
 
@@ -235,7 +237,7 @@ export class Backlog extends Checker implements Observer {
   #judgeOutsideBacklog(
     user: User,
     model: PresenceModel,
-    places: ReadonlyMap<string, readonly number[]>,
+    indexes: ReadonlyMap<string, readonly number[]>,
     byText: ReadonlyMap<string, string>,
     policy: string,
   ): void {
@@ -246,23 +248,23 @@ export class Backlog extends Checker implements Observer {
       'a backlog omits what was published while the user was away',
       'messages',
     )
-    for (const sitting of this.#sittings) {
-      const { visit, isResumed, written, onTopics } = sitting
+    for (const connection of this.#logins) {
+      const { visit, isResumed, written, onTopics } = connection
       if (visitorOf(visit) !== name || isResumed) continue
-      const cameAt = loginOf(user, sitting, model)?.index
+      const cameAt = loginOf(user, connection, model)?.index
       if (cameAt === undefined) continue
       // With the policy `none`, connections that ended before this login leave no backlog.
       const counting = windows.filter(({ upTo }) => policy === 'missed' || upTo > cameAt)
-      for (const said of written) {
-        const key = byText.get(said) ?? said
-        const at = places.get(key) ?? []
-        if (at.length === 0 || at.at(-1)! > cameAt || onTopics.has(said)) continue
+      for (const message of written) {
+        const key = byText.get(message) ?? message
+        const at = indexes.get(key) ?? []
+        if (at.length === 0 || at.at(-1)! > cameAt || onTopics.has(message)) continue
         if (!counter.checksUnless(excuseOnEitherSide(forks, key, at[0]))) continue
         this.outsideBacklog++
         if (at.some((index) => counting.some(({ after, upTo }) => index > after && index <= upTo))) continue
         this.accuse(
           'who was away does not get it',
-          `${visit} got ${said} at ${at.join(', ')}, there ${JSON.stringify(windows)}`,
+          `${visit} got ${message} at ${at.join(', ')}, there ${JSON.stringify(windows)}`,
         )
         return
       }
@@ -279,15 +281,15 @@ export class Backlog extends Checker implements Observer {
     const forks = this.#forksOf(user)
     const counter = this.run.coverage.of('a confirmed message is not delivered again', 'messages')
     for (const visit of user.visits) {
-      const sitting = this.#sittings.filter((other) => other.visit === visit.host)
-      if (!visit.isCareful || sitting.length !== 1 || visit.endedAtMs === undefined) continue
-      const { server } = sitting[0]!
-      if (server.endedAtMs !== undefined && server.endedAtMs < visit.endedAtMs + heardWithinMs) continue
-      const login = loginOf(user, sitting[0]!, model)
+      const connection = this.#logins.filter((other) => other.visit === visit.host)
+      if (!visit.isCareful || connection.length !== 1 || visit.endedAtMs === undefined) continue
+      const { server } = connection[0]!
+      if (server.endedAtMs !== undefined && server.endedAtMs < visit.endedAtMs + receivedWithinMs) continue
+      const login = loginOf(user, connection[0]!, model)
       if (login === undefined) continue
       const leftAt = model.logoutOf(login)
       const { endedAtMs } = visit
-      const later = this.#sittings.filter(
+      const later = this.#logins.filter(
         (other) =>
           visitorOf(other.visit) === user.plan.name &&
           !other.isResumed &&
@@ -298,26 +300,26 @@ export class Backlog extends Checker implements Observer {
       // The client may have been redirected before it stopped.
       const endedMs = Math.min(endedAtMs, visit.lostAtMs ?? Infinity)
       const confirmations: readonly Confirmation[] = visit.confirmed
-      const sent = confirmations.filter(({ atMs }) => atMs + heardWithinMs < endedMs)
+      const sent = confirmations.filter(({ atMs }) => atMs + receivedWithinMs < endedMs)
       const { index: confirmed = 0, cursors = [], atMs: confirmedMs = endedMs } = sent.at(-1) ?? {}
       const excuse = isDisturbed(
         this.world.plan.faults,
         this.elapsedAt(confirmedMs),
-        this.elapsedAt(endedAtMs) + heardWithinMs,
+        this.elapsedAt(endedAtMs) + receivedWithinMs,
         [server.host, visit.host],
       )
         ? delayedByFault
-        : forks.find(({ first, toMs }) => first <= leftAt && toMs >= this.elapsedAt(sitting[0]!.beganAtMs))
+        : forks.find(({ first, toMs }) => first <= leftAt && toMs >= this.elapsedAt(connection[0]!.beganAtMs))
             ?.excuse
       // A confirmation does not cover what waits for a durable filter that it, or an overlapping run, reports as behind.
       const behind = [
         ...cursors,
-        ...this.#heldDuring(sitting[0]!, leftAt),
+        ...this.#heldDuring(connection[0]!, leftAt),
         ...createdByOthers(log, login, leftAt),
       ]
       const isWaiting = (key: string, index: number): boolean => {
         const topic = log.entries[(log.indexByKey.get(key) ?? 0) - 1]?.topic
-        return topic !== undefined && behind.some(([filter, at]) => index > at && takes(filter, topic))
+        return topic !== undefined && behind.some(([filter, at]) => index > at && matchesTopic(filter, topic))
       }
       // A cluster that has had a server below feature level 3 keeps the low level until it is raised.
       const isRaised = log.entries
@@ -356,10 +358,10 @@ export class Backlog extends Checker implements Observer {
    * The cursors that other clients of the device held back during this connection, before their servers knew of its
    * end. docs/reference/guarantees.md lets those messages repeat.
    */
-  #heldDuring({ visit, beganAtMs }: Sitting, leftAt: number): Cursors {
+  #heldDuring({ visit, beganAtMs }: LoginRecord, leftAt: number): Cursors {
     return this.#holds
       .filter((hold) => hold.visit !== visit && visitorOf(hold.visit) === visitorOf(visit))
-      .filter(({ atMs, appliedUpTo }) => atMs + heardWithinMs > beganAtMs && appliedUpTo < leftAt)
+      .filter(({ atMs, appliedUpTo }) => atMs + receivedWithinMs > beganAtMs && appliedUpTo < leftAt)
       .flatMap(({ cursors }) => cursors)
   }
 
@@ -369,7 +371,7 @@ export class Backlog extends Checker implements Observer {
     return client instanceof LibraryClient && client.publisher !== undefined
   }
 
-  #isCareful(user: User, host: string): boolean {
+  #confirmsDeliveries(user: User, host: string): boolean {
     return user.visits.some((visit) => visit.host === host && visit.isCareful)
   }
 }
@@ -391,12 +393,12 @@ function createdByOthers(
 }
 
 /** Without partitions, a message arrives and a closed connection is noticed within this time. */
-const heardWithinMs = 250
+const receivedWithinMs = 250
 
 /** The logged login of this connection, or undefined if the entry was truncated or replaced. */
 function loginOf(
   user: User,
-  { server, number: its, appliedUpTo }: Sitting,
+  { server, number: its, appliedUpTo }: LoginRecord,
   { logins }: PresenceModel,
 ): PresenceModel['logins'][number] | undefined {
   return logins.findLast(

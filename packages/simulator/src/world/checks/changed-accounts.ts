@@ -28,9 +28,9 @@ interface Known {
   readonly sinceMs: Map<string, Since>
 }
 
-interface Promised {
+interface ConfirmedChange {
   readonly mark: Mark
-  readonly said: Said
+  readonly said: AccountChange
   readonly by: ServerProcess
   readonly witnesses: readonly ServerProcess[]
   readonly writers: readonly ServerProcess[]
@@ -38,7 +38,7 @@ interface Promised {
 
 export class ChangedAccounts extends Checker implements Observer {
   readonly #known = new Map<ServerProcess, Known>()
-  readonly #promised: Promised[] = []
+  readonly #confirmed: ConfirmedChange[] = []
   /** The numbers of logged-in sessions and of confirmed changes that were checked. */
   readonly judged = { sessions: 0, changes: 0 }
 
@@ -103,7 +103,7 @@ export class ChangedAccounts extends Checker implements Observer {
     if (entry?.kind !== 'account') return
     const [witnesses, writers] = [this.run.witnesses.inSync(by), this.run.witnesses.writers(by, 'logged')]
     const mark = [entry.publisher, entry.n] as const
-    this.#promised.push({ mark, said: bodyOf(entry.body), by, witnesses, writers })
+    this.#confirmed.push({ mark, said: bodyOf(entry.body), by, witnesses, writers })
   }
 
   /** Call after the cluster has converged, with the complete final log. */
@@ -111,7 +111,7 @@ export class ChangedAccounts extends Checker implements Observer {
     const all = log.entries
       .filter(({ kind }) => kind === 'account' || kind === 'register')
       .map(({ publisher, n, body }) => ({ mark: [publisher, n] as const, ...bodyOf(body) }))
-    for (const { mark, said, by, witnesses, writers } of this.#promised) {
+    for (const { mark, said, by, witnesses, writers } of this.#confirmed) {
       if (!writers.some(livesOn) && !witnesses.some((server) => server.isAlive)) continue
       const { does, username, account } = said
       const isScreened =
@@ -179,7 +179,7 @@ export class ChangedAccounts extends Checker implements Observer {
   }
 }
 
-interface Said {
+interface AccountChange {
   readonly does: string
   readonly username: string
   readonly account: string
@@ -190,7 +190,7 @@ interface Said {
 
 type Mark = readonly [publisher: string, n: number]
 
-const bodyOf = (body: Uint8Array): Said => jsonOf(body) as Said
+const bodyOf = (body: Uint8Array): AccountChange => jsonOf(body) as AccountChange
 
 /** Whether the second mark is the same entry as the first, or a later entry of the same publisher. */
 const isAt = ([publisher, n]: Mark, [by, last]: Mark): boolean => by === publisher && last >= n

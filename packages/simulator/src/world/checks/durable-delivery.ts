@@ -20,10 +20,10 @@ import { visitorOf } from './is-visit.js'
 import { purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { recipientOf } from './presence-model.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 import { jsonOf } from './read-bytes.js'
 
-interface Place {
+interface Position {
   readonly epoch: string | undefined
   readonly index: LogIndex
 }
@@ -32,17 +32,17 @@ interface Place {
 interface Span {
   readonly filter: string
   /** The client's log position at the first request. It must get no earlier message. */
-  asked: Place
+  asked: Position
   readonly askedMs: number
   /** The position at which the cluster confirmed the subscription, or undefined if it has not. */
-  told: Place | undefined
+  told: Position | undefined
   toldMs?: number
   /** The start index given in the confirmation. It applies if it is after the confirmed position. */
   startsAfter?: LogIndex
   /** Messages before this index had already left some server's log when the subscription was confirmed. */
   keptFrom?: LogIndex
   /** The position at which the client unsubscribed. */
-  over: Place | undefined
+  over: Position | undefined
   /** The subscription expired because the device was offline for too long. Undelivered messages may be dropped. */
   isForgotten: boolean
 }
@@ -61,7 +61,7 @@ interface Device {
   readonly listings: Listing[]
   readonly spans: Span[]
   /** The messages that the device has received, with their log positions. */
-  readonly got: Map<string, Place & { readonly topic: string }>
+  readonly got: Map<string, Position & { readonly topic: string }>
   /** The messages received by clients that read all filters in one stream. */
   readonly gotByAll: Set<string>
   /**
@@ -108,7 +108,7 @@ export class DurableDelivery extends Checker implements Observer {
   clientSays(client: ClientProcess, command: ClientCommand): void {
     const device = this.#deviceOf(client)
     if (device === undefined) return
-    const here: Place = { epoch: undefined, index: client.position }
+    const here: Position = { epoch: undefined, index: client.position }
     if (command.command === 'LOGIN') {
       const promised = device.spans.filter(({ told }) => told !== undefined)
       this.#promised.set(client, command.resume === undefined ? promised : [])
@@ -179,7 +179,7 @@ export class DurableDelivery extends Checker implements Observer {
       const programs = [...device.programs.keys()]
       const forks = this.run.forks.seenBy(...programs.map(({ host }) => host))
       this.#judgeListings(device, forks)
-      this.#judgeStrangers(device, forks)
+      this.#judgeUnrequested(device, forks)
       for (const repeated of programs.flatMap((program) => loopsOf(program)?.repeated ?? []))
         this.accuse(
           'a durable subscription gets a message once per run',
@@ -224,7 +224,7 @@ export class DurableDelivery extends Checker implements Observer {
     const start = Math.max(told.index, startsAfter)
     for (let index = origin?.first ?? start + 1; index <= last; index++) {
       const { key, isActivity, topic, timestamp } = entries[index - 1]!
-      if (!isActivity || topic === undefined || !takes(filter, topic)) continue
+      if (!isActivity || topic === undefined || !matchesTopic(filter, topic)) continue
       if (indexByKey.get(key) !== index || !counter.checksUnless(excuse(key, index))) continue
       this.judged++
       if (gotByAll.has(key) || loops.some(({ handled }) => handled.has(`${filter} ${key}`))) continue
@@ -236,12 +236,12 @@ export class DurableDelivery extends Checker implements Observer {
     }
   }
 
-  #judgeStrangers({ visitor, spans, got }: Device, forks: readonly Fork[]): void {
+  #judgeUnrequested({ visitor, spans, got }: Device, forks: readonly Fork[]): void {
     // A request that was made on an abandoned branch counts from the fork.
     const startOf = ({ asked, askedMs }: Span): LogIndex =>
       Math.min(asked.index, ...forks.filter(({ toMs }) => askedMs <= toMs).map(({ first }) => first - 1))
     for (const [key, { index, topic }] of got)
-      if (!spans.some((span) => index > startOf(span) && takes(span.filter, topic)))
+      if (!spans.some((span) => index > startOf(span) && matchesTopic(span.filter, topic)))
         this.accuse(
           'a device gets nothing from before it asked',
           `${visitor} got ${key} of ${topic} at ${index}; it has asked for ${spans.map(({ filter, asked }) => `${filter} at ${asked.index}`).join(', ')}`,

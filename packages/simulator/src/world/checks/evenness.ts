@@ -2,7 +2,7 @@
 import type { World } from '../world.js'
 
 /** The largest permitted difference between two servers' client counts. */
-const mostApart = 2
+const maxLoadDifference = 2
 
 /** Describes the imbalance, or returns undefined if there is none. */
 export function whyNotEven(world: World): string | undefined {
@@ -14,6 +14,6 @@ export function whyNotEven(world: World): string | undefined {
   if (loads.length === 0) return undefined
   const most = loads.reduce((a, b) => (b.clients > a.clients ? b : a))
   const least = loads.reduce((a, b) => (b.clients < a.clients ? b : a))
-  if (most.clients - least.clients <= mostApart) return undefined
+  if (most.clients - least.clients <= maxLoadDifference) return undefined
   return `${most.name} has ${most.clients} clients, ${least.name} ${least.clients}`
 }

@@ -11,33 +11,41 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 
 /** Faults that defeat the backoff: they delay or lose the refusal, or shorten the pauses by moving the clock. */
-const late: readonly FaultKind[] = ['partition', 'flap', 'pause', 'slow', 'stall', 'jump', 'calendar']
+const delayingFaults: readonly FaultKind[] = [
+  'partition',
+  'flap',
+  'pause',
+  'slow',
+  'stall',
+  'jump',
+  'calendar',
+]
 const firstPauseMs = 2_000
 /** Allows for one request that was in flight when the first refusal arrived. */
-const underWay = 1
+const inFlightAllowance = 1
 
-interface Questions {
+interface RequestCounts {
   readonly sinceMs: number
   probes: number
   joins: number
 }
 
 export class ForeignVersions extends Checker implements Observer {
-  readonly #questions = new Map<string, Questions>()
+  readonly #requests = new Map<string, RequestCounts>()
   /** The numbers of requests refused from, and sent to, incompatible servers. */
   refused = 0
   asked = 0
 
-  foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void {
+  foreignAnswered(foreign: ForeignServer, target: Address, answers: readonly ServerMessage[]): void {
     // A dead or partitioned server gives no answer, and its replacement may be incompatible too.
-    if (answers.length === 0 || this.world.foreignAt(`${door.host}:${door.port}`) !== undefined) return
+    if (answers.length === 0 || this.world.foreignAt(`${target.host}:${target.port}`) !== undefined) return
     this.refused++
     const [answer] = answers
     if (answers.length === 1 && answer?.type === 'AUTHENTICATION_FAIL' && answer.versions !== undefined)
       return
     this.accuse(
       'other versions are refused in words',
-      `${door.name} to ${foreign.host}: ${JSON.stringify(answers)}`,
+      `${target.name} to ${foreign.host}: ${JSON.stringify(answers)}`,
     )
   }
 
@@ -46,16 +54,16 @@ export class ForeignVersions extends Checker implements Observer {
     const nowMs = this.world.elapsedMs
     const asker = this.world.server(host)
     const key = `${asker?.id ?? host} ${foreign.endpoint}`
-    let questions = this.#questions.get(key)
+    let questions = this.#requests.get(key)
     if (questions === undefined)
-      this.#questions.set(key, (questions = { sinceMs: nowMs, probes: 0, joins: 0 }))
+      this.#requests.set(key, (questions = { sinceMs: nowMs, probes: 0, joins: 0 }))
     if (message.type === 'PROBE') questions.probes++
     // An incompatible server never accepts a probe, so servers have no reason to keep trying to join it.
     if (message.type === 'AUTHENTICATE' && !message.dry) questions.joins++
     const pauses = Math.floor(Math.log2((nowMs - questions.sinceMs) / firstPauseMs + 1))
-    if (questions.probes > 1 + pauses + underWay && !this.world.plan.faults.some(isLate))
+    if (questions.probes > 1 + pauses + inFlightAllowance && !this.world.plan.faults.some(isLate))
       this.accuse('retries back off', `${key}: ${questions.probes} probes`)
-    if (questions.joins > 1 + underWay)
+    if (questions.joins > 1 + inFlightAllowance)
       this.accuse('retries back off', `${key}: ${questions.joins} times asked to take it`)
   }
 
@@ -66,4 +74,4 @@ export class ForeignVersions extends Checker implements Observer {
   }
 }
 
-const isLate = (fault: Fault): boolean => late.includes(fault.kind)
+const isLate = (fault: Fault): boolean => delayingFaults.includes(fault.kind)

@@ -113,7 +113,7 @@ export class GroupJobs extends GroupOperation implements Observer {
     // The entry that created the group may itself be lost with the servers that had it.
     const isCreationKept = isOrdered || this.world.servers.every(({ isAlive }) => isAlive)
     const sinceMs = Math.min(...memberships.map(({ confirmedAtMs = Infinity }) => confirmedAtMs))
-    const isOwed = (key: string): boolean => isCreationKept && (publishedMs.get(key) ?? 0) > sinceMs
+    const isRequired = (key: string): boolean => isCreationKept && (publishedMs.get(key) ?? 0) > sinceMs
     const open: string[] = []
     for (const job of history.jobs) {
       const runs = runsOf.get(job.key) ?? []
@@ -139,11 +139,11 @@ export class GroupJobs extends GroupOperation implements Observer {
           group,
         )
       } else if (runs.some(({ outcome }) => outcome === 'done')) this.judged.done++
-      else if (job.index > history.createdAt || isOwed(job.key)) open.push(job.key)
+      else if (job.index > history.createdAt || isRequired(job.key)) open.push(job.key)
     }
     // Add the jobs that the losing side of a merge had already dropped from its log.
     for (let index = 1; index <= log.entries.length; index++)
-      open.push(...skippedKeys(log, index).filter((key) => isOwed(key) && !runsOf.has(key)))
+      open.push(...skippedKeys(log, index).filter((key) => isRequired(key) && !runsOf.has(key)))
     const { missed } = this.world
       .alive()[0]!
       .core.groups()

@@ -9,7 +9,11 @@ import { asciiOf } from './read-bytes.js'
 export class GroupRights extends Checker implements Observer {
   serverTells(server: ServerProcess, _client: ClientId, command: ServerCommand): void {
     if (command.command === 'CONSUMING') this.#mustAdmit(server, 'confirmed a member')
-    if (command.command === 'CONSUME_FAILED' && command.code === 'forbidden' && barAt(server) === undefined)
+    if (
+      command.command === 'CONSUME_FAILED' &&
+      command.code === 'forbidden' &&
+      excludingRuleAt(server) === undefined
+    )
       this.accuse('permitted members are admitted', `${server.id} said: ${command.info}`)
   }
 
@@ -23,14 +27,14 @@ export class GroupRights extends Checker implements Observer {
   }
 
   #mustAdmit(server: ServerProcess, what: string): void {
-    const bar = barAt(server)
+    const bar = excludingRuleAt(server)
     if (bar !== undefined)
       this.accuse('members need permission for the whole group', `${server.id} ${what} despite ${bar}`)
   }
 }
 
 /** The filter of a rule in force that excludes the workers. A world with workers has only the rules of `groupRules`. */
-function barAt({ core }: ServerProcess): string | undefined {
+function excludingRuleAt({ core }: ServerProcess): string | undefined {
   return core
     .inspect()
     .access()

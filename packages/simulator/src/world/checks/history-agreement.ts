@@ -6,7 +6,7 @@ import type { Page, Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import { entryKey } from './log-shadow.js'
 import { keysOf, nameOf, spansOf } from './page-spans.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 interface Sighting {
   readonly topic: string
@@ -33,7 +33,7 @@ export class HistoryAgreement extends Checker {
       for (const { page, low, high } of spansOf(walk)) {
         if (page.end.gap !== undefined) continue
         for (const [key, { topic, timestamp, page: other }] of sightings) {
-          if (timestamp < low || timestamp > high || !takes(walk.filter, topic)) continue
+          if (timestamp < low || timestamp > high || !matchesTopic(walk.filter, topic)) continue
           if (page.atMs - (publishedMs.get(key) ?? 0) >= this.#shortestAgeMs(topic)) continue
           if (other.server !== page.server) compared++
           if (had.has(key) || mayHaveExpired(key, topic)) continue
@@ -70,7 +70,7 @@ export class HistoryAgreement extends Checker {
   #shortestAgeMs(topic: string): number {
     const { faults, limits } = this.world.plan
     const ages = faults.flatMap((fault) =>
-      fault.kind === 'retention' && fault.change.does === 'set' && takes(fault.change.filter, topic)
+      fault.kind === 'retention' && fault.change.does === 'set' && matchesTopic(fault.change.filter, topic)
         ? [fault.change.limits.ageMs ?? Infinity]
         : [],
     )

@@ -7,7 +7,7 @@ import type { Walk } from '../processes/history-reader.js'
 import { Checker } from './checker.js'
 import type { ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf, spansOf } from './page-spans.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 export class HistoryGaps extends Checker {
   /** @returns how many gaps were checked */
@@ -31,7 +31,7 @@ export class HistoryGaps extends Checker {
         const known = [...views, ...own.map(({ pages }) => new Set(keysOf(pages)))]
         const isLacking = entries.some(
           ({ key, topic, timestamp }) =>
-            timestamp > low && takes(walk.filter, topic) && known.some((had) => !had.has(key)),
+            timestamp > low && matchesTopic(walk.filter, topic) && known.some((had) => !had.has(key)),
         )
         if (!isLacking)
           this.accuse('a gap has a cause', `${nameOf(walk)} at ${page.server.id} lacks nothing after ${low}`)

@@ -19,7 +19,7 @@ import { limitsFrom, mayExceedBytes, purgedUpTo } from './kept-messages.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 /** So many of a topic's newest messages fit into its share of the smallest log. */
 const quietCount = 3
@@ -131,7 +131,7 @@ export class HistoryPages extends Checker implements Observer {
         entry?.key !== key ||
         entry.timestamp !== timestamp ||
         entry.topic !== topic ||
-        !takes(filter, topic)
+        !matchesTopic(filter, topic)
       )
         this.accuse('history holds what was published', what)
       else if (isHidden && topic === secretTopic) this.accuse('ACLs are enforced on history', what)
@@ -161,7 +161,7 @@ export class HistoryPages extends Checker implements Observer {
       for (const [k, { key, topic, timestamp }] of log.entries
         .slice(0, pages[isBackward ? 0 : pages.indexOf(page)]!.applied)
         .entries()) {
-        if (timestamp <= low || timestamp >= high || !takes(filter, topic)) continue
+        if (timestamp <= low || timestamp >= high || !matchesTopic(filter, topic)) continue
         if (!had.has(key) && !this.#isKept(log, k + 1, atMs)) continue
         this.judged.due++
         if (k < log.dropped) this.judged.archived++

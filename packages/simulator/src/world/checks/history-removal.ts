@@ -9,7 +9,7 @@ import { bytesOf, purgedUpTo } from './kept-messages.js'
 import type { ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
 
@@ -33,11 +33,11 @@ function finalPolicies(entries: Entries): Pick<PolicyBody, 'filter' | 'limits'>[
 /** The keys of this filter's messages that the count limits exclude at the end of these entries. */
 export function beyondCounts(entries: Entries, filter: string): Set<string> {
   const policies = finalPolicies(entries)
-  const topics = new Set(entries.map(({ topic }) => topic).filter((topic) => takes(filter, topic)))
+  const topics = new Set(entries.map(({ topic }) => topic).filter((topic) => matchesTopic(filter, topic)))
   return new Set(
     [...topics].flatMap((topic) => {
       const policy =
-        policies.find((it) => it.filter === topic) ?? policies.find((it) => takes(it.filter, topic))
+        policies.find((it) => it.filter === topic) ?? policies.find((it) => matchesTopic(it.filter, topic))
       return entries
         .filter((it) => it.topic === topic)
         .slice(0, -(policy?.limits.messages ?? Infinity))
@@ -125,7 +125,7 @@ export class HistoryRemoval extends Checker {
       // Simulated filters overlap only in that one is a topic.
       const own = entries.filter(
         ({ topic }) =>
-          takes(filter, topic) && !policies.some((it) => it.filter === topic && topic !== filter),
+          matchesTopic(filter, topic) && !policies.some((it) => it.filter === topic && topic !== filter),
       )
       const exceeds = (some: Entries): boolean =>
         bytesOf(some) > (limits.bytes ?? Infinity) ||

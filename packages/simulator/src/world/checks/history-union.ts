@@ -7,7 +7,7 @@ import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { keysOf, nameOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 export class HistoryUnion extends Checker {
   readonly #published: string[] = []
@@ -16,7 +16,7 @@ export class HistoryUnion extends Checker {
 
   published(client: ClientProcess, n: number): void {
     const topic = client.topicOf(n)
-    if (topic === undefined || !takes(keptFilter, topic)) return
+    if (topic === undefined || !matchesTopic(keptFilter, topic)) return
     const key = entryKey(client.publisher!, n)
     this.#published.push(key)
     this.#last.set(topic, (this.#last.get(topic) ?? new Map<ClientProcess, string>()).set(client, key))

@@ -26,11 +26,11 @@ import { GroupJobs } from './group-jobs.js'
 import { GrowthBounds } from './growth-bounds.js'
 import { ForeignVersions } from './foreign-versions.js'
 import { Founders } from './founders.js'
-import { HeardPeers } from './heard-peers.js'
+import { PeerTimeouts } from './peer-timeouts.js'
 import { KeptDeadlines } from './kept-deadlines.js'
 import { HistoryPages } from './history-pages.js'
-import { Holders } from './holders.js'
-import { Letters } from './letters.js'
+import { SessionHolders } from './session-holders.js'
+import { InboxDelivery } from './inbox-delivery.js'
 import { Levels } from './levels.js'
 import { Liveness } from './liveness.js'
 import { PastDelivery } from './past-delivery.js'
@@ -58,14 +58,14 @@ import { Settled } from './settled.js'
 import { Skips } from './skips.js'
 import { StrictCommits } from './strict-commits.js'
 import { TimestampAges } from './timestamp-ages.js'
-import { ToldEverywhere } from './told-everywhere.js'
-import { ToldPlaces } from './told-places.js'
+import { EverywhereLatency } from './everywhere-latency.js'
+import { AcknowledgedPositions } from './acknowledged-positions.js'
 import { TopicDelivery } from './topic-delivery.js'
 import { TotalOrder } from './total-order.js'
 import { TreeShape } from './tree-shape.js'
-import { Untakeable } from './untakeable.js'
-import { Visits } from './visits.js'
-import { TracedPassages } from './traced-passages.js'
+import { OversizedLines } from './oversized-lines.js'
+import { LoginAnswers } from './login-answers.js'
+import { MessageTraces } from './message-traces.js'
 import type { Violation } from './violation.js'
 import { whyNotConverged } from './convergence.js'
 
@@ -164,21 +164,21 @@ export class Judge {
   readonly #losses = new BacklogLosses(this.#run)
   readonly #absences = new Absences(this.#run)
   readonly #backlog = new Backlog(this.#run, this.#losses, this.#absences)
-  readonly #holders = new Holders(this.#run)
+  readonly #holders = new SessionHolders(this.#run)
   readonly #runCuts = new RunCuts(this.#run)
   readonly #readingRights = new ReadingRightsChecker(this.#run, this.#missed)
-  readonly #letters = new Letters(this.#run, this.#missed)
+  readonly #inboxes = new InboxDelivery(this.#run, this.#missed)
   readonly #levels = new Levels(this.#run)
   readonly #refusals = new Refusals(this.#run)
   readonly #requests = new RequestProperties(this.#run)
   readonly #past = new PastDelivery(this.#run, this.#missed)
   readonly #timestamps = new TimestampAges(this.#run)
-  readonly #toldEverywhere = new ToldEverywhere(this.#run)
-  readonly #toldPlaces = new ToldPlaces(this.#run)
-  readonly #traced = new TracedPassages(this.#run)
+  readonly #everywhereLatency = new EverywhereLatency(this.#run)
+  readonly #acknowledgedPositions = new AcknowledgedPositions(this.#run)
+  readonly #traced = new MessageTraces(this.#run)
   readonly #memory = new MemoryBounds(this.#run)
   readonly #deliveryOrder = new DeliveryOrder(this.#run, this.#missed)
-  readonly #untakeable = new Untakeable(this.#run, this.#missed)
+  readonly #oversizedLines = new OversizedLines(this.#run, this.#missed)
   readonly #foreign = new ForeignVersions(this.#run)
   readonly #topics = new TopicDelivery(this.#run)
   readonly #durable = new DurableDelivery(this.#run, this.#losses, this.#absences)
@@ -218,11 +218,11 @@ export class Judge {
     this.#holders,
     this.#runCuts,
     this.#timestamps,
-    this.#toldEverywhere,
-    this.#toldPlaces,
+    this.#everywhereLatency,
+    this.#acknowledgedPositions,
     this.#traced,
     this.#memory,
-    this.#untakeable,
+    this.#oversizedLines,
     this.#foreign,
     this.#levels,
     this.#history,
@@ -237,13 +237,13 @@ export class Judge {
     this.#liveness,
     new FairOffers(this.#run),
     new GrowthBounds(this.#run),
-    new HeardPeers(this.#run),
+    new PeerTimeouts(this.#run),
     new TreeShape(this.#run),
     new StrictCommits(this.#run),
     this.#accounts,
     new PlainDelivery(this.#run.accuse),
     new ClockHonesty(this.#run),
-    new Visits(this.#run),
+    new LoginAnswers(this.#run),
     new NoCrash(this.#run),
   ]
 
@@ -262,7 +262,7 @@ export class Judge {
   }
 
   harmIsOver(): void {
-    this.#toldEverywhere.harmIsOver()
+    this.#everywhereLatency.harmIsOver()
   }
 
   /** Call when the load is balanced, before an idle period in which no client may be redirected. */
@@ -307,15 +307,15 @@ export class Judge {
     this.#wills.judge(log)
     this.#quotas.judge(log, hasOneHistory)
     this.#jobs.judge(log)
-    this.#untakeable.judge()
-    this.#toldPlaces.judge(log)
+    this.#oversizedLines.judge()
+    this.#acknowledgedPositions.judge(log)
     this.#traced.judge(log)
     this.#holders.judge(log)
     const rules = new RoomRules(log)
     this.#readingRights.judge(log, world.roomClients, rules)
     this.#past.judge(log, world.roomClients, rules)
     new EventStreams(this.#run, this.#missed).judge(log, rules)
-    this.#letters.judge(log, world.roomClients)
+    this.#inboxes.judge(log, world.roomClients)
     this.#requests.judge(log, world.roomClients)
     this.#refusals.judge(log, world.roomClients)
     this.#quietMoves.judge(log)
@@ -339,18 +339,18 @@ export class Judge {
       chosen: this.#topics.judged,
       durable: this.#durable.judged,
       gaps: this.#missed.count,
-      passedOver: this.#untakeable.count,
+      passedOver: this.#oversizedLines.count,
       foreign: { refused: this.#foreign.refused, asked: this.#foreign.asked },
       cutsInRuns: { ...this.#runCuts.counts },
       stamped: { count: this.#timestamps.count, fromReserve: this.#timestamps.fromReserve },
-      toldEverywhere: this.#toldEverywhere.judged,
-      toldPlaces: this.#toldPlaces.judged,
+      toldEverywhere: this.#everywhereLatency.judged,
+      toldPlaces: this.#acknowledgedPositions.judged,
       traced: this.#traced.judged,
       settled: this.#settled.count,
       credentials: this.#credentials.judged,
       changedAccounts: this.#changedAccounts.judged,
       rights: { allowed: this.#readingRights.allowed, forbidden: this.#readingRights.forbidden },
-      letters: this.#letters.judged,
+      letters: this.#inboxes.judged,
       history: this.#history.judged,
       mqtt: { ...this.#mqtt.judged, ...this.#merges.judged, ...this.#wills.judged },
       quotaRefusals: this.#quotas.judged,

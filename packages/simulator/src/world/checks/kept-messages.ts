@@ -2,14 +2,17 @@
 import type { PolicyBody, PurgeBody } from '@jwp/protocol'
 import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
 
 /** The timestamp up to which these entries purge the topic. */
 export function purgedUpTo(entries: Entries, topic: string): number {
   const purges = entries.filter(({ kind }) => kind === 'purge').map(({ body }) => jsonOf(body) as PurgeBody)
-  return Math.max(0, ...purges.filter(({ filter }) => takes(filter, topic)).map(({ before }) => before))
+  return Math.max(
+    0,
+    ...purges.filter(({ filter }) => matchesTopic(filter, topic)).map(({ before }) => before),
+  )
 }
 
 /** The strictest limits of the topic from this index on. */
@@ -26,7 +29,7 @@ export function limitsFrom(entries: Entries, index: number, topic: string, reten
   for (const [k, { kind, body }] of entries.entries()) {
     if (kind !== 'policy') continue
     const { filter, limits } = jsonOf(body) as PolicyBody
-    if (!takes(filter, topic)) continue
+    if (!matchesTopic(filter, topic)) continue
     if (k >= index) tighten()
     if (Object.keys(limits).length === 0) policies.delete(filter)
     else policies.set(filter, limits)
@@ -40,8 +43,11 @@ export function mayExceedBytes(changes: Entries, topic: string, newer: Entries |
   return changes.some(({ kind, body }) => {
     if (kind !== 'policy') return false
     const { filter, limits } = jsonOf(body) as PolicyBody
-    if (limits.bytes === undefined || !takes(filter, topic)) return false
-    return newer === 'unknown' || bytesOf(newer.filter((entry) => takes(filter, entry.topic))) > limits.bytes
+    if (limits.bytes === undefined || !matchesTopic(filter, topic)) return false
+    return (
+      newer === 'unknown' ||
+      bytesOf(newer.filter((entry) => matchesTopic(filter, entry.topic))) > limits.bytes
+    )
   })
 }
 

@@ -18,7 +18,7 @@ interface Seen {
 }
 
 /** A reply that was in flight when the feature level rose has arrived after this time. */
-const underWayMs = 1_000
+const inFlightMs = 1_000
 
 export class Levels extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Seen>()
@@ -53,7 +53,7 @@ export class Levels extends Checker implements Observer {
     const above = this.world.servers.find(({ id }) => id === event.parent)
     if (above !== undefined) this.#met(server, above)
     const { level = 1, sinceMs = 0 } = (above && this.#seen.get(above)) ?? {}
-    if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + underWayMs < this.world.elapsedMs)
+    if (level > (server.options.newestLevel ?? newestLevel) && sinceMs + inFlightMs < this.world.elapsedMs)
       this.accuse('outdated servers are rejected', `${above!.id} at level ${level} has taken ${server.id}`)
   }
 

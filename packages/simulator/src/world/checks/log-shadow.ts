@@ -122,7 +122,7 @@ export class LogShadow implements Observer {
     log.applied = Math.min(log.applied, same)
     this.#noteGone(log, same)
     log.justCut = entries.slice(same)
-    this.#cut(log, same)
+    this.#truncate(log, same)
     for (let index = same + 1; index <= last; index++) {
       const entry =
         inspection.entryAt(index) ?? this.#written.get(`${epochAt(inspection.lineage, index)} ${index}`)
@@ -152,7 +152,7 @@ export class LogShadow implements Observer {
     }
   }
 
-  #cut(log: ShadowLog, end: number): void {
+  #truncate(log: ShadowLog, end: number): void {
     while (log.entries.length > end) {
       for (const [other, before] of log.beforeJumps.get(log.entries.length) ?? [])
         log.numbers.set(other, before)

@@ -10,7 +10,7 @@ import type { World } from '../world.js'
 import { Checker } from './checker.js'
 
 /** The queue length at which a server applies backpressure, doubled to allow for entries in flight. */
-const mostPending = 2 * 16_384
+const maxPending = 2 * 16_384
 /** Retention runs once a second, and servers may have logged entries of their own since. */
 const dropLagMs = 2_500
 const latestBytes = 4_000
@@ -124,7 +124,7 @@ export class MemoryBounds extends Checker implements Observer {
 
   #look(server: ServerProcess): void {
     const { pending, contacts, children } = server.core.status()
-    if (pending > mostPending) this.#complain(server, `has ${pending} entries waiting`)
+    if (pending > maxPending) this.#complain(server, `has ${pending} entries waiting`)
     if (contacts > maxContacts) this.#complain(server, `knows ${contacts} contacts`)
     if (children.length > this.world.servers.length) this.#complain(server, `has ${children.length} children`)
     this.#see(server)

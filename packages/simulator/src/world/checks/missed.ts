@@ -10,9 +10,9 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { RoomRules } from './room-rules.js'
 import { Checker } from './checker.js'
 import { entryKey, skippedKeys } from './log-shadow.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
-interface ToldGap {
+interface ReportedGap {
   readonly server: ServerProcess
   readonly host: string
   readonly from: LogIndex
@@ -26,14 +26,14 @@ export const expiredWithGap = 'the message had outlived the retention, and the s
 
 export class Missed extends Checker implements Observer {
   /** Gaps that a server has sent and their client has not received yet. */
-  #underWay: ToldGap[] = []
+  #inFlight: ReportedGap[] = []
   /** Gaps sent in the current turn. They are checked at its end, when the log shadow is up to date. */
-  #fresh: ToldGap[] = []
+  #fresh: ReportedGap[] = []
   /** Hosts of named users, which may have a backlog from a lost session or an earlier client process. */
   readonly #named = new Set<string>()
   /** What was in the gaps that a client was told of. */
-  readonly #told = new Map<ClientProcess, Set<string>>()
-  readonly #untakeable = new Map<ClientProcess, Set<string>>()
+  readonly #reported = new Map<ClientProcess, Set<string>>()
+  readonly #oversized = new Map<ClientProcess, Set<string>>()
   /** By host: what was in the gaps that servers sent, whether or not they arrived. */
   readonly #sent = new Map<string, Set<string>>()
   /** The number of gaps that clients have received. */
@@ -48,7 +48,7 @@ export class Missed extends Checker implements Observer {
 
   excuse(client: ClientProcess, key: string): string | undefined {
     if (this.wasTold(client, key)) return expiredWithGap
-    return this.#untakeable.get(client)?.has(key) === true
+    return this.#oversized.get(client)?.has(key) === true
       ? "the message exceeded the subscriber's line limit"
       : undefined
   }
@@ -60,7 +60,7 @@ export class Missed extends Checker implements Observer {
 
   /** Whether a server has told the client that this message has expired. */
   wasTold(client: ClientProcess, key: string): boolean {
-    return this.#told.get(client)?.has(key) === true
+    return this.#reported.get(client)?.has(key) === true
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
@@ -106,7 +106,7 @@ export class Missed extends Checker implements Observer {
         : entries.filter(
             ({ isActivity, topic }, k) =>
               isActivity &&
-              this.#takes(gap.host, topic) &&
+              this.#subscribesTo(gap.host, topic) &&
               (topic === undefined || !isDenied(topic, gap.from + k)),
           ).length
       const isWrong = gap.missed > count || gap.missed < least
@@ -120,13 +120,13 @@ export class Missed extends Checker implements Observer {
       this.#sent.set(gap.host, sent)
       for (const key of gap.keys) if (this.run.retention.hasExpired(key)) sent.add(key)
     }
-    this.#underWay.push(...this.#fresh)
+    this.#inFlight.push(...this.#fresh)
     this.#fresh = []
   }
 
   clientMissed(client: ClientProcess, from: LogIndex, to: LogIndex): void {
     this.count++
-    const at = this.#underWay.findIndex(
+    const at = this.#inFlight.findIndex(
       (gap) => gap.host === client.host && gap.from === from && gap.to === to,
     )
     if (at < 0) {
@@ -136,19 +136,19 @@ export class Missed extends Checker implements Observer {
       )
       return
     }
-    const told = this.#told.get(client) ?? new Set<string>()
-    this.#told.set(client, told)
-    for (const key of this.#underWay[at]!.keys) told.add(key)
+    const told = this.#reported.get(client) ?? new Set<string>()
+    this.#reported.set(client, told)
+    for (const key of this.#inFlight[at]!.keys) told.add(key)
     // Sockets deliver in order, so earlier gaps for this client will never arrive.
-    this.#underWay = this.#underWay.filter((gap, k) => k > at || gap.host !== client.host)
+    this.#inFlight = this.#inFlight.filter((gap, k) => k > at || gap.host !== client.host)
   }
 
   /**
    * Records a message that exceeded the client's line limit. A separate checker verifies that the client reports it.
    */
   clientCannotTake(client: ClientProcess, { publisher, n }: LinePosition): void {
-    const untakeable = this.#untakeable.get(client) ?? new Set<string>()
-    this.#untakeable.set(client, untakeable)
+    const untakeable = this.#oversized.get(client) ?? new Set<string>()
+    this.#oversized.set(client, untakeable)
     untakeable.add(entryKey(publisher, n))
   }
 
@@ -156,12 +156,12 @@ export class Missed extends Checker implements Observer {
    * Whether a gap must count this topic for this host. False if its filters change, since the server may know other
    * ones.
    */
-  #takes(host: string, topic: string | undefined): boolean {
+  #subscribesTo(host: string, topic: string | undefined): boolean {
     const { clients, topicClients, roomClients, plan } = this.world
     if (roomClients.some(({ options }) => options.name === host)) return isRoom(topic)
     if (topic === undefined) return [...clients, ...topicClients].some((client) => client.host === host)
     const topics = plan.clients.find(({ name }) => name === host)?.topics
-    return topics?.changes.length === 0 && topics.subscribe.some((filter) => takes(filter, topic))
+    return topics?.changes.length === 0 && topics.subscribe.some((filter) => matchesTopic(filter, topic))
   }
 
   /** Whether the host may have a backlog. `?` is a client that disconnected while the server was holding it. */

@@ -103,7 +103,7 @@ export class MqttDelivery extends MqttExcuses {
       }
       if (qos === 0 || !client.isAlive) continue
       const counter = this.run.coverage.of(`MQTT QoS ${qos} loses nothing`, 'messages')
-      const owed = equal
+      const required = equal
         .filter(({ isAcknowledged, atMs }) => isAcknowledged && atMs > (client.subscribedAtMs ?? Infinity))
         .filter((message) =>
           counter.checksUnless(
@@ -114,8 +114,8 @@ export class MqttDelivery extends MqttExcuses {
               (this.#survivesFork(message) ? undefined : byFork(message)),
           ),
         ).length
-      this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += owed
-      if (count < owed) this.accuse(`QoS ${qos} loses nothing`, `${got}, not ${owed}`)
+      this.judged[qos === 2 ? 'exactlyOnce' : 'atLeastOnce'] += required
+      if (count < required) this.accuse(`QoS ${qos} loses nothing`, `${got}, not ${required}`)
     }
     this.#judgeOrder(
       client,

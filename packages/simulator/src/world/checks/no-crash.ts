@@ -21,13 +21,13 @@ export class NoCrash extends Checker implements Observer {
   serverEnded(server: ServerProcess): void {
     const { id, stop, endInfo, options } = server
     if (stop === undefined || stop.exitCode === 0) return
-    const isOwed =
+    const isExpected =
       (options.disk?.isFull === true && stop.exitCode === 1) ||
       // `foreign-versions.ts` checks exits for a version mismatch.
       stop.code === 'version' ||
       (options.newestLevel === oldLevel && stop.code === 'outdated') ||
       (stop.code === 'outdated' && this.#hasRisenApart(server))
-    if (!isOwed) this.accuse('no server gives up', `${id} ${endInfo}`)
+    if (!isExpected) this.accuse('no server gives up', `${id} ${endInfo}`)
   }
 
   /**

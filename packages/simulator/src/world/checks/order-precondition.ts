@@ -6,7 +6,7 @@
 import type { LogIndex } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf, type Partition } from '../faults/partitions.js'
-import { longLineMs } from '../plan/draw-lines.js'
+import { highLatencyMs } from '../plan/draw-links.js'
 import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import { longestPartitionMs, simulatedTiming } from '../simulated-timing.js'
@@ -138,7 +138,7 @@ export class OrderPrecondition implements Observer {
     const { plan, servers } = this.#world()
     const partitions = partitionsOf(plan.faults, new Set(servers.map((server) => server.host)))
     // On high-latency links, what was in flight at the end of a partition prolongs it, and all timers grow.
-    const isFar = plan.network.latencyMs[1] > longLineMs
+    const isFar = plan.network.latencyMs[1] > highLatencyMs
     const slownessMs = isFar ? roundTripsPerElection * 2 * plan.network.latencyMs[1] : 0
     const suspend = (cause: Cause, fromMs: number, toMs: number): Suspension => ({
       cause,

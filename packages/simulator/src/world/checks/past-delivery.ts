@@ -10,7 +10,7 @@ import type { Fork, Position } from './forks.js'
 import type { ShadowLog } from './log-shadow.js'
 import type { RoomRules } from './room-rules.js'
 import { StreamChecker } from './stream-checker.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
 type Entries = ShadowLog['entries']
 type Begun = LateSubscription & { readonly since: { readonly index: number } }
@@ -106,7 +106,7 @@ export class PastDelivery extends StreamChecker {
     let wasReplayedWhileRulesChanged = false as boolean
     const isDue = (index: number): boolean => {
       const { topic, key } = entries[index - 1]!
-      if (!isRoom(topic) || !isTaken(late, topic!)) return false
+      if (!isRoom(topic) || !isSubscribedTo(late, topic!)) return false
       // History is read by the current ACLs alone; a second server replays what the first would have sent as new.
       const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
@@ -170,7 +170,7 @@ export class PastDelivery extends StreamChecker {
       const index = k + 1
       if (index > Math.max(begunBefore, since.index)) break
       if (index > since.index && (kind === 'access' || kind === 'rule')) haveRulesChanged = true
-      if (retain === undefined || !isRoom(topic) || !isTaken(late, topic!)) continue
+      if (retain === undefined || !isRoom(topic) || !isSubscribedTo(late, topic!)) continue
       if (index > since.index) replacedEarly.add(topic!)
       else if (retain === 'clear') last.delete(topic!)
       else last.set(topic!, index)
@@ -200,8 +200,8 @@ export class PastDelivery extends StreamChecker {
 
 const hasSince = (late: LateSubscription): late is Begun => late.since !== undefined
 
-const isTaken = ({ filters }: LateSubscription, topic: string): boolean =>
-  filters.some((filter) => takes(filter, topic))
+const isSubscribedTo = ({ filters }: LateSubscription, topic: string): boolean =>
+  filters.some((filter) => matchesTopic(filter, topic))
 
 /** The first log index that the subscription has requested. */
 function firstOf({ from, since }: Begun, entries: Entries, isDue: (index: number) => boolean): number {

@@ -6,7 +6,7 @@ import { AccountModel } from './account-model.js'
 import type { ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
-type Place = readonly (readonly [epoch: string, last: number])[]
+type LineagePosition = readonly (readonly [epoch: string, last: number])[]
 
 interface ModelConnection {
   readonly home: string
@@ -36,27 +36,31 @@ export interface ModelUser {
   readonly held: Set<string>
 }
 
-interface ModelHome {
+interface ServerProgress {
   covers: number
   delivered: number
   behind: ReadonlyMap<number, number>
 }
 
-interface Said {
+interface PresenceBody {
   readonly connections?: readonly (readonly [number, string])[]
   readonly again?: boolean
   readonly connection: number
   readonly moving?: boolean
   readonly recipient?: string
-  readonly at: Place
+  readonly at: LineagePosition
   readonly server: string
   readonly upTo: number
-  readonly behind: readonly (readonly [number, Place])[]
+  readonly behind: readonly (readonly [number, LineagePosition])[]
   readonly devices?: readonly (readonly [string, number])[]
   readonly device: string
   readonly filters: readonly string[]
-  readonly after?: Place
-  readonly cursors: readonly { readonly filter: string; readonly after: Place; readonly held?: boolean }[]
+  readonly after?: LineagePosition
+  readonly cursors: readonly {
+    readonly filter: string
+    readonly after: LineagePosition
+    readonly held?: boolean
+  }[]
 }
 
 /** A user, or a device of it, as entries name them. */
@@ -66,17 +70,17 @@ export const userOf = (recipient: string): string => recipient.split('\n')[0]!
 
 const aboutPresence = new Set(['login', 'logout', 'gone', 'delivered', 'durable', 'cursor'])
 
-const mostWindows = 16
+const maxWindows = 16
 
 /**
  * If too many connected periods have undelivered messages, merges the two oldest. Messages between them become pending
  * too.
  */
 function joinOldestWindows({ windows, cursor, rewoundFrom = 0, since }: ModelUser): void {
-  const owed = windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
-  if (owed.length <= mostWindows) return
-  owed[0]!.upTo = owed[1]!.upTo
-  windows.splice(windows.indexOf(owed[1]!), 1)
+  const pending = windows.filter(({ after, upTo }) => upTo > Math.max(cursor, rewoundFrom) && after >= since)
+  if (pending.length <= maxWindows) return
+  pending[0]!.upTo = pending[1]!.upTo
+  windows.splice(windows.indexOf(pending[1]!), 1)
 }
 
 export class PresenceModel {
@@ -98,7 +102,7 @@ export class PresenceModel {
   }[] = []
   /** The index of each connection's first logout entry, by server and connection number. */
   readonly #logouts = new Map<string, number>()
-  readonly #homes = new Map<string, ModelHome>()
+  readonly #progressByServer = new Map<string, ServerProgress>()
   readonly #lastOfEpoch = new Map<string, number>()
   readonly #accounts = new AccountModel()
 
@@ -114,7 +118,7 @@ export class PresenceModel {
       }
       this.#lastOfEpoch.set(epoch, index)
       this.#timestamp = timestamp
-      if (aboutPresence.has(kind)) this.#apply(kind, publisher, jsonOf(body) as Said, index)
+      if (aboutPresence.has(kind)) this.#apply(kind, publisher, jsonOf(body) as PresenceBody, index)
     }
   }
 
@@ -127,9 +131,9 @@ export class PresenceModel {
 
   /** The index up to which this connection has received messages, according to the log. */
   positionOf({ home, number, from }: ModelConnection): number {
-    const said = this.#homes.get(home)
-    if (said === undefined || number > said.covers) return from
-    return Math.max(from, said.behind.get(number) ?? said.delivered)
+    const data = this.#progressByServer.get(home)
+    if (data === undefined || number > data.covers) return from
+    return Math.max(from, data.behind.get(number) ?? data.delivered)
   }
 
   /** The index of this connection's logout entry. Infinity if there is none, even if its server was declared gone. */
@@ -137,40 +141,41 @@ export class PresenceModel {
     return this.#logouts.get(`${home} ${number}`) ?? Infinity
   }
 
-  #apply(kind: string, publisher: string, said: Said, index: number): void {
+  #apply(kind: string, publisher: string, data: PresenceBody, index: number): void {
     if (kind === 'login')
-      for (const [number, name] of said.connections!) this.#login(publisher, number, name, said, index)
+      for (const [number, name] of data.connections!) this.#login(publisher, number, name, data, index)
     else if (kind === 'logout') {
-      const at = this.#resolve(said.at)
-      const which = `${publisher} ${said.connection}`
+      const at = this.#resolve(data.at)
+      const which = `${publisher} ${data.connection}`
       if (!this.#logouts.has(which)) this.#logouts.set(which, index)
       this.#end(
         index,
         at,
-        ({ home, number }) => home === publisher && number === said.connection,
-        said.moving,
+        ({ home, number }) => home === publisher && number === data.connection,
+        data.moving,
       )
       // The delivered position counts even if the connection's server was declared gone in the meantime.
-      const user = this.users.get(said.recipient ?? '')
+      const user = this.users.get(data.recipient ?? '')
       if (user !== undefined) user.cursor = Math.max(user.cursor, at)
-    } else if (kind === 'gone' && said.connections !== undefined) {
-      for (const [number, name] of said.connections)
-        this.#lostOnTheWay(name, `${said.server} ${number}`, index)
-      for (const [name, wentAt] of said.devices ?? []) this.#forget(name, wentAt)
-    } else if (kind === 'gone') this.#end(index, 0, ({ home }) => home === said.server)
-    else if (kind === 'durable') this.#subscribe(said)
-    else if (kind === 'cursor') this.#moveCursors(said)
-    else this.#delivered(publisher, said)
+    } else if (kind === 'gone' && data.connections !== undefined) {
+      for (const [number, name] of data.connections)
+        this.#endFailedMove(name, `${data.server} ${number}`, index)
+      for (const [name, wentAt] of data.devices ?? []) this.#forget(name, wentAt)
+    } else if (kind === 'gone') this.#end(index, 0, ({ home }) => home === data.server)
+    else if (kind === 'durable') this.#subscribe(data)
+    else if (kind === 'cursor') this.#moveCursors(data)
+    else this.#delivered(publisher, data)
   }
 
   /** Forgets a deleted account, so that the name's next owner starts afresh. */
   #free(username: string): void {
     for (const name of this.users.keys()) if (userOf(name) === username) this.users.delete(name)
     const homes = new Set(this.#all().map(({ home }) => home))
-    for (const home of [...this.#homes.keys()]) if (!homes.has(home)) this.#homes.delete(home)
+    for (const home of [...this.#progressByServer.keys()])
+      if (!homes.has(home)) this.#progressByServer.delete(home)
   }
 
-  #moveCursors({ device, cursors }: Said): void {
+  #moveCursors({ device, cursors }: PresenceBody): void {
     const user = this.users.get(device)
     if (user === undefined) return
     const delivered = Math.max(user.cursor, ...user.connections.map((each) => this.positionOf(each)))
@@ -182,7 +187,7 @@ export class PresenceModel {
     }
   }
 
-  #subscribe({ device, filters, after }: Said): void {
+  #subscribe({ device, filters, after }: PresenceBody): void {
     const user = this.users.get(device)
     if (user === undefined) return
     if (after === undefined) {
@@ -210,7 +215,7 @@ export class PresenceModel {
     }
   }
 
-  #login(home: string, number: number, name: string, { again }: Said, index: number): void {
+  #login(home: string, number: number, name: string, { again }: PresenceBody, index: number): void {
     this.logins.push({ home, number, name, index })
     if (this.#accounts.isFree(userOf(name))) return
     const user = this.users.get(name)
@@ -252,7 +257,7 @@ export class PresenceModel {
     this.users.delete(name)
   }
 
-  #lostOnTheWay(name: string, from: string, index: number): void {
+  #endFailedMove(name: string, from: string, index: number): void {
     const user = this.users.get(name)
     if (user?.onTheWayFrom !== from) return
     user.onTheWayFrom = undefined
@@ -273,13 +278,14 @@ export class PresenceModel {
         }
       }
     const homes = new Set(this.#all().map(({ home }) => home))
-    for (const home of [...this.#homes.keys()]) if (!homes.has(home)) this.#homes.delete(home)
+    for (const home of [...this.#progressByServer.keys()])
+      if (!homes.has(home)) this.#progressByServer.delete(home)
   }
 
-  #delivered(home: string, { upTo, at, behind }: Said): void {
+  #delivered(home: string, { upTo, at, behind }: PresenceBody): void {
     if (!this.#all().some((connection) => connection.home === home)) return
-    const before = this.#homes.get(home)
-    this.#homes.set(home, {
+    const before = this.#progressByServer.get(home)
+    this.#progressByServer.set(home, {
       covers: Math.max(upTo, before?.covers ?? 0),
       delivered: this.#resolve(at),
       behind: new Map(behind.map(([number, place]) => [number, this.#resolve(place)] as const)),
@@ -291,7 +297,7 @@ export class PresenceModel {
   }
 
   /** The last index that the given lineage has in common with this log. */
-  #resolve(place: Place): number {
+  #resolve(place: LineagePosition): number {
     for (const [epoch, last] of [...place].reverse()) {
       const ours = this.#lastOfEpoch.get(epoch)
       if (ours !== undefined) return Math.min(ours, last)

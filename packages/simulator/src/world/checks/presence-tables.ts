@@ -6,7 +6,7 @@ import type { HomeRow, PresenceTable, PublisherId } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { PresenceModel, userOf } from './presence-model.js'
-import { hasUsers } from '../plan/has-users.js'
+import { hasUsers } from '../plan/world-plan.js'
 
 const lookEveryMs = 450
 
@@ -49,10 +49,10 @@ export class PresenceTables extends Checker {
     if (presenceSteps > applied - first + 1)
       this.accuse('memory is bounded', `${server.id} keeps ${presenceSteps} steps of presence`)
     const model = new PresenceModel(log, applied)
-    const told = rowsOf(presence())
+    const actual = rowsOf(presence())
     const expected = expectedRows(model)
-    for (const name of new Set([...told.keys(), ...expected.keys()])) {
-      const [is, should] = [JSON.stringify(told.get(name)), JSON.stringify(expected.get(name))]
+    for (const name of new Set([...actual.keys(), ...expected.keys()])) {
+      const [is, should] = [JSON.stringify(actual.get(name)), JSON.stringify(expected.get(name))]
       if (is !== should)
         this.accuse(
           'presence is what the log tells',
@@ -64,14 +64,14 @@ export class PresenceTables extends Checker {
 
 /** Normalises a server's presence table for comparison with the model. */
 function rowsOf({ users, homes }: PresenceTable): Map<string, Row> {
-  const said = new Map<PublisherId, HomeRow>(homes)
+  const progress = new Map<PublisherId, HomeRow>(homes)
   const rows = new Map<string, Row>()
   for (const [name, { cursor, windows, connections, moving, awaySince, durable = [], held = [] }] of users)
     rows.set(name, {
       cursor,
       windows: windows.map(([after, upTo]) => [after, upTo] as const),
       connections: connections
-        .map(([home, number, from]) => [home, number, positionIn(said.get(home), number, from)] as const)
+        .map(([home, number, from]) => [home, number, positionIn(progress.get(home), number, from)] as const)
         .sort(byHome),
       from: moving?.join(' '),
       away: awaySince,
@@ -81,9 +81,9 @@ function rowsOf({ users, homes }: PresenceTable): Map<string, Row> {
   return rows
 }
 
-function positionIn(said: HomeRow | undefined, number: number, from: number): number {
-  if (said === undefined || number > said.covers) return from
-  return Math.max(from, said.behind.find(([its]) => its === number)?.[1] ?? said.delivered)
+function positionIn(progress: HomeRow | undefined, number: number, from: number): number {
+  if (progress === undefined || number > progress.covers) return from
+  return Math.max(from, progress.behind.find(([its]) => its === number)?.[1] ?? progress.delivered)
 }
 
 function expectedRows(model: PresenceModel): Map<string, Row> {

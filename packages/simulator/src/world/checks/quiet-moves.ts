@@ -36,7 +36,7 @@ export class QuietMoves extends Checker implements Observer {
   readonly #connected = new Map<string, Map<string, ServerProcess>>()
   /** By user: when a connection last ended other than by a redirect. */
   readonly #leftMs = new Map<string, number>()
-  readonly #underWay = new Map<string, Move>()
+  readonly #moving = new Map<string, Move>()
   readonly #arrivals: Arrival[] = []
   readonly #offline: { readonly username: string; readonly index: LogIndex; readonly to: string }[] = []
   /** The number of moves that were checked. */
@@ -45,8 +45,8 @@ export class QuietMoves extends Checker implements Observer {
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     const host = server.peerOfClient(client)
     if (command.command === 'LOGIN_SUCCESS')
-      this.#cameIn(server, host, command.username ?? server.usernameOf(client))
-    else if (command.command === 'REDIRECT') this.#sentOn(server, host)
+      this.#loggedIn(server, host, command.username ?? server.usernameOf(client))
+    else if (command.command === 'REDIRECT') this.#redirected(server, host)
   }
 
   serverDelivers(server: ServerProcess, client: ClientId, lines: readonly Uint8Array[]): void {
@@ -91,27 +91,27 @@ export class QuietMoves extends Checker implements Observer {
     }
   }
 
-  #cameIn(server: ServerProcess, host: string, username: string): void {
+  #loggedIn(server: ServerProcess, host: string, username: string): void {
     const hosts = this.#connected.get(username) ?? new Map<string, ServerProcess>()
     this.#connected.set(username, hosts)
     const nowMs = this.world.queue.nowMs
     // A new login without a redirect means that the previous connection broke.
     if (hosts.has(host)) this.#leftMs.set(username, nowMs)
     hosts.set(host, server)
-    const move = this.#underWay.get(username)
-    this.#underWay.delete(username)
+    const move = this.#moving.get(username)
+    this.#moving.delete(username)
     if (move === undefined || nowMs - move.sentMs > simulatedTiming.movedWithinMs / 2) return
     this.#arrivals.push({ ...move, to: server, cameMs: nowMs })
   }
 
-  #sentOn(from: ServerProcess, host: string): void {
+  #redirected(from: ServerProcess, host: string): void {
     for (const [username, hosts] of this.#connected) {
       if (hosts.get(host) !== from) continue
       hosts.delete(host)
       const sentMs = this.world.queue.nowMs
       const isAlone = hosts.size === 0 && sentMs - (this.#leftMs.get(username) ?? -Infinity) > settledAfterMs
       if (!isAlone || username === 'anonymous') continue
-      this.#underWay.set(username, { username, from, sentMs, after: from.core.inspect().applied })
+      this.#moving.set(username, { username, from, sentMs, after: from.core.inspect().applied })
     }
   }
 

@@ -20,17 +20,17 @@ const answersWithinMs = simulatedTiming.leaveWaitMs / 2
 /**
  * Redirects allowed in quick succession: one at login, one further, and one if the target turns out to be overloaded.
  */
-const mostInARow = 3
+const maxRedirects = 3
 /** Two more redirects are allowed while servers are crashing or restarting. */
-const mostInAStorm = 5
-const rowMs = 1_000
+const maxRedirectsDuringCrashes = 5
+const redirectWindowMs = 1_000
 
 export class Redirects extends Checker implements Observer {
   /** When the last server at this endpoint ended. */
   readonly #endedMs = new Map<string, number>()
   /** When the server at each endpoint began to shut down. */
   readonly #leavingMs = new Map<string, number>()
-  readonly #toldMs = new Map<string, number[]>()
+  readonly #redirectedMs = new Map<string, number[]>()
   #isCalm = false
   /** Clients that logged in without a redirect during the idle period. `#sent` has those redirected in it. */
   readonly #came = new Set<string>()
@@ -71,11 +71,14 @@ export class Redirects extends Checker implements Observer {
     const limitMs = server.core.drainProgress.isOn ? simulatedTiming.attachTimeoutMs : noticedWithinMs
     if (this.world.serverAt(target) === undefined && !(deadForMs <= limitMs))
       this.#complain(`${server.id} sends ${name} to ${target}, dead for ${Math.round(deadForMs)} ms`)
-    if (!this.#goesOn(name)) return
-    const told = [...(this.#toldMs.get(name) ?? []), nowMs].filter((ms) => nowMs - ms < rowMs)
-    this.#toldMs.set(name, told)
-    const most = this.#isStorm(nowMs) ? mostInAStorm : mostInARow
-    if (told.length > most) this.#complain(`${name} is sent on ${told.length} times within ${rowMs} ms`)
+    if (!this.#resumesSession(name)) return
+    const told = [...(this.#redirectedMs.get(name) ?? []), nowMs].filter(
+      (ms) => nowMs - ms < redirectWindowMs,
+    )
+    this.#redirectedMs.set(name, told)
+    const most = this.#hasRecentCrash(nowMs) ? maxRedirectsDuringCrashes : maxRedirects
+    if (told.length > most)
+      this.#complain(`${name} is sent on ${told.length} times within ${redirectWindowMs} ms`)
   }
 
   #judgeLeaver(
@@ -97,13 +100,13 @@ export class Redirects extends Checker implements Observer {
    * Whether the client resumes a session, by which the target recognises it. Other clients can lose their reserved slot
    * to a newcomer and be redirected any number of times, and visitors follow no redirects.
    */
-  #goesOn(name: string): boolean {
+  #resumesSession(name: string): boolean {
     const program = this.world.plan.clients.find((client) => client.name === name)?.program
     return program === 'library' || program === 'independent'
   }
 
-  #isStorm(nowMs: number): boolean {
-    return [...this.#endedMs.values()].some((endedMs) => nowMs - endedMs < 2 * rowMs)
+  #hasRecentCrash(nowMs: number): boolean {
+    return [...this.#endedMs.values()].some((endedMs) => nowMs - endedMs < 2 * redirectWindowMs)
   }
 
   #complain(what: string): void {

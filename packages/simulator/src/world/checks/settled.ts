@@ -68,14 +68,14 @@ export class Settled extends Checker implements Observer {
   }
 
   /** Dead servers with a disk, which may return with their logs. */
-  #sleepers(): ServerProcess[] {
+  #deadWithDisk(): ServerProcess[] {
     return this.world.servers.filter(
       ({ isAlive, continuedBy, options }) =>
         !isAlive && continuedBy === undefined && options.disk !== undefined,
     )
   }
 
-  #isHeadless(): boolean {
+  #hasOrphans(): boolean {
     return this.world.alive().some((server) => server.core.inspect().role === 'orphan')
   }
 
@@ -97,13 +97,13 @@ export class Settled extends Checker implements Observer {
       .alive()
       .map((server) => ({ server, ...server.core.inspect() }))
       .filter(({ lastIndex }) => lastIndex > 0)
-    if (this.run.precondition.hasCoreDied && this.#isHeadless()) this.#forgetBeyondTheShortest()
+    if (this.run.precondition.hasCoreDied && this.#hasOrphans()) this.#forgetBeyondTheShortest()
     const end = Math.min(...logs.map(({ applied }) => applied))
     const [first, ...others] = logs
     if (first === undefined || end <= this.#entries.length) return
     const epoch = epochAt(first.lineage, end)
     if (others.some(({ lineage }) => epochAt(lineage, end) !== epoch)) return
-    if (this.#sleepers().some((server) => this.#isOnAnotherBranch(server, first.lineage, end))) return
+    if (this.#deadWithDisk().some((server) => this.#isOnAnotherBranch(server, first.lineage, end))) return
     const { entries } = this.run.shadow.of(first.server)
     for (const entry of entries.slice(this.#entries.length, end)) this.#entries.push(entry)
   }

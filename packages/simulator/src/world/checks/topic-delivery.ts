@@ -11,9 +11,9 @@ import { Checker } from './checker.js'
 import { excuseOnEitherSide } from './forks.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { expiredWithGap } from './missed.js'
-import { takes } from './takes.js'
+import { matchesTopic } from './topic-matching.js'
 
-interface Place {
+interface Position {
   readonly epoch: string | undefined
   readonly index: number
 }
@@ -21,13 +21,13 @@ interface Place {
 /** The log range in which a filter was active. An undefined filter stands for broadcasts. */
 interface Span {
   readonly filter: string | undefined
-  readonly from: Place
+  readonly from: Position
   /**
    * The last sequence number received from each publisher at the start. After a truncation or merge, older messages may
    * be logged again later, and the client discards them.
    */
   readonly had: ReadonlyMap<string, number>
-  to: Place | undefined
+  to: Position | undefined
 }
 
 interface Record {
@@ -74,7 +74,7 @@ export class TopicDelivery extends Checker implements Observer {
         record.missed.add(this.run.shadow.keyAt(command.lineage, index))
     } else if (command.command === 'ACTIVITY_BROADCAST') {
       const { topic, publisher, n } = command
-      if (![...record.open.keys()].some((filter) => takes(filter, topic)))
+      if (![...record.open.keys()].some((filter) => matchesTopic(filter, topic)))
         this.accuse(
           'readers get what they asked for',
           `${client.options.name} got ${publisher}:${n} of ${topic ?? 'no topic'}, and takes ${[...record.open.keys()].join(' ')}`,
@@ -113,7 +113,7 @@ export class TopicDelivery extends Checker implements Observer {
         const last = atEnd === undefined ? (to?.index ?? Infinity) : atEnd.first - 1
         for (let index = atStart?.first ?? from.index + 1; index <= Math.min(last, entries.length); index++) {
           const { key, publisher, n, isActivity, topic } = entries[index - 1]!
-          if (!isActivity || isRoom(topic) || !takes(filter, topic) || n <= (had.get(publisher) ?? 0))
+          if (!isActivity || isRoom(topic) || !matchesTopic(filter, topic) || n <= (had.get(publisher) ?? 0))
             continue
           const excuse =
             missed.has(key) && retention.hasExpired(key)
@@ -148,14 +148,14 @@ export class TopicDelivery extends Checker implements Observer {
   }
 }
 
-function begin({ open, spans, last }: Record, filter: string | undefined, from: Place): void {
+function begin({ open, spans, last }: Record, filter: string | undefined, from: Position): void {
   if (open.has(filter)) return
   const span: Span = { filter, from, had: new Map(last), to: undefined }
   open.set(filter, span)
   spans.push(span)
 }
 
-function end({ open }: Record, filter: string | undefined, to: Place): void {
+function end({ open }: Record, filter: string | undefined, to: Position): void {
   const span = open.get(filter)
   open.delete(filter)
   if (span !== undefined) span.to = to

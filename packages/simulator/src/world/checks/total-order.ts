@@ -49,12 +49,12 @@ export class TotalOrder extends Checker implements Observer {
   judge(log: ShadowLog): void {
     const { coverage, forks } = this.run
     const counter = coverage.of('all subscribers see one order', 'deliveries')
-    const finalPlaces = positionsByKey(log)
+    const finalIndexes = positionsByKey(log)
     for (const [{ options }, { stretches }] of this.#seen)
       for (const stretch of stretches) {
-        this.hasDiffered ||= disagreement(stretch, finalPlaces) !== undefined
+        this.hasDiffered ||= disagreement(stretch, finalIndexes) !== undefined
         const checked = stretch.filter((delivery) => counter.checksUnless(forks.at(delivery)?.excuse))
-        const what = disagreement(checked, finalPlaces)
+        const what = disagreement(checked, finalIndexes)
         if (what !== undefined) this.accuse('I3 one order', `${options.name} got ${what}`)
       }
   }
@@ -75,17 +75,17 @@ function chose(seen: Seen, filters: readonly string[], index: number): void {
 
 function disagreement(
   sequence: readonly Delivery[],
-  finalPlaces: ReadonlyMap<string, readonly number[]>,
+  finalIndexes: ReadonlyMap<string, readonly number[]>,
 ): string | undefined {
   let highest = 0
   let highestKey = ''
   for (const { publisher, n } of sequence) {
     const key = entryKey(publisher, n)
-    const places = finalPlaces.get(key)
-    if (places === undefined) return `${key}, which is not in the final log`
-    const index = places.find((place) => place >= highest)
+    const indexes = finalIndexes.get(key)
+    if (indexes === undefined) return `${key}, which is not in the final log`
+    const index = indexes.find((place) => place >= highest)
     if (index === undefined)
-      return `${key} (final ${places.join(', ')}) after ${highestKey} (final ${highest})`
+      return `${key} (final ${indexes.join(', ')}) after ${highestKey} (final ${highest})`
     highest = index
     highestKey = key
   }

@@ -3,8 +3,8 @@
  * other. Everything that was acknowledged is delivered as if nothing had happened.
  */
 import type { Random } from '@jwp/protocol'
-import { clientsWithLastWords, type FaultGround, type FaultScene } from './fault-scene.js'
-import { afterLastWords } from './last-words-fault.js'
+import { crashablePublishers, type FaultContext, type FaultScene } from './fault-scene.js'
+import { crashAfterNextAck } from './last-words-fault.js'
 
 export interface BlackoutFault {
   readonly kind: 'blackout'
@@ -18,26 +18,26 @@ export interface BlackoutFault {
   readonly lastWordsOf?: string
 }
 
-export function drawBlackouts(random: Random, ground: FaultGround): BlackoutFault[] {
+export function drawBlackouts(random: Random, context: FaultContext): BlackoutFault[] {
   const blackouts: BlackoutFault[] = []
   for (let k = 1 + random.below(2); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     const mostMs = random.pick([20, 300, 3_000])
-    const backAfterMs = ground.servers.map(() => Math.floor(random.between(1, mostMs)))
+    const backAfterMs = context.servers.map(() => Math.floor(random.between(1, mostMs)))
     // The fault is used only if all servers have disks, since otherwise nothing would survive to be checked.
-    const mortal = random.chance(0.75) ? clientsWithLastWords(ground) : []
+    const mortal = random.chance(0.75) ? crashablePublishers(context) : []
     const lastWordsOf = mortal.length > 0 ? { lastWordsOf: random.pick(mortal).name } : {}
-    if (ground.disks === 'all') blackouts.push({ kind: 'blackout', atMs, backAfterMs, ...lastWordsOf })
+    if (context.disks === 'all') blackouts.push({ kind: 'blackout', atMs, backAfterMs, ...lastWordsOf })
   }
   return blackouts
 }
 
 export function strikeBlackout(scene: FaultScene, fault: BlackoutFault): void {
-  if (fault.lastWordsOf === undefined) goDark(scene, fault)
-  else afterLastWords(scene, fault.lastWordsOf, () => goDark(scene, fault))
+  if (fault.lastWordsOf === undefined) cutPower(scene, fault)
+  else crashAfterNextAck(scene, fault.lastWordsOf, () => cutPower(scene, fault))
 }
 
-function goDark(scene: FaultScene, fault: BlackoutFault): void {
+function cutPower(scene: FaultScene, fault: BlackoutFault): void {
   const servers = [...scene.alive()].sort((a, b) => (a.host < b.host ? -1 : 1))
   for (const server of servers) server.crash()
   scene.clock.crash()

@@ -3,8 +3,8 @@
  * monotonic clock stops, and the wall clock has advanced when it wakes.
  */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { drawTarget, wordsOf, type Target } from './target.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
+import { drawTarget, describeTarget, type Target } from './target.js'
 
 export interface CalendarFault {
   readonly kind: 'calendar'
@@ -19,14 +19,14 @@ export interface CalendarFault {
 const hourMs = 3_600_000
 const dayMs = 24 * hourMs
 
-export function drawCalendars(random: Random, ground: FaultGround): CalendarFault[] {
-  const names = ground.servers.map((server) => server.name)
+export function drawCalendars(random: Random, context: FaultContext): CalendarFault[] {
+  const names = context.servers.map((server) => server.name)
   const faults: CalendarFault[] = []
   for (let k = random.below(4); k > 0; k--) {
     const sleepsMs = random.chance(0.4) ? random.pick([50, 200, 800]) : 0
     faults.push({
       kind: 'calendar',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+      atMs: Math.floor(random.between(context.fromMs, context.toMs)),
       byMs: sleepsMs > 0 ? hourMs : random.pick([-3 * dayMs, -hourMs, 90_000, 2 * dayMs, 3 * dayMs]),
       sleepsMs,
       target: drawTarget(random, names),
@@ -46,7 +46,8 @@ export function strikeCalendar(scene: FaultScene, { target, byMs, sleepsMs }: Ca
 }
 
 export function describeCalendar({ target, byMs, sleepsMs }: CalendarFault): string {
-  const sleep = sleepsMs > 0 ? `the machine of ${wordsOf(target)} sleeps for ${sleepsMs}ms, and its` : `the`
-  const owner = sleepsMs > 0 ? '' : ` of ${wordsOf(target)}`
+  const sleep =
+    sleepsMs > 0 ? `the machine of ${describeTarget(target)} sleeps for ${sleepsMs}ms, and its` : `the`
+  const owner = sleepsMs > 0 ? '' : ` of ${describeTarget(target)}`
   return `${sleep} calendar${owner} goes by ${byMs}ms`
 }

@@ -1,6 +1,6 @@
 /** A client dies for good: from then on only what was acknowledged to it must be delivered. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface ClientCrashFault {
   readonly kind: 'client-crash'
@@ -8,14 +8,14 @@ export interface ClientCrashFault {
   readonly client: string
 }
 
-export function drawClientCrashes(random: Random, ground: FaultGround): ClientCrashFault[] {
+export function drawClientCrashes(random: Random, context: FaultContext): ClientCrashFault[] {
   // The first client always survives, to receive the others' messages.
   const faults: ClientCrashFault[] = []
-  for (const { name } of ground.clients.slice(1)) {
+  for (const { name } of context.clients.slice(1)) {
     if (!random.chance(0.3)) continue
     faults.push({
       kind: 'client-crash',
-      atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+      atMs: Math.floor(random.between(context.fromMs, context.toMs)),
       client: name,
     })
   }

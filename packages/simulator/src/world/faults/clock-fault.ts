@@ -4,7 +4,7 @@
  */
 import type { Random } from '@jwp/protocol'
 import type { Lie } from '../processes/clock-process.js'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export type ClockFault = ClockEnd | ClockPause | ClockLie | ClockHang
 
@@ -40,9 +40,9 @@ const dayMs = 86_400_000
  */
 const skewsMs = [0, 0, 0, -3_000, 2_000, -60_000, 60_000, 1.5 * dayMs]
 
-export function drawClockFaults(random: Random, ground: FaultGround): ClockFault[] {
+export function drawClockFaults(random: Random, context: FaultContext): ClockFault[] {
   const faults: ClockFault[] = []
-  const moment = (): number => Math.floor(random.between(ground.fromMs, ground.toMs))
+  const moment = (): number => Math.floor(random.between(context.fromMs, context.toMs))
   for (let k = random.below(3); k > 0; k--) {
     const atMs = moment()
     faults.push({ kind: 'clock-crash', atMs })
@@ -60,10 +60,10 @@ export function drawClockFaults(random: Random, ground: FaultGround): ClockFault
 }
 
 /** Drawn separately from the other clock faults, so that the rest of a seed's plan does not depend on it. */
-export function drawClockHangs(random: Random, ground: FaultGround): ClockHang[] {
+export function drawClockHangs(random: Random, context: FaultContext): ClockHang[] {
   return Array.from({ length: 1 + random.below(3) }, () => ({
     kind: 'clock-hang',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
   }))
 }
 

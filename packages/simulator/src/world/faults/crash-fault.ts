@@ -1,7 +1,6 @@
 /** SIGKILL: alone, in bursts, several at one moment, or timed against the election that an earlier crash has started. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 export interface CrashFault {
@@ -15,12 +14,12 @@ const electionMs = 400
 /** No root of a simulated world has more children than that. */
 const mostHeirs = 8
 
-export function drawCrashes(random: Random, ground: FaultGround): CrashFault[] {
-  const names = ground.servers.map((server) => server.name)
+export function drawCrashes(random: Random, context: FaultContext): CrashFault[] {
+  const names = context.servers.map((server) => server.name)
   const crashes: CrashFault[] = []
   const bursts = 1 + random.below(4)
   for (let b = 0; b < bursts; b++) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     if (random.chance(0.03)) {
       crashes.push(...rootAndAllHeirs(atMs))
       continue

@@ -1,7 +1,7 @@
 /** A partial partition by role: one server loses its links to some servers or the clock, and keeps all others. */
 import type { FaultScene } from './fault-scene.js'
 import { strikePartition, type PartitionFault } from './partition-fault.js'
-import { wordsOf, type Target } from './target.js'
+import { describeTarget, type Target } from './target.js'
 
 export interface CutFault extends Pick<PartitionFault, 'atMs' | 'direction' | 'forMs'> {
   readonly kind: 'cut'
@@ -20,6 +20,6 @@ export function strikeCut(scene: FaultScene, { target, from, ...timing }: CutFau
 }
 
 export function describeCut({ target, from, direction, forMs }: CutFault): string {
-  const others = from.map((other) => (other === 'clock' ? other : wordsOf(other))).join(', ')
-  return `cut ${wordsOf(target)} from ${others} (${direction}) for ${forMs}ms`
+  const others = from.map((other) => (other === 'clock' ? other : describeTarget(other))).join(', ')
+  return `cut ${describeTarget(target)} from ${others} (${direction}) for ${forMs}ms`
 }

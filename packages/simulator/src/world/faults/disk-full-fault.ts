@@ -1,7 +1,6 @@
 /** A server's disk runs full. The server reports the error and shuts down gracefully. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 export interface DiskFullFault {
@@ -10,11 +9,11 @@ export interface DiskFullFault {
   readonly target: Target
 }
 
-export function drawFullDisks(random: Random, ground: FaultGround): DiskFullFault[] {
-  const names = ground.servers.map((server) => server.name)
+export function drawFullDisks(random: Random, context: FaultContext): DiskFullFault[] {
+  const names = context.servers.map((server) => server.name)
   const full: DiskFullFault[] = []
   for (let k = random.below(3); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     full.push({ kind: 'disk-full', atMs, target: drawTarget(random, names) })
   }
   return full

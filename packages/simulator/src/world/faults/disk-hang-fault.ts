@@ -1,6 +1,6 @@
 /** A server's disk completes no write for a while, and reports no error. The process keeps running. */
 import { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 export interface DiskHangFault {
@@ -11,7 +11,7 @@ export interface DiskHangFault {
 }
 
 /** Uses its own random generator, so that the rest of a seed's plan does not depend on it. */
-export function drawDiskHangs(seed: number, { servers, fromMs, toMs }: FaultGround): DiskHangFault[] {
+export function drawDiskHangs(seed: number, { servers, fromMs, toMs }: FaultContext): DiskHangFault[] {
   const random = new Random(Math.imul(seed, 0x85ebca6b) ^ 0xd15c)
   const names = servers.map(({ name }) => name)
   return Array.from({ length: random.pick([0, 0, 0, 1, 1, 2]) }, () => ({

@@ -1,7 +1,7 @@
 /** An operator drains a server, and may cancel the drain. A drain that is not cancelled must be complete at the end. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { drawTarget, wordsOf, type Target } from './target.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
+import { drawTarget, describeTarget, type Target } from './target.js'
 
 export interface DrainFault {
   readonly kind: 'drain'
@@ -13,7 +13,7 @@ export interface DrainFault {
 
 export function drawDrains(
   random: Random,
-  { servers, fromMs, toMs }: Pick<FaultGround, 'fromMs' | 'servers' | 'toMs'>,
+  { servers, fromMs, toMs }: Pick<FaultContext, 'fromMs' | 'servers' | 'toMs'>,
 ): DrainFault[] {
   const names = servers.map((server) => server.name)
   return Array.from({ length: 1 + random.below(3) }, (): DrainFault => {
@@ -35,4 +35,4 @@ export function strikeDrain(scene: FaultScene, { target, forMs }: DrainFault): v
 }
 
 export const describeDrain = ({ target, forMs }: DrainFault): string =>
-  `drain ${wordsOf(target)}${forMs === undefined ? '' : ` for ${forMs}ms`}`
+  `drain ${describeTarget(target)}${forMs === undefined ? '' : ` for ${forMs}ms`}`

@@ -8,7 +8,7 @@ import { drawCrashes } from './crash-fault.js'
 import { drawFullDisks } from './disk-full-fault.js'
 import { longestPartitionMs } from '../simulated-timing.js'
 import type { Fault } from './fault.js'
-import type { FaultGround } from './fault-scene.js'
+import type { FaultContext } from './fault-scene.js'
 import { drawFlaps } from './flap-fault.js'
 import { drawJumps } from './jump-fault.js'
 import { drawLastWords } from './last-words-fault.js'
@@ -19,7 +19,7 @@ import { drawPauses } from './pause-fault.js'
 import { drawRestarts } from './restart-fault.js'
 import { drawSlowLinks } from './slow-fault.js'
 import { drawStalls } from './stall-fault.js'
-import { drawThinLines } from './thin-fault.js'
+import { drawBandwidthLimits } from './thin-fault.js'
 
 const draws = {
   crash: drawCrashes,
@@ -36,7 +36,7 @@ const draws = {
   jump: drawJumps,
   'disk-full': drawFullDisks,
   blackout: drawBlackouts,
-  thin: drawThinLines,
+  thin: drawBandwidthLimits,
   calendar: drawCalendars,
   // Not a fault: this family adds intermittently connected users to every run (draw-users.ts).
   visits: () => [],
@@ -49,9 +49,9 @@ const draws = {
   rooms: () => [],
   outages: () => [],
   strict: () => [],
-  // Not a fault: this family gives every run high-latency links (draw-lines.ts).
+  // Not a fault: this family gives every run high-latency links (draw-links.ts).
   far: () => [],
-} satisfies Record<string, (random: Random, ground: FaultGround) => readonly Fault[]>
+} satisfies Record<string, (random: Random, context: FaultContext) => readonly Fault[]>
 
 export type FaultFamily = keyof typeof draws
 
@@ -76,17 +76,21 @@ export const lastWordsFaults: readonly FaultFamily[] = ['last-words', 'restart',
 /** Process faults, plus full disks and power failures of the whole cluster. */
 export const diskFaults: readonly FaultFamily[] = [...processFaults, 'disk-full', 'blackout']
 
-export function drawFaults(random: Random, ground: FaultGround, families: readonly FaultFamily[]): Fault[] {
+export function drawFaults(random: Random, context: FaultContext, families: readonly FaultFamily[]): Fault[] {
   const faults: Fault[] = []
   for (const family of families) {
     // Swarm testing: each fault family is disabled in some seeds.
     const isOn = random.chance(family === 'crash' ? 0.9 : family === 'blackout' ? 0.6 : 0.5)
-    const drawn = draws[family](random, ground)
+    const drawn = draws[family](random, context)
     if (isOn) faults.push(...drawn)
   }
   faults.sort((a, b) => a.atMs - b.atMs)
-  if (ground.partitions !== 'brief') return faults
-  return withBriefPartitions(faults, new Set(ground.servers.map((server) => server.name)), longestPartitionMs)
+  if (context.partitions !== 'brief') return faults
+  return withBriefPartitions(
+    faults,
+    new Set(context.servers.map((server) => server.name)),
+    longestPartitionMs,
+  )
 }
 
 /** Process faults and partitions, on links with jitter, loss and latencies of up to several hundred milliseconds. */

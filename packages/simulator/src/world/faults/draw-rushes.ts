@@ -5,17 +5,17 @@
 import type { Random } from '@jwp/protocol'
 import type { Limits } from '@jwp/server/core'
 import type { Fault } from './fault.js'
-import type { FaultGround } from './fault-scene.js'
+import type { FaultContext } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 /** @param isHarsh whether to include pauses, partitions and suspended machines */
-export function drawRushes(random: Random, ground: FaultGround, isHarsh: boolean): Fault[] {
-  const clients = ground.clients.filter(({ publishEveryMs }) => publishEveryMs !== undefined)
+export function drawRushes(random: Random, context: FaultContext, isHarsh: boolean): Fault[] {
+  const clients = context.clients.filter(({ publishEveryMs }) => publishEveryMs !== undefined)
   if (clients.length === 0) return []
-  const names = ground.servers.map(({ name }) => name)
+  const names = context.servers.map(({ name }) => name)
   const faults: Fault[] = []
   for (let k = 1 + random.below(3); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     const times = random.pick([1, 5, 20, 40])
     const everyMs = random.pick([1, 3, 10])
     const atOnce = times > 10 ? random.pick([1, 3]) : random.pick([5, 20, 60])

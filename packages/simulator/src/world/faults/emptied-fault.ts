@@ -3,8 +3,7 @@
  * one takes a user's name, and an anonymous one publishes to a denied topic and floods the log.
  */
 import type { Target } from './target.js'
-import type { FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultScene } from './fault-scene.js'
 
 export interface EmptiedFault {
   readonly kind: 'emptied'

@@ -69,23 +69,23 @@ export interface FaultScene {
   say(text: string): void
 }
 
-export interface ClientOnGround {
+export interface PlannedClient {
   readonly name: string
   readonly program?: string
   readonly publishEveryMs: number | undefined
 }
 
 /** The publishers that get acknowledgements and may be crashed. The first client is spared, to observe deliveries. */
-export function clientsWithLastWords(ground: FaultGround): readonly ClientOnGround[] {
-  return ground.clients
+export function crashablePublishers(context: FaultContext): readonly PlannedClient[] {
+  return context.clients
     .slice(1)
     .filter((client) => client.program !== 'plain' && client.publishEveryMs !== undefined)
 }
 
 /** The inputs from which a fault schedule is generated. */
-export interface FaultGround {
+export interface FaultContext {
   readonly servers: readonly { readonly name: string }[]
-  readonly clients: readonly ClientOnGround[]
+  readonly clients: readonly PlannedClient[]
   /** Faults occur between `fromMs` and `toMs`, counted from the start of the run. */
   readonly fromMs: number
   readonly toMs: number
@@ -95,4 +95,11 @@ export interface FaultGround {
   readonly partitions: 'brief' | 'any' | 'long'
   /** Servers with a disk. */
   readonly disks: 'none' | 'some' | 'all'
+}
+
+/** Whether another server is alive that is neither shutting down nor about to be refused. */
+export function isAnyLeft(scene: FaultScene, without: ServerProcess): boolean {
+  return scene
+    .alive()
+    .some((server) => server !== without && !server.isAskedToLeave && !scene.newcomers.has(server.host))
 }

@@ -1,6 +1,6 @@
 /** A host's network goes away and comes back, again and again. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface FlapFault {
   readonly kind: 'flap'
@@ -11,11 +11,11 @@ export interface FlapFault {
   readonly upMs: number
 }
 
-export function drawFlaps(random: Random, ground: FaultGround): FlapFault[] {
+export function drawFlaps(random: Random, context: FaultContext): FlapFault[] {
   return Array.from({ length: random.below(3) }, () => ({
     kind: 'flap',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-    host: random.pick(ground.servers).name,
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
+    host: random.pick(context.servers).name,
     times: 1 + random.below(4),
     downMs: random.pick([30, 200, 500]),
     upMs: random.pick([50, 300, 1_000]),

@@ -5,9 +5,8 @@
  */
 import type { Random } from '@jwp/protocol'
 import type { ForeignEra } from '../processes/foreign-server.js'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
-import { drawTarget, wordsOf, type Target } from './target.js'
+import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
+import { drawTarget, describeTarget, type Target } from './target.js'
 
 export interface ForeignFault {
   readonly kind: 'foreign'
@@ -21,11 +20,11 @@ export interface ForeignFault {
   readonly joinedAfterMs?: number
 }
 
-export function drawForeignServers(random: Random, ground: FaultGround): ForeignFault[] {
-  const names = ground.servers.map((server) => server.name)
+export function drawForeignServers(random: Random, context: FaultContext): ForeignFault[] {
+  const names = context.servers.map((server) => server.name)
   const faults: ForeignFault[] = []
   for (let k = 1 + random.below(2); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     const isKnocking = random.chance(0.7)
     const isJoined = random.chance(0.5)
     faults.push({
@@ -63,5 +62,5 @@ export function strikeForeign(scene: FaultScene, fault: ForeignFault): void {
 export function describeForeign({ target, era, knockEveryMs, joinedAfterMs, forMs }: ForeignFault): string {
   const knocks = knockEveryMs === undefined ? '' : `, knocks every ${knockEveryMs}ms`
   const joined = joinedAfterMs === undefined ? '' : ', and a server is told to join it'
-  return `${wordsOf(target)} dies, and an ${era} version takes its place for ${forMs}ms${knocks}${joined}`
+  return `${describeTarget(target)} dies, and an ${era} version takes its place for ${forMs}ms${knocks}${joined}`
 }

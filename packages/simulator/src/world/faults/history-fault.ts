@@ -1,8 +1,8 @@
 /** An operator changes what the history keeps or who may read it, or a disk damages it or runs short of space. */
 import { Random } from '@jwp/protocol'
 import type { ServerInput } from '@jwp/server/core'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { drawTarget, wordsOf, type Target } from './target.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
+import { drawTarget, describeTarget, type Target } from './target.js'
 
 type Change = Extract<ServerInput, { type: 'change-retention' }>['change']
 
@@ -21,7 +21,7 @@ export const secretTopic = 'secret'
 const filters = ['team/#', 'team/red', 'flood/+']
 const limits = [{ ageMs: 2_000 }, { ageMs: 600_000 }, { messages: 5 }, { messages: 10_000 }, { bytes: 8_000 }]
 
-export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: FaultContext): HistoryFault[] {
   const names = servers.map(({ name }) => name)
   const some = <Fields>(most: number, draw: () => Fields) =>
     Array.from({ length: random.below(most + 1) }, () => ({
@@ -45,7 +45,7 @@ export function drawHistoryFaults(random: Random, { servers, fromMs, toMs }: Fau
 }
 
 /** A short policy that is later removed, lengthened or overridden. */
-export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: FaultContext): HistoryFault[] {
   const about = { filter: 'team/#', by: 'operator' }
   const longer = { ...about, does: 'set', limits: { messages: 10_000 } } as const
   const changes: Change[] = [
@@ -67,7 +67,7 @@ export function drawLiftedPolicy(random: Random, { servers, fromMs, toMs }: Faul
 /** Free bytes during a dip: just below the minimum of 512 MiB, far below it, and none. */
 const dips = [536_860_000, 536_860_000, 100_000_000, 0]
 
-export function drawDips(random: Random, { servers, fromMs, toMs }: FaultGround): HistoryFault[] {
+export function drawDips(random: Random, { servers, fromMs, toMs }: FaultContext): HistoryFault[] {
   return Array.from({ length: random.below(3) }, () => ({
     kind: 'dip',
     atMs: Math.floor(random.between(fromMs, toMs)),
@@ -99,7 +99,7 @@ export function strikeHistory(scene: FaultScene, fault: HistoryFault): void {
 }
 
 export function describeHistory(fault: HistoryFault): string {
-  const at = wordsOf(fault.target)
+  const at = describeTarget(fault.target)
   if (fault.kind === 'hide') return `deny reading ${secretTopic} at ${at}`
   if (fault.kind === 'dip') return `leave ${fault.freeBytes} bytes free at ${at} for ${fault.forMs}ms`
   if (fault.kind === 'damage') return `damage ${100 * fault.share}% of the history of ${at}`

@@ -4,7 +4,7 @@
  */
 import type { Random } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
-import { clientsWithLastWords, type FaultGround, type FaultScene } from './fault-scene.js'
+import { crashablePublishers, type FaultContext, type FaultScene } from './fault-scene.js'
 
 export interface LastWordsFault {
   readonly kind: 'last-words'
@@ -13,22 +13,26 @@ export interface LastWordsFault {
   readonly client: string
 }
 
-export function drawLastWords(random: Random, ground: FaultGround): LastWordsFault[] {
+export function drawLastWords(random: Random, context: FaultContext): LastWordsFault[] {
   // Only one crash, since the ack level `held` tolerates no more.
-  const mortal = clientsWithLastWords(ground)
+  const mortal = crashablePublishers(context)
   if (mortal.length === 0) return []
-  const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+  const atMs = Math.floor(random.between(context.fromMs, context.toMs))
   return [{ kind: 'last-words', atMs, client: random.pick(mortal).name }]
 }
 
 export function strikeLastWords(scene: FaultScene, fault: LastWordsFault): void {
-  afterLastWords(scene, fault.client, (server) => {
+  crashAfterNextAck(scene, fault.client, (server) => {
     if (scene.alive().length > 1) server.crash()
   })
 }
 
 /** Kills the client right after its next acknowledgement, and calls `then` with the server that sent it. */
-export function afterLastWords(scene: FaultScene, name: string, then: (server: ServerProcess) => void): void {
+export function crashAfterNextAck(
+  scene: FaultScene,
+  name: string,
+  then: (server: ServerProcess) => void,
+): void {
   let isArmed = true
   scene.atHeal(() => {
     isArmed = false

@@ -1,7 +1,6 @@
 /** SIGTERM: a server shuts down gracefully. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 export interface LeaveFault {
@@ -10,11 +9,11 @@ export interface LeaveFault {
   readonly target: Target
 }
 
-export function drawLeaves(random: Random, ground: FaultGround): LeaveFault[] {
-  const names = ground.servers.map((server) => server.name)
+export function drawLeaves(random: Random, context: FaultContext): LeaveFault[] {
+  const names = context.servers.map((server) => server.name)
   const leaves: LeaveFault[] = []
   for (let k = random.below(3); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
     leaves.push({ kind: 'leave', atMs, target: drawTarget(random, names) })
   }
   return leaves

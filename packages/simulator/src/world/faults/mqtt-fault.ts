@@ -2,8 +2,7 @@
 import type { Random } from '@jwp/protocol'
 import type { MqttClientPlan } from '../plan/mqtt-plan.js'
 import type { Parting } from '../processes/mqtt/mqtt-client.js'
-import type { FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultScene } from './fault-scene.js'
 
 export interface MqttFault {
   readonly kind: 'mqtt'

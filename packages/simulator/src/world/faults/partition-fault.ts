@@ -3,7 +3,7 @@
  * shape: two with disjoint sides make three groups.
  */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface PartitionFault {
   readonly kind: 'partition'
@@ -25,19 +25,19 @@ const durationsMs = {
   long: [1_000, 4_000, 12_000, 25_000],
 } as const
 
-export function drawPartitions(random: Random, ground: FaultGround): PartitionFault[] {
+export function drawPartitions(random: Random, context: FaultContext): PartitionFault[] {
   const partitions: PartitionFault[] = []
   for (let k = random.below(4); k > 0; k--) {
-    const atMs = Math.floor(random.between(ground.fromMs, ground.toMs))
-    const forMs = random.pick(durationsMs[ground.partitions])
-    for (const cut of drawCuts(random, ground)) partitions.push({ kind: 'partition', atMs, forMs, ...cut })
+    const atMs = Math.floor(random.between(context.fromMs, context.toMs))
+    const forMs = random.pick(durationsMs[context.partitions])
+    for (const cut of drawCuts(random, context)) partitions.push({ kind: 'partition', atMs, forMs, ...cut })
   }
   return partitions
 }
 
-function drawCuts(random: Random, ground: FaultGround): Cut[] {
-  const servers = ground.servers.map((server) => server.name)
-  const hosts = [...servers, ...ground.clients.map((client) => client.name)]
+function drawCuts(random: Random, context: FaultContext): Cut[] {
+  const servers = context.servers.map((server) => server.name)
+  const hosts = [...servers, ...context.clients.map((client) => client.name)]
   const direction = random.chance(0.7) ? 'both' : random.pick(['out', 'in'] as const)
   switch (random.below(5)) {
     case 0: {

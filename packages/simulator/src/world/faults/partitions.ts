@@ -14,7 +14,7 @@ export interface Partition {
  * How long a partition's effects outlast it. Frames wait for a retransmission, and a blocked connection attempt is
  * retried only a second later, so a poll that began during the partition may still miss the root.
  */
-const afterCutMs = simulatedTiming.attachTimeoutMs
+const partitionAftermathMs = simulatedTiming.attachTimeoutMs
 /** Slowest frame of a simulated link at its normal pace: latency 20 ms, and jitter. */
 const slowestFrameMs = 80
 /** Partitions this close together count as one, since servers cannot reattach in between. */
@@ -28,15 +28,15 @@ export function partitionOf(fault: Fault, servers: ReadonlySet<string>): Partiti
     case 'pause':
       return { fromMs, toMs: fromMs + fault.forMs }
     case 'partition':
-      if (!partsServers(fault.side, fault.against, servers)) return undefined
-      return { fromMs, toMs: fromMs + fault.forMs + afterCutMs }
+      if (!separatesServers(fault.side, fault.against, servers)) return undefined
+      return { fromMs, toMs: fromMs + fault.forMs + partitionAftermathMs }
     case 'cut':
       if (fault.from.every((other) => other === 'clock')) return undefined
-      return { fromMs, toMs: fromMs + fault.forMs + afterCutMs }
+      return { fromMs, toMs: fromMs + fault.forMs + partitionAftermathMs }
     case 'flap':
-      return { fromMs, toMs: fromMs + fault.times * (fault.downMs + fault.upMs) + afterCutMs }
+      return { fromMs, toMs: fromMs + fault.times * (fault.downMs + fault.upMs) + partitionAftermathMs }
     case 'link-reset':
-      return { fromMs, toMs: fromMs + afterCutMs }
+      return { fromMs, toMs: fromMs + partitionAftermathMs }
     case 'slow':
       return { fromMs, toMs: fromMs + fault.forMs + fault.factor * slowestFrameMs }
     default:
@@ -75,7 +75,7 @@ export function withBriefPartitions(
 }
 
 /** Whether a partition separates any two servers, and not only clients or the clock. */
-function partsServers(
+function separatesServers(
   side: readonly string[],
   against: readonly string[] | undefined,
   servers: ReadonlySet<string>,

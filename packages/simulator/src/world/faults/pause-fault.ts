@@ -1,6 +1,6 @@
 /** SIGSTOP, and SIGCONT a while later: the process wakes up with stale knowledge. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 import { drawTarget, type Target } from './target.js'
 
 export interface PauseFault {
@@ -16,22 +16,22 @@ const durationsMs = {
   long: [600, 1_500, 4_000, 15_000],
 } as const
 
-export function drawPauses(random: Random, ground: FaultGround): PauseFault[] {
-  const names = ground.servers.map((server) => server.name)
-  if (random.chance(0.25)) return drawRollingPauses(random, ground, names)
+export function drawPauses(random: Random, context: FaultContext): PauseFault[] {
+  const names = context.servers.map((server) => server.name)
+  if (random.chance(0.25)) return drawRollingPauses(random, context, names)
   return Array.from({ length: random.below(4) }, () => ({
     kind: 'pause',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
-    forMs: random.pick(durationsMs[ground.partitions]),
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
+    forMs: random.pick(durationsMs[context.partitions]),
     target: drawTarget(random, names),
   }))
 }
 
 /** One server after the other, as when each machine of a cluster is updated in its turn. */
-function drawRollingPauses(random: Random, ground: FaultGround, names: readonly string[]): PauseFault[] {
-  const forMs = random.pick(durationsMs[ground.partitions])
+function drawRollingPauses(random: Random, context: FaultContext, names: readonly string[]): PauseFault[] {
+  const forMs = random.pick(durationsMs[context.partitions])
   const everyMs = forMs + random.pick([-200, 20, 600, 1_200])
-  const fromMs = Math.floor(random.between(ground.fromMs, (ground.fromMs + ground.toMs) / 2))
+  const fromMs = Math.floor(random.between(context.fromMs, (context.fromMs + context.toMs) / 2))
   return names.map((name, k) => ({
     kind: 'pause',
     atMs: fromMs + k * Math.max(50, everyMs),

@@ -1,6 +1,6 @@
 /** A dead server is started again: a new incarnation under the old name, with its contacts, and its disk if it has one. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface RestartFault {
   readonly kind: 'restart'
@@ -13,10 +13,10 @@ export interface RestartFault {
   readonly moves?: boolean
 }
 
-export function drawRestarts(random: Random, ground: FaultGround): RestartFault[] {
+export function drawRestarts(random: Random, context: FaultContext): RestartFault[] {
   return Array.from({ length: random.below(4) }, () => ({
     kind: 'restart',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
     order: random.below(16),
     losesDisk: random.chance(0.15),
     moves: random.chance(0.15),

@@ -1,6 +1,6 @@
 /** Multiplies the latency of all traffic to and from a host for a while. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface SlowFault {
   readonly kind: 'slow'
@@ -10,12 +10,12 @@ export interface SlowFault {
   readonly factor: number
 }
 
-export function drawSlowLinks(random: Random, ground: FaultGround): SlowFault[] {
+export function drawSlowLinks(random: Random, context: FaultContext): SlowFault[] {
   return Array.from({ length: random.below(3) }, () => ({
     kind: 'slow',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
     forMs: random.pick([200, 1_000, 4_000]),
-    host: random.pick(ground.servers).name,
+    host: random.pick(context.servers).name,
     factor: random.pick([3, 8, 20]),
   }))
 }

@@ -3,7 +3,7 @@
  * lose data nor buffer without limit.
  */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface StallFault {
   readonly kind: 'stall'
@@ -13,16 +13,16 @@ export interface StallFault {
   readonly host: string
 }
 
-export function drawStalls(random: Random, ground: FaultGround): StallFault[] {
+export function drawStalls(random: Random, context: FaultContext): StallFault[] {
   const stalls: StallFault[] = []
   for (let k = random.below(4); k > 0; k--)
-    stalls.push(drawStall(random, ground, random.chance(0.6) ? ground.clients : ground.servers))
+    stalls.push(drawStall(random, context, random.chance(0.6) ? context.clients : context.servers))
   return stalls
 }
 
 export function drawStall(
   random: Random,
-  { fromMs, toMs }: Pick<FaultGround, 'fromMs' | 'toMs'>,
+  { fromMs, toMs }: Pick<FaultContext, 'fromMs' | 'toMs'>,
   hosts: readonly { readonly name: string }[],
 ): StallFault {
   return {

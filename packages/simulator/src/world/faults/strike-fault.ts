@@ -28,7 +28,7 @@ import { describeRush, strikeRush } from './rush-fault.js'
 import { strikeSlow } from './slow-fault.js'
 import { strikeThin } from './thin-fault.js'
 import { strikeStall } from './stall-fault.js'
-import { wordsOf } from './target.js'
+import { describeTarget } from './target.js'
 import { strikeTwin } from './twin-fault.js'
 import { describeUpgrade, strikeUpgrade } from './upgrade-fault.js'
 import { describeWorker, strikeWorker } from './worker-fault.js'
@@ -36,14 +36,14 @@ import { describeWorker, strikeWorker } from './worker-fault.js'
 type Handlers<F> = readonly [strike: (scene: FaultScene, fault: F) => void, describe: (fault: F) => string]
 
 const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: Kind }> } = {
-  crash: [strikeCrash, (f) => `${f.kind} ${wordsOf(f.target)}`],
+  crash: [strikeCrash, (f) => `${f.kind} ${describeTarget(f.target)}`],
   restart: [
     strikeRestart,
     (f) =>
       `restart dead server ${f.order}${f.losesDisk ? ' without its disk' : ''}${f.moves ? ' elsewhere' : ''}`,
   ],
-  emptied: [strikeEmptied, (f) => `${wordsOf(f.target)} restarts empty after ${f.downMs}ms`],
-  leave: [strikeLeave, (f) => `${f.kind} ${wordsOf(f.target)}`],
+  emptied: [strikeEmptied, (f) => `${describeTarget(f.target)} restarts empty after ${f.downMs}ms`],
+  leave: [strikeLeave, (f) => `${f.kind} ${describeTarget(f.target)}`],
   drain: [strikeDrain, describeDrain],
   'clock-crash': [strikeClockFault, describeClockFault],
   'clock-start': [strikeClockFault, describeClockFault],
@@ -59,14 +59,14 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   ],
   cut: [strikeCut, describeCut],
   flap: [strikeFlap, (f) => `flap ${f.host} ${f.times} times, ${f.downMs}ms down, ${f.upMs}ms up`],
-  pause: [strikePause, (f) => `pause ${wordsOf(f.target)} for ${f.forMs}ms`],
+  pause: [strikePause, (f) => `pause ${describeTarget(f.target)} for ${f.forMs}ms`],
   slow: [strikeSlow, (f) => `slow ${f.host} times ${f.factor} for ${f.forMs}ms`],
   thin: [strikeThin, (f) => `${f.host} has a line of ${f.bytesPerMs} bytes/ms for ${f.forMs}ms`],
   stall: [strikeStall, (f) => `${f.host} does not read for ${f.forMs}ms`],
   jump: [strikeJump, describeJump],
   calendar: [strikeCalendar, describeCalendar],
-  'disk-full': [strikeDiskFull, (f) => `the disk of ${wordsOf(f.target)} is full`],
-  'disk-hang': [strikeDiskHang, (f) => `the disk of ${wordsOf(f.target)} hangs for ${f.forMs}ms`],
+  'disk-full': [strikeDiskFull, (f) => `the disk of ${describeTarget(f.target)} is full`],
+  'disk-hang': [strikeDiskHang, (f) => `the disk of ${describeTarget(f.target)} hangs for ${f.forMs}ms`],
   blackout: [
     strikeBlackout,
     (f) => `all servers and the clock crash, and come back within ${Math.max(...f.backAfterMs)}ms`,
@@ -76,7 +76,7 @@ const kinds: { readonly [Kind in FaultKind]: Handlers<Fault & { readonly kind: K
   'long-line': [strikeLongLine, (f) => `${f.client} publishes a line of ${f.bytes} bytes and more`],
   twin: [strikeTwin, (f) => `another program shows the session of ${f.client} at ${f.servers[0]}`],
   rush: [strikeRush, describeRush],
-  'link-reset': [strikeLinkReset, (f) => `the link from ${wordsOf(f.target)} to its parent breaks`],
+  'link-reset': [strikeLinkReset, (f) => `the link from ${describeTarget(f.target)} to its parent breaks`],
   retention: [strikeHistory, describeHistory],
   hide: [strikeHistory, describeHistory],
   dip: [strikeHistory, describeHistory],

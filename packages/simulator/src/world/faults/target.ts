@@ -74,7 +74,7 @@ export function rootOf(running: readonly ServerProcess[]): ServerProcess | undef
   return root
 }
 
-export function wordsOf(target: Target): string {
+export function describeTarget(target: Target): string {
   if (target.part === 'named') return target.name
   if (target.part === 'parent-of') return `parent of ${target.name}`
   return 'place' in target ? `${target.part} ${target.place}` : target.part

@@ -1,6 +1,6 @@
 /** Limits a host's bandwidth for a while, so that a long frame takes seconds and delays those behind it. */
 import type { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 
 export interface ThinFault {
   readonly kind: 'thin'
@@ -10,12 +10,12 @@ export interface ThinFault {
   readonly bytesPerMs: number
 }
 
-export function drawThinLines(random: Random, ground: FaultGround): ThinFault[] {
+export function drawBandwidthLimits(random: Random, context: FaultContext): ThinFault[] {
   return Array.from({ length: random.below(3) }, () => ({
     kind: 'thin',
-    atMs: Math.floor(random.between(ground.fromMs, ground.toMs)),
+    atMs: Math.floor(random.between(context.fromMs, context.toMs)),
     forMs: random.pick([500, 2_000, 5_000]),
-    host: random.pick(ground.servers).name,
+    host: random.pick(context.servers).name,
     bytesPerMs: random.pick([5, 20, 100]),
   }))
 }

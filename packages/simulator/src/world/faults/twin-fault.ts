@@ -3,7 +3,7 @@
  * server can detect that until the trees merge.
  */
 import { Random } from '@jwp/protocol'
-import type { FaultGround, FaultScene } from './fault-scene.js'
+import type { FaultContext, FaultScene } from './fault-scene.js'
 import type { PartitionFault } from './partition-fault.js'
 
 export interface TwinFault {
@@ -31,32 +31,32 @@ const shortestPartitionMs = 1_000
  * Uses its own random generator, so that the rest of the plan does not depend on it. If there is a partition, the
  * second client usually connects to the other side.
  */
-export function drawTwins(seed: number, ground: FaultGround, faults: readonly OtherFault[]): TwinFault[] {
+export function drawTwins(seed: number, context: FaultContext, faults: readonly OtherFault[]): TwinFault[] {
   const random = new Random(seed ^ 0x7215)
   if (!random.chance(share)) return []
   const twins: TwinFault[] = []
   for (let k = 1 + random.below(2); k > 0; k--) {
-    const partitions = faults.filter(isPartition).filter((fault) => partsAny(fault, ground))
+    const partitions = faults.filter(isPartition).filter((fault) => separatesSession(fault, context))
     twins.push(
       partitions.length > 0 && random.chance(0.8)
-        ? drawAcross(random, ground, random.pick(partitions))
-        : drawAnywhere(random, ground),
+        ? drawAcross(random, context, random.pick(partitions))
+        : drawAnywhere(random, context),
     )
   }
   return twins
 }
 
-function drawAnywhere(random: Random, { clients, servers, fromMs, toMs }: FaultGround): TwinFault {
-  const { name } = random.pick(numbered(clients))
+function drawAnywhere(random: Random, { clients, servers, fromMs, toMs }: FaultContext): TwinFault {
+  const { name } = random.pick(withSessions(clients))
   const names = servers.map((server) => server.name)
   const first = random.pick(names)
   const atMs = Math.floor(random.between(fromMs, toMs))
   return { kind: 'twin', atMs, client: name, servers: beginningWith([first], names) }
 }
 
-function drawAcross(random: Random, { clients, servers }: FaultGround, cut: PartitionFault): TwinFault {
+function drawAcross(random: Random, { clients, servers }: FaultContext, cut: PartitionFault): TwinFault {
   const inside = new Set(cut.side)
-  const { name } = random.pick(numbered(clients).filter((client) => inside.has(client.name)))
+  const { name } = random.pick(withSessions(clients).filter((client) => inside.has(client.name)))
   const names = servers.map((server) => server.name)
   const outside = names.filter((server) => !inside.has(server))
   const first = random.pick(outside)
@@ -70,18 +70,18 @@ const beginningWith = (first: readonly string[], names: readonly string[]): stri
 ]
 
 /** Whether the partition separates a server and a client with a session from another server. */
-function partsAny(fault: PartitionFault, { clients, servers }: FaultGround): boolean {
+function separatesSession(fault: PartitionFault, { clients, servers }: FaultContext): boolean {
   if (fault.direction !== 'both' || fault.against !== undefined) return false
   const inside = new Set(fault.side)
   return (
     fault.forMs >= shortestPartitionMs &&
-    numbered(clients).some(({ name }) => inside.has(name)) &&
+    withSessions(clients).some(({ name }) => inside.has(name)) &&
     servers.some(({ name }) => inside.has(name)) &&
     servers.some(({ name }) => !inside.has(name))
   )
 }
 
-const numbered = (clients: FaultGround['clients']): FaultGround['clients'] =>
+const withSessions = (clients: FaultContext['clients']): FaultContext['clients'] =>
   clients.filter(({ program }) => program !== 'plain')
 
 export function strikeTwin(scene: FaultScene, fault: TwinFault): void {

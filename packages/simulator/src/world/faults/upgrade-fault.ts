@@ -4,8 +4,7 @@
  */
 import { newestLevel, type Random } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
-import type { FaultGround, FaultScene } from './fault-scene.js'
-import { isAnyLeft } from './last-server.js'
+import { isAnyLeft, type FaultContext, type FaultScene } from './fault-scene.js'
 
 export type UpgradeFault =
   /** Installs software that supports feature levels up to `speaks` on this server. */
@@ -23,7 +22,7 @@ const installMs = 50
 export function drawUpgrade(
   random: Random,
   old: readonly string[],
-  { fromMs, toMs }: Pick<FaultGround, 'fromMs' | 'toMs'>,
+  { fromMs, toMs }: Pick<FaultContext, 'fromMs' | 'toMs'>,
   mayGoBack: boolean,
 ): UpgradeFault[] {
   const upgradedMs = fromMs + 0.7 * (toMs - fromMs)

@@ -1,9 +1,8 @@
 /** A worker hangs, stops, crashes or reconnects, its server crashes, or an ACL rule excludes it. */
 import type { Random } from '@jwp/protocol'
 import type { WorkerPlan } from '../plan/worker-plan.js'
-import type { FaultScene } from './fault-scene.js'
+import { isAnyLeft, type FaultScene } from './fault-scene.js'
 import { describeGroupRule, strikeGroupRule, type GroupRuleFault } from './group-rule-fault.js'
-import { isAnyLeft } from './last-server.js'
 
 export type WorkerFault = ProcessFault | GroupRuleFault
 

@@ -1,6 +1,6 @@
 /** Measures whether the tree stays shallow while servers join and crash. */
 import { Random, type Platform } from '@jwp/protocol'
-import { introduceUnknownServers } from '../acquaintance.js'
+import { introduceUnknownServers } from '../isolated-servers.js'
 import { growthWorld, nameOf, settledWithinMs } from './growth-world.js'
 import { isOneTree, treeShape } from './tree-shape.js'
 

@@ -44,7 +44,7 @@ const retransmissionMs = 200
 /** The interval at which parts of a long frame arrive. Well below every heartbeat timeout. */
 const partEveryMs = 50
 
-const inOrder = 'closed by the other side'
+const gracefulClose = 'closed by the other side'
 
 class Pipe {
   readonly #network: Carrier
@@ -53,7 +53,7 @@ class Pipe {
   readonly #deliver: (item: Item) => void
   #lastArrivalMs = 0
   #stalled: Item[] = []
-  #underWay: Item[] = []
+  #inFlight: Item[] = []
   #isTrickling = false
   /** Incremented to cancel all scheduled arrivals, for example when a crash discards items. */
   #generation = 0
@@ -73,7 +73,7 @@ class Pipe {
     )
     const takesMs = 'frame' in item ? this.#network.transmissionMs(this.#from, this.#to, item.frame) : 0
     this.#lastArrivalMs = beginsMs + takesMs
-    this.#underWay.push(item)
+    this.#inFlight.push(item)
     if (takesMs > 0) this.#trickle(beginsMs)
     this.#schedule(this.#lastArrivalMs)
     if ('frame' in item) this.#network.frameSent?.(this.#from, this.#to, item.frame, this.#lastArrivalMs)
@@ -82,8 +82,8 @@ class Pipe {
   /** Drops the last items in flight after a crash, as when a reset overtakes buffered data. */
   loseTail(count: number): void {
     this.#generation++
-    const kept = this.#underWay.slice(0, Math.max(0, this.#underWay.length - count))
-    this.#underWay = kept
+    const kept = this.#inFlight.slice(0, Math.max(0, this.#inFlight.length - count))
+    this.#inFlight = kept
     // The dead process's remaining data is sent without the bandwidth limit.
     if (this.#isTrickling) {
       const { queue } = this.#network
@@ -93,12 +93,12 @@ class Pipe {
   }
 
   get underWayCount(): number {
-    return this.#underWay.length
+    return this.#inFlight.length
   }
 
   stop(): void {
     this.#generation++
-    this.#underWay = []
+    this.#inFlight = []
     this.#stalled = []
   }
 
@@ -117,10 +117,10 @@ class Pipe {
 
   #hurry(): void {
     this.#isTrickling = false
-    if (this.#underWay.length === 0) return
+    if (this.#inFlight.length === 0) return
     this.#generation++
     this.#lastArrivalMs = this.#network.queue.nowMs + this.#network.latencyMs(this.#from, this.#to)
-    for (let k = 0; k < this.#underWay.length; k++) this.#schedule(this.#lastArrivalMs)
+    for (let k = 0; k < this.#inFlight.length; k++) this.#schedule(this.#lastArrivalMs)
   }
 
   #schedule(atMs: number): void {
@@ -131,7 +131,7 @@ class Pipe {
   }
 
   #arrive(): void {
-    const item = this.#underWay.shift()
+    const item = this.#inFlight.shift()
     if (item === undefined) return
     if (this.#stalled.length === 0 && !this.#network.isCut(this.#from, this.#to)) this.#deliver(item)
     else this.#stall(item)
@@ -149,7 +149,7 @@ class Pipe {
       return
     }
     const { queue, random } = this.#network
-    this.#underWay = [...this.#stalled, ...this.#underWay]
+    this.#inFlight = [...this.#stalled, ...this.#inFlight]
     const waiting = this.#stalled.length
     this.#stalled = []
     const atMs =
@@ -157,7 +157,7 @@ class Pipe {
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, atMs)
     // Reschedule all items, so that later ones cannot overtake those that were held up.
     this.#generation++
-    for (let k = 0; k < this.#underWay.length; k++) this.#schedule(k < waiting ? atMs : this.#lastArrivalMs)
+    for (let k = 0; k < this.#inFlight.length; k++) this.#schedule(k < waiting ? atMs : this.#lastArrivalMs)
   }
 }
 
@@ -219,7 +219,7 @@ export class Connection {
     if (!this.#open[side]) return
     this.#open[side] = false
     this.#closedMs[side] = this.#network.queue.nowMs
-    this.#put(side, { end: inOrder })
+    this.#put(side, { end: gracefulClose })
   }
 
   /** The process on this side is gone. */
@@ -255,7 +255,7 @@ export class Connection {
       this.#open[side] = false
       this.#pipeFrom(side).stop()
       end?.closed(item.end)
-      if (item.end === inOrder) this.#answerEnd(side)
+      if (item.end === gracefulClose) this.#answerEnd(side)
     }
   }
 
@@ -264,7 +264,7 @@ export class Connection {
     const other = side === 'dialler' ? 'acceptor' : 'dialler'
     const { queue } = this.#network
     const closedMs = this.#closedMs[other]
-    if (closedMs !== undefined) queue.after(queue.nowMs - closedMs, () => this.#over(other, inOrder))
+    if (closedMs !== undefined) queue.after(queue.nowMs - closedMs, () => this.#over(other, gracefulClose))
   }
 
   #over(side: Side, info: string): void {

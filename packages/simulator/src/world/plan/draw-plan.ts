@@ -13,24 +13,24 @@ import { drawLongLineFaults } from '../faults/long-line-fault.js'
 import { drawRushes, drawRushLimits } from '../faults/draw-rushes.js'
 import { drawFaults, type FaultFamily } from '../faults/draw-faults.js'
 import type { Fault } from '../faults/fault.js'
-import type { FaultGround } from '../faults/fault-scene.js'
+import type { FaultContext } from '../faults/fault-scene.js'
 import { withBriefPartitions } from '../faults/partitions.js'
 import { drawStall } from '../faults/stall-fault.js'
 import { drawTwins } from '../faults/twin-fault.js'
 import { drawUpgrade, oldLevel } from '../faults/upgrade-fault.js'
 import type { DiskPace } from '../processes/disk.js'
 import { longestPartitionMs } from '../simulated-timing.js'
-import { drawLongLines } from './draw-lines.js'
+import { drawHighLatencyLinks } from './draw-links.js'
 import {
   drawEventSource,
-  drawLetters,
-  drawPast,
+  drawInboxes,
+  drawReplays,
   drawRetainedBytes,
   drawRooms,
-  withSilences,
+  withPublishRules,
   withLevel4Rules,
 } from './draw-rooms.js'
-import { drawSpeakers, drawTopics } from './draw-topics.js'
+import { drawPublishers, drawTopics } from './draw-topics.js'
 import { drawDiskHangs } from '../faults/disk-hang-fault.js'
 import { drawMembers } from './draw-members.js'
 import { withAbsences } from './with-absences.js'
@@ -106,54 +106,54 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       : 'long'
   const harmMs = partitions === 'long' ? 20_000 + random.below(3) * 5_000 : 5_000 + random.below(4) * 1_000
   const isFar = families.includes('far')
-  const forgets = !isFar && !isAboutHistory && partitions === 'brief' && drawForgetting(seed)
+  const forgets = !isFar && !isAboutHistory && partitions === 'brief' && drawsSessionExpiry(seed)
   const people = drawUsers(seed, servers, families.includes('visits') ? 1 : usualShareWithUsers, harmMs - 500)
   const members = families.includes('visits') && !forgets ? drawMembers(seed, servers, harmMs) : undefined
   // Room clients and users exclude each other, because backlogs are checked against all messages in the log.
   const hasRooms = !forgets && people.users.length === 0 && new Random(seed ^ 0x400e).chance(0.25)
   const named = drawWindows(seed, drawNames(seed, [...clients, ...balanced]))
-  const ground: FaultGround = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
-  const longLines = forgets || families.length === 0 ? [] : drawLongActivities(seed, named, ground)
+  const context: FaultContext = { servers, clients, fromMs: 1_500, toMs: harmMs, partitions, disks }
+  const longLines = forgets || families.length === 0 ? [] : drawOversizedMessages(seed, named, context)
   const upgraded = families.includes('restart') && !isAboutHistory ? drawUpgraded(seed, servers) : []
   // Account changes raise the feature level early, after which old software cannot open the data folders.
   const mayGoBack = members === undefined
-  const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, ground, families)
+  const rushes = forgets || families.length === 0 ? noRushes : drawRush(seed, context, families)
   const faults = withMore(
-    drawFaults(random, ground, families),
+    drawFaults(random, context, families),
     [
-      ...(calendars ? drawCalendars(new Random(seed ^ 0xca1f), ground) : []),
-      ...(families.includes('restart') ? drawForeign(seed, ground) : []),
-      ...(families.includes('partition') ? drawHangs(seed, ground) : []),
-      ...(families.includes('leave') ? drawDrained(seed, ground) : []),
-      ...(families.includes('disk-full') && !forgets ? drawDiskHangs(seed, ground) : []),
+      ...(calendars ? drawCalendars(new Random(seed ^ 0xca1f), context) : []),
+      ...(families.includes('restart') ? drawForeign(seed, context) : []),
+      ...(families.includes('partition') ? drawHangs(seed, context) : []),
+      ...(families.includes('leave') ? drawDrained(seed, context) : []),
+      ...(families.includes('disk-full') && !forgets ? drawDiskHangs(seed, context) : []),
       ...longLines,
-      ...(families.length > 0 ? drawIdlePages(seed, ground, named) : []),
+      ...(families.length > 0 ? drawWindowStalls(seed, context, named) : []),
       ...rushes.faults,
-      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, ground, mayGoBack) : []),
+      ...(upgraded.length > 0 ? drawUpgrade(new Random(seed ^ 0x1e7e1), upgraded, context, mayGoBack) : []),
     ],
-    ground,
+    context,
   )
-  const twins = families.length > 0 ? drawTwins(seed, ground, faults) : []
+  const twins = families.length > 0 ? drawTwins(seed, context, faults) : []
   const rooms = drawRooms(new Random(seed ^ 0x4005), harmMs)
   const plan: WorldPlan = {
     seed,
-    servers: withOldSoftware(upgraded, calendars ? withCalendarsOff(seed, servers) : servers),
+    servers: withOldSoftware(upgraded, calendars ? withSkewedWallClocks(seed, servers) : servers),
     clients: [
-      ...withShortLines(named, longLines),
+      ...withLineLimits(named, longLines),
       ...drawVisitors(seed, servers),
       ...drawTopics(seed, servers, harmMs),
-      ...(people.users.some(({ durable }) => durable !== undefined) ? drawSpeakers(seed, servers) : []),
+      ...(people.users.some(({ durable }) => durable !== undefined) ? drawPublishers(seed, servers) : []),
     ],
     ...(people.users.length > 0 ? { users: people.users } : {}),
     ...(members === undefined ? {} : { members }),
     ...(hasRooms
       ? {
-          rooms: withSilences(
+          rooms: withPublishRules(
             seed,
             {
               ...(upgraded.length > 0 ? rooms : withLevel4Rules(seed, rooms)),
-              ...drawLetters(seed),
-              ...drawPast(seed),
+              ...drawInboxes(seed),
+              ...drawReplays(seed),
               ...drawEventSource(seed),
             },
             harmMs,
@@ -163,7 +163,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
     ...(balanced.length > 0 ? { balance: true } : {}),
     faults: [...faults, ...twins].sort((a, b) => a.atMs - b.atMs),
     network: isFar
-      ? drawLongLines(seed)
+      ? drawHighLatencyLinks(seed)
       : {
           latencyMs: [random.between(1, 10), random.between(10, 20)],
           jitter: random.pick([0, 0.2, 1, 3]),
@@ -190,7 +190,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
     // A client reads one window per round trip, which for the smallest is below 10 messages/s on a far link.
     healWithinMs: isFar ? (named.some(({ window }) => window === 4) ? 600_000 : 120_000) : 30_000,
   }
-  if (isAboutHistory) return withHistory(plan, ground)
+  if (isAboutHistory) return withHistory(plan, context)
   if (families.includes('absences')) return withAbsences(plan)
   if (isAboutGroups) return withGroups(plan)
   if (families.includes('rooms')) return withOccupants(plan)
@@ -205,7 +205,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
 const sessionLifetimeMs = 9_000
 
 /** Whether the run continues after the faults until the sessions of dead clients expire. */
-function drawForgetting(seed: number): boolean {
+function drawsSessionExpiry(seed: number): boolean {
   return new Random(seed ^ 0xf03e7).chance(0.03)
 }
 
@@ -217,7 +217,7 @@ function drawsCalendars(seed: number): boolean {
 function withMore(
   faults: readonly Fault[],
   more: readonly Fault[],
-  { servers, partitions }: FaultGround,
+  { servers, partitions }: FaultContext,
 ): Fault[] {
   const all = [...faults, ...more].sort((a, b) => a.atMs - b.atMs)
   if (partitions !== 'brief' || more.length === 0) return all
@@ -225,15 +225,15 @@ function withMore(
 }
 
 /** In some runs, a server is replaced by an incompatible version. */
-function drawForeign(seed: number, ground: FaultGround): Fault[] {
+function drawForeign(seed: number, context: FaultContext): Fault[] {
   const random = new Random(seed ^ 0xf04e1e)
-  return random.chance(0.1) ? drawForeignServers(random, ground) : []
+  return random.chance(0.1) ? drawForeignServers(random, context) : []
 }
 
 /** In some runs, servers are drained. */
-function drawDrained(seed: number, ground: FaultGround): Fault[] {
+function drawDrained(seed: number, context: FaultContext): Fault[] {
   const random = new Random(seed ^ 0xd4a1)
-  return random.chance(0.15) ? drawDrains(random, ground) : []
+  return random.chance(0.15) ? drawDrains(random, context) : []
 }
 
 /** In some runs, servers start with old software and are upgraded. Returns their names. */
@@ -254,17 +254,17 @@ interface RushesDrawn {
 const noRushes: RushesDrawn = { faults: [], limits: {} }
 
 /** In some runs, clients publish in bursts. */
-function drawRush(seed: number, ground: FaultGround, families: readonly FaultFamily[]): RushesDrawn {
+function drawRush(seed: number, context: FaultContext, families: readonly FaultFamily[]): RushesDrawn {
   const random = new Random(seed ^ 0x2054)
   if (!random.chance(0.15)) return noRushes
-  const faults = drawRushes(random, ground, families.includes('pause'))
+  const faults = drawRushes(random, context, families.includes('pause'))
   return faults.length === 0 ? noRushes : { faults, limits: drawRushLimits(random) }
 }
 
 /** In some runs, connections to the clock hang silently. */
-function drawHangs(seed: number, ground: FaultGround): Fault[] {
+function drawHangs(seed: number, context: FaultContext): Fault[] {
   const random = new Random(seed ^ 0xc10c4)
-  return random.chance(0.15) ? drawClockHangs(random, ground) : []
+  return random.chance(0.15) ? drawClockHangs(random, context) : []
 }
 
 /** The line limit of some subscribers. Ordinary messages are shorter. */
@@ -274,18 +274,18 @@ const mostLineBytes = 500
  * In some runs, messages exceed a subscriber's line limit. Only anonymous subscribers get one, because the backlog
  * checker does not model skipped lines.
  */
-function drawLongActivities(seed: number, clients: readonly ClientPlan[], ground: FaultGround): Fault[] {
+function drawOversizedMessages(seed: number, clients: readonly ClientPlan[], context: FaultContext): Fault[] {
   const random = new Random(seed ^ 0x10c71)
   if (!random.chance(0.1)) return []
   const publishers = clients.filter(
     ({ program, publishEveryMs }) => program !== 'plain' && publishEveryMs !== undefined,
   )
   const readers = clients.filter(({ program, username }) => program === 'library' && username === undefined)
-  return readers.length === 0 ? [] : drawLongLineFaults(random, publishers, mostLineBytes, ground)
+  return readers.length === 0 ? [] : drawLongLineFaults(random, publishers, mostLineBytes, context)
 }
 
 /** Gives every second anonymous library client the line limit. */
-function withShortLines(clients: readonly ClientPlan[], longLines: readonly Fault[]): ClientPlan[] {
+function withLineLimits(clients: readonly ClientPlan[], longLines: readonly Fault[]): ClientPlan[] {
   if (longLines.length === 0) return [...clients]
   let readers = 0
   return clients.map((client) =>
@@ -296,7 +296,7 @@ function withShortLines(clients: readonly ClientPlan[], longLines: readonly Faul
 }
 
 /** Starts some machines with wall clocks that are days off. */
-function withCalendarsOff(seed: number, servers: readonly ServerPlan[]): ServerPlan[] {
+function withSkewedWallClocks(seed: number, servers: readonly ServerPlan[]): ServerPlan[] {
   const random = new Random(seed ^ 0xca1d)
   const dayMs = 86_400_000
   return servers.map((server) =>
@@ -424,12 +424,12 @@ function drawWindows(seed: number, clients: readonly ClientPlan[]): ClientPlan[]
 }
 
 /** Clients with a receive window stop reading for a while. */
-function drawIdlePages(seed: number, ground: FaultGround, clients: readonly ClientPlan[]): Fault[] {
+function drawWindowStalls(seed: number, context: FaultContext, clients: readonly ClientPlan[]): Fault[] {
   const random = new Random(seed ^ 0x1d1e)
   const pages = clients.filter(({ window }) => window !== undefined)
   return pages.length === 0
     ? []
-    : Array.from({ length: 1 + random.below(3) }, () => drawStall(random, ground, pages))
+    : Array.from({ length: 1 + random.below(3) }, () => drawStall(random, context, pages))
 }
 
 /** In some runs, visitor clients try logins at all servers. */

@@ -8,10 +8,10 @@ import { roomCount } from '../processes/room-client.js'
 import type { RoomsPlan } from './world-plan.js'
 
 /** In half of the runs, the clients also send requests to each other's inboxes. */
-export const drawLetters = (seed: number): Pick<RoomsPlan, 'letters' | 'requests'> =>
+export const drawInboxes = (seed: number): Pick<RoomsPlan, 'letters' | 'requests'> =>
   new Random(seed ^ 0x1e77e5).chance(0.5) ? { letters: true, requests: true } : {}
 
-export const drawPast = (seed: number): Pick<RoomsPlan, 'asksForPast'> =>
+export const drawReplays = (seed: number): Pick<RoomsPlan, 'asksForPast'> =>
   new Random(seed ^ 0x9a57).chance(0.6) ? { asksForPast: true } : {}
 
 /** In half of the runs, an EventSource subscribes to the topics too. */
@@ -23,7 +23,7 @@ export function drawEventSource(seed: number): Pick<RoomsPlan, 'eventSource'> {
 }
 
 /** In half of the runs, adds ACL changes that restrict publishing. */
-export function withSilences(seed: number, rooms: RoomsPlan, harmMs: number): RoomsPlan {
+export function withPublishRules(seed: number, rooms: RoomsPlan, harmMs: number): RoomsPlan {
   const random = new Random(seed ^ 0x511e7)
   if (!random.chance(0.5)) return rooms
   const changes = drawRooms(random, harmMs).changes.map((change) => ({ ...change, may: 'publish' as const }))

@@ -31,7 +31,7 @@ export function drawTopics(seed: number, servers: readonly ServerPlan[], harmMs:
 }
 
 /** Publishers for the topics to which devices have durable subscriptions. */
-export function drawSpeakers(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
+export function drawPublishers(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x5bea6e)
   const names = servers.map((server) => server.name)
   return Array.from({ length: 1 + random.below(2) }, (_, i): ClientPlan => {

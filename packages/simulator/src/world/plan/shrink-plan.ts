@@ -23,7 +23,7 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
   }
   for (;;) {
     const before = smallest
-    for (const share of sharesOfHarm) if (tryPlan(withHarmFor(smallest, share * before.harmMs))) break
+    for (const share of faultPhaseShares) if (tryPlan(withFaultPhase(smallest, share * before.harmMs))) break
     dropPieces(smallest.faults, (faults) => tryPlan({ ...smallest, faults }))
     dropPieces(smallest.clients, (clients) => clients.length > 0 && tryPlan({ ...smallest, clients }))
     dropPieces(smallest.mqttClients ?? [], (mqttClients) => tryPlan({ ...smallest, mqttClients }))
@@ -39,9 +39,9 @@ export function shrinkPlan(plan: WorldPlan, fails: (plan: WorldPlan) => boolean,
 }
 
 /** The fractions of the fault phase to try, shortest first. */
-const sharesOfHarm = [0.25, 0.5, 0.75]
+const faultPhaseShares = [0.25, 0.5, 0.75]
 
-function withHarmFor(plan: WorldPlan, ms: number): WorldPlan {
+function withFaultPhase(plan: WorldPlan, ms: number): WorldPlan {
   const harmMs = Math.ceil(ms)
   return { ...plan, harmMs, faults: plan.faults.filter(({ atMs }) => atMs < harmMs) }
 }
@@ -73,11 +73,11 @@ function dropPieces<Item>(items: readonly Item[], holds: (kept: readonly Item[])
       else start += size
     }
   }
-  if (kept.length > 1 && kept.length <= fewEnough) items.find((item) => holds([item]))
+  if (kept.length > 1 && kept.length <= maxItemsTriedAlone) items.find((item) => holds([item]))
 }
 
 /** With at most this many items left, each is tried alone. */
-const fewEnough = 8
+const maxItemsTriedAlone = 8
 
 const isTwin = (fault: Fault): fault is TwinFault => fault.kind === 'twin'
 
@@ -87,9 +87,9 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const founds = servers.some((server) => server.remote === undefined)
   const allJoin = servers.every((server) => server.remote === undefined || names.has(server.remote))
   if (!founds || !allJoin) return undefined
-  const withoutOthers = <Goer extends { readonly servers: readonly string[] }>(goer: Goer): Goer => ({
-    ...goer,
-    servers: goer.servers.filter((name) => names.has(name)),
+  const withoutOthers = <Client extends { readonly servers: readonly string[] }>(client: Client): Client => ({
+    ...client,
+    servers: client.servers.filter((name) => names.has(name)),
   })
   const clients = plan.clients.map(withoutOthers)
   const visits = visitsOf(plan.users).map(([user, visit]): Visit => [user, withoutOthers(visit)])
@@ -97,7 +97,7 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
   const mqttClients = plan.mqttClients?.map(withoutOthers)
   const workers = plan.workers?.map(withoutOthers)
   const occupants = plan.occupants?.map(withoutOthers)
-  const goers = [
+  const allClients = [
     ...(occupants ?? []),
     ...clients,
     ...(mqttClients ?? []),
@@ -105,7 +105,7 @@ function withServers(plan: WorldPlan, servers: WorldPlan['servers']): WorldPlan 
     ...visits.map(([, visit]) => visit),
     ...faults.filter(isTwin),
   ]
-  if (goers.some((goer) => goer.servers.length === 0)) return undefined
+  if (allClients.some((client) => client.servers.length === 0)) return undefined
   return {
     ...plan,
     servers,

@@ -1,6 +1,6 @@
 /** The same run with a short log, a flood beside quiet topics, a durable device, and a reader of the history. */
 import { Random } from '@jwp/protocol'
-import type { FaultGround } from '../faults/fault-scene.js'
+import type { FaultContext } from '../faults/fault-scene.js'
 import { drawDips, drawHistoryFaults, drawLiftedPolicy, secretTopic } from '../faults/history-fault.js'
 import { withLongSplit } from './with-long-split.js'
 import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
@@ -8,7 +8,7 @@ import type { ClientPlan, UserPlan, WorldPlan } from './world-plan.js'
 /** A low-traffic topic that no policy or purge matches. */
 export const quietTopic = 'quiet'
 
-export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
+export function withHistory(plan: WorldPlan, context: FaultContext): WorldPlan {
   const { seed, harmMs } = plan
   const random = new Random(seed ^ 0x415707)
   const ofSpace = new Random(seed ^ 0x5face)
@@ -46,9 +46,9 @@ export function withHistory(plan: WorldPlan, ground: FaultGround): WorldPlan {
     users: [device],
     faults: [
       ...plan.faults,
-      ...drawHistoryFaults(random, ground),
-      ...drawDips(ofSpace, ground),
-      ...(ofPolicy.chance(0.4) ? drawLiftedPolicy(ofPolicy, ground) : []),
+      ...drawHistoryFaults(random, context),
+      ...drawDips(ofSpace, context),
+      ...(ofPolicy.chance(0.4) ? drawLiftedPolicy(ofPolicy, context) : []),
     ].sort((a, b) => a.atMs - b.atMs),
     limits: {
       ...plan.limits,

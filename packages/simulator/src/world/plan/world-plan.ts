@@ -218,3 +218,11 @@ export interface WorldPlan {
   /** The time limit for convergence after the fault phase. */
   readonly healWithinMs: number
 }
+
+/** Whether the plan has users whose presence is checked: intermittently connected users, or named library clients. */
+export function hasUsers({ users = [], clients }: WorldPlan): boolean {
+  return (
+    users.length > 0 ||
+    clients.some(({ program, username }) => program === 'library' && username !== undefined)
+  )
+}

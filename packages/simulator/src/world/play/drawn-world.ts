@@ -1,6 +1,6 @@
 /** Displays a run of `jwp sim` in the playground, with the same servers, clients, faults and checkers for its seed. */
 import type { Platform } from '@jwp/protocol'
-import { introduceUnknownServers } from '../acquaintance.js'
+import { introduceUnknownServers } from '../isolated-servers.js'
 import { whyNotConverged } from '../checks/convergence.js'
 import { Judge } from '../checks/judge.js'
 import type { Lamps } from '../checks/live/live-judge.js'

@@ -17,7 +17,7 @@ export interface LineState {
   readonly is: 'cut' | 'mute' | 'slow'
 }
 
-interface Lasting {
+interface ActiveFault {
   /** The affected link, or undefined if the fault is not on a single link. */
   readonly line: LineState | undefined
   readonly end: () => void
@@ -26,7 +26,7 @@ interface Lasting {
 export class Performer {
   readonly #world: World
   readonly #faults: Fault[]
-  readonly #lasting = new Map<string, Lasting>()
+  readonly #active = new Map<string, ActiveFault>()
   /** The servers that are cut off from all others, if there are any. */
   apart: readonly string[] = []
   /** Clients that do not read. */
@@ -40,11 +40,11 @@ export class Performer {
 
   /** Whether any injected fault is still active. */
   get isDisturbing(): boolean {
-    return this.#lasting.size > 0
+    return this.#active.size > 0
   }
 
   get lines(): LineState[] {
-    return [...this.#lasting.values()].flatMap(({ line }) => line ?? [])
+    return [...this.#active.values()].flatMap(({ line }) => line ?? [])
   }
 
   perform({ does, to: [first = '', second = ''] }: Act): void {
@@ -75,7 +75,7 @@ export class Performer {
       case 'part':
         return this.#part(this.#below(first))
       case 'heal':
-        for (const key of [...this.#lasting.keys()])
+        for (const key of [...this.#active.keys()])
           if (key === 'part' || key.startsWith('line ')) this.#end(key)
         return
       case 'publish':
@@ -107,7 +107,7 @@ export class Performer {
     if (server === undefined) return
     server.pause()
     const fault = this.#note({ kind: 'pause', target: { part: 'named', name } })
-    this.#last(`pause ${name}`, undefined, () => {
+    this.#activate(`pause ${name}`, undefined, () => {
       fault.end()
       server.resume()
     })
@@ -120,7 +120,7 @@ export class Performer {
     if (is === 'slow') {
       network.slowLink(from, to, slowFactor)
       const fault = this.#note({ kind: 'slow', host: from, factor: slowFactor })
-      this.#last(lineKey(from, to), line, () => {
+      this.#activate(lineKey(from, to), line, () => {
         network.slowLink(from, to, 1)
         fault.end()
       })
@@ -129,7 +129,7 @@ export class Performer {
     const mend = network.cut((a, b) => (a === from && b === to) || (is === 'cut' && a === to && b === from))
     const direction = is === 'cut' ? 'both' : 'out'
     const fault = this.#note({ kind: 'partition', side: [from], against: [to], direction })
-    this.#last(lineKey(from, to), line, () => {
+    this.#activate(lineKey(from, to), line, () => {
       mend()
       fault.end()
     })
@@ -145,7 +145,7 @@ export class Performer {
     const isHere = new Set(side)
     const mend = this.#world.network.cut((a, b) => isHere.has(a) !== isHere.has(b))
     const fault = this.#note({ kind: 'partition', side, direction: 'both' })
-    this.#last('part', undefined, () => {
+    this.#activate('part', undefined, () => {
       mend()
       fault.end()
       this.apart = []
@@ -166,7 +166,7 @@ export class Performer {
     if (!isClient) return
     const read = this.#world.stall(name)
     this.ignoring.add(name)
-    this.#last(`ignore ${name}`, undefined, () => {
+    this.#activate(`ignore ${name}`, undefined, () => {
       this.ignoring.delete(name)
       read()
     })
@@ -181,14 +181,14 @@ export class Performer {
     this.#world.queue.after(awayMs, mend)
   }
 
-  #last(key: string, line: LineState | undefined, end: () => void): void {
+  #activate(key: string, line: LineState | undefined, end: () => void): void {
     this.#end(key)
-    this.#lasting.set(key, { line, end })
+    this.#active.set(key, { line, end })
   }
 
   #end(key: string): void {
-    const lasting = this.#lasting.get(key)
-    this.#lasting.delete(key)
+    const lasting = this.#active.get(key)
+    this.#active.delete(key)
     lasting?.end()
   }
 

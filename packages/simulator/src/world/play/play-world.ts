@@ -25,9 +25,9 @@ export class PlayWorld implements WatchedWorld {
   readonly #acts: Act[]
   #performed = 0
   #messagesPerSecond: number
-  #speaker = 0
+  #nextPublisher = 0
   /** Incremented when the publish rate changes, which stops the previous publish loop. */
-  #trafficLife = 0
+  #trafficGeneration = 0
 
   constructor(scene: Scene, platform: Platform) {
     const faults: Fault[] = []
@@ -47,7 +47,7 @@ export class PlayWorld implements WatchedWorld {
     this.#judge.watch()
     this.#world.advance(firstSeenMs)
     this.#view.begin()
-    this.#speak()
+    this.#schedulePublish()
   }
 
   /** Whole milliseconds since the simulation was first displayed. */
@@ -113,22 +113,22 @@ export class PlayWorld implements WatchedWorld {
   #setTraffic(perSecond: number): void {
     if (!Number.isFinite(perSecond)) return
     this.#messagesPerSecond = Math.min(mostMessagesPerSecond, Math.max(0, perSecond))
-    this.#trafficLife++
-    this.#speak()
+    this.#trafficGeneration++
+    this.#schedulePublish()
   }
 
   /** Makes the clients publish in turn, at the configured rate. */
-  #speak(): void {
-    const life = this.#trafficLife
+  #schedulePublish(): void {
+    const life = this.#trafficGeneration
     const perSecond = this.#messagesPerSecond
     if (perSecond === 0) return
     const atOnce = perSecond <= mostTurnsPerSecond ? 1 : Math.ceil(perSecond / turnsPerSecondInBursts)
     this.#world.queue.after((1_000 * atOnce) / perSecond, () => {
-      if (life !== this.#trafficLife) return
+      if (life !== this.#trafficGeneration) return
       const { clients } = this.#world
-      const client = clients[this.#speaker++ % clients.length]
+      const client = clients[this.#nextPublisher++ % clients.length]
       if (client !== undefined) this.#world.publishAtOnce(client.host, atOnce)
-      this.#speak()
+      this.#schedulePublish()
     })
   }
 }

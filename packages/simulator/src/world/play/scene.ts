@@ -21,7 +21,7 @@ export const mostMessagesPerSecond = 500
 /** The simulation is first displayed at this time, when the tree has formed and all clients are logged in. */
 export const firstSeenMs = 3_000
 
-const people = ['ann', 'bob', 'cleo', 'dan', 'eve']
+const clientNames = ['ann', 'bob', 'cleo', 'dan', 'eve']
 const letters = 'abcdefghijklmnopqrstuvwxyz'
 
 /** a to z, then a2 to z2. */
@@ -37,7 +37,7 @@ export function planOf({ seed, servers: count, isStrict }: Scene, faults: readon
   })
   // Clients connect to the leaves first, from left to right, so that messages cross several links.
   const homes = [...names.slice(count >> 1), ...names.slice(0, count >> 1)]
-  const clients = people.map((name, i): ClientPlan => {
+  const clients = clientNames.map((name, i): ClientPlan => {
     const home = homes[i % homes.length]!
     return {
       name,

@@ -12,7 +12,7 @@ export interface StoryLine {
   readonly text: string
 }
 
-interface Told {
+interface LazyLine {
   readonly atMs: number
   readonly words: () => string | undefined
 }
@@ -35,7 +35,7 @@ const nameOf = (id: string): string => serverNameOf(id as ServerId)
 
 export class Story implements Observer {
   readonly #nowMs: () => number
-  readonly #byHost = new Map<string, Told[]>()
+  readonly #byHost = new Map<string, LazyLine[]>()
   /** The topology changes of all servers that have not been displayed yet. */
   readonly #news: StoryLine[] = []
 
@@ -84,16 +84,16 @@ export class Story implements Observer {
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     if (usual.has(message.type)) return
     const peer = server.peerOf(link)
-    this.#tell(server.host, () => withPeer('to', peer, describeMessage(message, nameOf)))
-    this.#tell(peer, () => withPeer('from', server.host, describeMessage(message, nameOf)))
+    this.#record(server.host, () => withPeer('to', peer, describeMessage(message, nameOf)))
+    this.#record(peer, () => withPeer('from', server.host, describeMessage(message, nameOf)))
   }
 
   #event(who: string, text: string): void {
     this.#news.push({ atMs: this.#nowMs(), who, text })
-    this.#tell(who, () => text)
+    this.#record(who, () => text)
   }
 
-  #tell(host: string, words: () => string | undefined): void {
+  #record(host: string, words: () => string | undefined): void {
     const told = this.#byHost.get(host) ?? []
     this.#byHost.set(host, told)
     told.push({ atMs: this.#nowMs(), words })

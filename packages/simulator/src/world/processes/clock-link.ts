@@ -5,7 +5,7 @@ import type { RecordRequest, RecordResult } from '@jwp/protocol/internal'
 import type { Connection, ConnectionEnd, HostName } from '../network/connection.js'
 import type { Network } from '../network/network.js'
 
-type Question = ClockMessage | RecordRequest
+type ClockRequest = ClockMessage | RecordRequest
 
 export class ClockLink {
   readonly #network: Network
@@ -17,7 +17,7 @@ export class ClockLink {
   /** The connection was already open for the last request, so the reply had the full timeout to arrive. */
   #hasCarried = false
   /** Requests made before the connection was open. */
-  #waiting: Question[] = []
+  #waiting: ClockRequest[] = []
 
   constructor(network: Network, host: HostName, report: (input: ServerInput) => void) {
     this.#network = network
@@ -33,15 +33,15 @@ export class ClockLink {
     this.#send(clock, { type: 'RECORD', nonce, write }, anew)
   }
 
-  #send(clock: ClockAddress, question: Question, anew: boolean): void {
+  #send(clock: ClockAddress, request: ClockRequest, anew: boolean): void {
     this.#useEndpoint(clock)
     if (anew && this.#hasCarried) this.close()
     this.#hasCarried = this.#connection !== undefined
     if (this.#connection !== undefined) {
-      this.#connection.send('dialler', question)
+      this.#connection.send('dialler', request)
       return
     }
-    this.#waiting.push(question)
+    this.#waiting.push(request)
     this.#cancelDialling ??= this.#dial()
   }
 
@@ -64,7 +64,7 @@ export class ClockLink {
       opened: (connection): ConnectionEnd => {
         this.#cancelDialling = undefined
         this.#connection = connection
-        for (const question of this.#waiting) connection.send('dialler', question)
+        for (const request of this.#waiting) connection.send('dialler', request)
         this.#waiting = []
         return {
           arrived: (frame) => this.#answered(frame as ClockMessage | RecordResult),

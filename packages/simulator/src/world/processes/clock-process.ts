@@ -147,7 +147,7 @@ export class ClockProcess implements Listener {
       if (connection === undefined) return
       if (message.type === 'TIME_REFUSED') this.#refused.add(connection.diallerHost)
       else this.#refused.delete(connection.diallerHost)
-      connection.send('acceptor', message.type === 'GRANT' ? this.#told(message) : message)
+      connection.send('acceptor', message.type === 'GRANT' ? this.#grantToSend(message) : message)
       return
     }
     const { ceiling } = effect
@@ -161,7 +161,7 @@ export class ClockProcess implements Listener {
   /**
    * The grant as it is sent. The checkers judge what an honest clock grants; the servers must detect a wrong answer.
    */
-  #told(grant: Extract<ClockMessage, { type: 'GRANT' }>): ClockMessage {
+  #grantToSend(grant: Extract<ClockMessage, { type: 'GRANT' }>): ClockMessage {
     const { start, count } = grant
     const before = this.#before
     this.#before = start

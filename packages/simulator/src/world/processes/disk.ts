@@ -34,20 +34,20 @@ export interface DiskEvents {
 
 export class Disk {
   readonly history = new HistoryDisk()
-  #historyUnderWay: HistoryWrite | undefined
+  #pendingHistory: HistoryWrite | undefined
   #historyWrites = 0
   readonly #queue: EventQueue
   readonly #random: Random
   readonly #pace: DiskPace
   readonly #content = new Content()
-  #underWay: StoreChange[] = []
+  #pendingChanges: StoreChange[] = []
   /** Each server process gets its own log store, so that checkers can read the log of one that has ended. */
   #log = new MemoryLogStore()
   #journal: StoreChange[] = []
   #events: DiskEvents | undefined
   #lastDoneMs = 0
   /** Incremented when the process ends, so that its pending writes report nothing. */
-  #life = 0
+  #generation = 0
   #isFull = false
   /** While it hangs: the writes that would have completed, in order. */
   #blocked: (() => void)[] | undefined
@@ -119,11 +119,11 @@ export class Disk {
   }
 
   write(change: StoreChange): void {
-    const life = this.#life
-    if (!this.#isFull) this.#underWay.push(change)
+    const life = this.#generation
+    if (!this.#isFull) this.#pendingChanges.push(change)
     this.#lastDoneMs = Math.max(this.#lastDoneMs, this.#queue.nowMs + this.#random.between(...this.#pace))
     this.#completeAt(this.#lastDoneMs, () => {
-      if (life !== this.#life) return
+      if (life !== this.#generation) return
       if (this.#isFull) this.#events?.failed('no space left on the disk')
       else this.#done()
     })
@@ -134,14 +134,14 @@ export class Disk {
    * write.
    */
   writeHistory(write: HistoryWrite): void {
-    if (this.#historyUnderWay !== undefined) throw new Error('two writes of the history at once')
-    const life = this.#life
-    if (!this.#isFull) this.#historyUnderWay = write
+    if (this.#pendingHistory !== undefined) throw new Error('two writes of the history at once')
+    const life = this.#generation
+    if (!this.#isFull) this.#pendingHistory = write
     const takesMs = this.#historyWrites++ % 2 === 0 ? this.#pace[0] : 2 * this.#pace[1]
     this.#completeAt(this.#queue.nowMs + takesMs, () => {
-      if (life !== this.#life) return
+      if (life !== this.#generation) return
       if (this.#isFull) return this.#events?.failed('no space left on the disk')
-      this.#historyUnderWay = undefined
+      this.#pendingHistory = undefined
       this.history.write(write)
       this.#events?.historyStored?.()
     })
@@ -150,25 +150,27 @@ export class Disk {
   /** Makes all further writes fail, including those in progress. */
   fill(): void {
     this.#isFull = true
-    this.#historyUnderWay = undefined
-    this.#underWay = []
+    this.#pendingHistory = undefined
+    this.#pendingChanges = []
   }
 
   /** Ends the process's use of the disk. With `inOrder`, a graceful shutdown, all pending writes complete. */
   close({ inOrder }: { readonly inOrder: boolean }): void {
-    this.#life++
+    this.#generation++
     this.#blocked = undefined
-    const written = inOrder ? this.#underWay.length : this.#random.below(this.#underWay.length + 1)
-    for (const change of this.#underWay.slice(0, written)) this.#content.apply(change)
-    this.#underWay = []
-    if (this.#historyUnderWay !== undefined && (inOrder || this.#random.chance(0.5)))
-      this.history.write(this.#historyUnderWay)
-    this.#historyUnderWay = undefined
+    const written = inOrder
+      ? this.#pendingChanges.length
+      : this.#random.below(this.#pendingChanges.length + 1)
+    for (const change of this.#pendingChanges.slice(0, written)) this.#content.apply(change)
+    this.#pendingChanges = []
+    if (this.#pendingHistory !== undefined && (inOrder || this.#random.chance(0.5)))
+      this.history.write(this.#pendingHistory)
+    this.#pendingHistory = undefined
     this.#events = undefined
   }
 
   #done(): void {
-    const change = this.#underWay.shift()
+    const change = this.#pendingChanges.shift()
     if (change === undefined) return
     this.#content.apply(change)
     if (this.#journal.push(change) >= changesPerCheckpoint)

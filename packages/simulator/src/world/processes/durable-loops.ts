@@ -3,7 +3,7 @@
  * its own pace, and suspends some for a time. A short-lived process leaves some unopened.
  */
 import type { Broadcast, ClientInput } from '@jwp/client/core'
-import { takes } from '../checks/takes.js'
+import { matchesTopic } from '../checks/topic-matching.js'
 import type { WorldParts } from '../world-parts.js'
 import { Handling } from './handling.js'
 
@@ -91,7 +91,11 @@ export class DurableLoops {
     const { topic, publisher, n } = broadcast
     if (topic === undefined) return
     for (const [subscription, loop] of this.#loops) {
-      if (only === undefined ? loop.state !== 'live' || !takes(loop.filter, topic) : only !== subscription)
+      if (
+        only === undefined
+          ? loop.state !== 'live' || !matchesTopic(loop.filter, topic)
+          : only !== subscription
+      )
         continue
       const key = `${publisher}:${n}`
       if (loop.got.has(key)) this.repeated.push(`${loop.filter} ${key}`)

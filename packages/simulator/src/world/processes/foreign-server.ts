@@ -26,7 +26,7 @@ export interface ForeignOptions {
 /** The events that an incompatible server reports to observers. */
 export interface ForeignServerWatch {
   foreignAsked(foreign: ForeignServer, host: string, message: ServerMessage): void
-  foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void
+  foreignAnswered(foreign: ForeignServer, target: Address, answers: readonly ServerMessage[]): void
 }
 
 export class ForeignServer implements Listener {
@@ -40,7 +40,7 @@ export class ForeignServer implements Listener {
     this.#parts = parts
     this.options = options
     parts.network.listen(this.endpoint, this)
-    this.#knockLater()
+    this.#scheduleRequest()
   }
 
   get host(): string {
@@ -83,21 +83,21 @@ export class ForeignServer implements Listener {
       : { type: 'AUTHENTICATION_FAIL', info: 'we speak another language', versions: newerVersions }
   }
 
-  #knockLater(): void {
+  #scheduleRequest(): void {
     const { knockEveryMs, knocksAt } = this.options
     if (knockEveryMs === undefined) return
     this.#parts.queue.after(knockEveryMs, () => {
       if (!this.isAlive) return
-      const doors = knocksAt()
-      const door = doors[this.knocks % Math.max(1, doors.length)]
-      if (door !== undefined) this.#knock(door)
-      this.#knockLater()
+      const targets = knocksAt()
+      const target = targets[this.knocks % Math.max(1, targets.length)]
+      if (target !== undefined) this.#sendRequest(target)
+      this.#scheduleRequest()
     })
   }
 
-  #knock(door: Address): void {
-    const question = this.#question(this.knocks++, door.secret)
-    this.#parts.network.dial(this.host, `${door.host}:${door.port}`, 'server', {
+  #sendRequest(target: Address): void {
+    const question = this.#request(this.knocks++, target.secret)
+    this.#parts.network.dial(this.host, `${target.host}:${target.port}`, 'server', {
       opened: (connection) => {
         if (!this.isAlive) {
           connection.crashFrom('dialler')
@@ -109,7 +109,8 @@ export class ForeignServer implements Listener {
         return {
           arrived: (frame) => heard.push(...(frame as readonly ServerMessage[])),
           closed: () => {
-            if (this.#connections.delete(connection)) this.#parts.observers.foreignAnswered(this, door, heard)
+            if (this.#connections.delete(connection))
+              this.#parts.observers.foreignAnswered(this, target, heard)
           },
         }
       },
@@ -118,7 +119,7 @@ export class ForeignServer implements Listener {
   }
 
   /** A request in the incompatible format. A normal server can rely only on its `secret` and `versions` fields. */
-  #question(k: number, secret: string): object {
+  #request(k: number, secret: string): object {
     const type = ['AUTHENTICATE', 'PROBE', 'OFFER', 'AUTHENTICATE'][k % 4]!
     const versions = this.options.era === 'newer' ? { versions: newerVersions } : {}
     return { type, secret, dry: k % 4 === 0, greeting: 'hello', ...versions }

@@ -5,7 +5,7 @@ import type { Surroundings } from '../surroundings.js'
 import { Dialler } from './dialler.js'
 import type { ServerProcess } from './server-process.js'
 
-type Said<Name> = Extract<ServerCommand, { command: Name }>
+type CommandOf<Name> = Extract<ServerCommand, { command: Name }>
 
 export interface Page {
   readonly server: ServerProcess
@@ -16,8 +16,8 @@ export interface Page {
   /** The server lacked a range that no other could supply, so it cannot know what the page misses. */
   readonly hasHole: boolean
   readonly atMs: number
-  readonly messages: readonly Said<'ACTIVITY_BROADCAST'>[]
-  readonly end: Said<'HISTORY_END'>
+  readonly messages: readonly CommandOf<'ACTIVITY_BROADCAST'>[]
+  readonly end: CommandOf<'HISTORY_END'>
 }
 
 export interface Walk {
@@ -115,7 +115,7 @@ export class HistoryReader {
     done: (messages: Page['messages'], end?: ServerCommand) => void,
   ): void {
     const dialler = new Dialler(this.parts, 'historian')
-    const messages: Said<'ACTIVITY_BROADCAST'>[] = []
+    const messages: CommandOf<'ACTIVITY_BROADCAST'>[] = []
     let isOver = false
     const finish = (end?: ServerCommand): void => {
       if (isOver) return
@@ -130,12 +130,12 @@ export class HistoryReader {
     dialler.dial(`${address.host}:${address.port}`, {
       opened: () => dialler.send({ command: 'LOGIN', username: anonymous, features, broadcasts: false }),
       line: (text) => {
-        const said = JSON.parse(text) as ServerCommand
-        if (said.command === 'LOGIN_SUCCESS') dialler.send(request)
-        else if (said.command === until || (said.command === 'SUBSCRIBED' && said.replay !== true))
-          finish(said)
-        else if (said.command === 'ACTIVITY_BROADCAST' && (said.history ?? said.retained) === true)
-          messages.push(said)
+        const reply = JSON.parse(text) as ServerCommand
+        if (reply.command === 'LOGIN_SUCCESS') dialler.send(request)
+        else if (reply.command === until || (reply.command === 'SUBSCRIBED' && reply.replay !== true))
+          finish(reply)
+        else if (reply.command === 'ACTIVITY_BROADCAST' && (reply.history ?? reply.retained) === true)
+          messages.push(reply)
       },
       closed: finish,
       failed: () => finish(),

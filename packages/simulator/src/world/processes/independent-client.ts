@@ -57,7 +57,7 @@ export class IndependentClient extends DiallingClient<Observers> {
     else this.chosen.delete(filter)
     // The command may be sent during a login: the server holds it until the login completes.
     if (this.socket === undefined) return
-    this.#say({ command: does === 'subscribe' ? 'SUBSCRIBE' : 'UNSUBSCRIBE', filters: [filter] })
+    this.#write({ command: does === 'subscribe' ? 'SUBSCRIBE' : 'UNSUBSCRIBE', filters: [filter] })
     this.socket.flush()
   }
 
@@ -81,7 +81,7 @@ export class IndependentClient extends DiallingClient<Observers> {
       // With a copied session, this client does not know the other client's position, so it sends no lineage at first.
       lineage: this.publisher === undefined ? undefined : this.#lineage,
     }
-    this.#say({
+    this.#write({
       command: 'LOGIN',
       username: 'anonymous',
       features: [
@@ -111,7 +111,7 @@ export class IndependentClient extends DiallingClient<Observers> {
         this.dialler.close()
         return this.closed()
       }
-      if (this.isLoggedIn) this.#say({ command: 'PING' })
+      if (this.isLoggedIn) this.#write({ command: 'PING' })
       this.socket?.flush()
       this.#watch(socket)
     })
@@ -127,7 +127,7 @@ export class IndependentClient extends DiallingClient<Observers> {
     this.parts.observers.clientHears(this, message)
     switch (message.command) {
       case 'PING':
-        return this.#say({ command: 'PONG' })
+        return this.#write({ command: 'PONG' })
       case 'LOGIN_SUCCESS':
         return this.#loggedIn(message, endpoint)
       case 'ACTIVITY_BROADCAST':
@@ -262,10 +262,11 @@ export class IndependentClient extends DiallingClient<Observers> {
   #send(n: number): void {
     const text = this.#own.get(n)
     if (text === undefined) this.complain(`message ${n} is asked for again but long gone`)
-    else this.#say({ command: 'ACTIVITY_MESSAGE', id: n, ...topicField(this.topicOf(n)), activity: { text } })
+    else
+      this.#write({ command: 'ACTIVITY_MESSAGE', id: n, ...topicField(this.topicOf(n)), activity: { text } })
   }
 
-  #say(command: ClientCommand): void {
+  #write(command: ClientCommand): void {
     this.socket?.writeLine(JSON.stringify(command))
     this.parts.observers.clientSays(this, command)
   }

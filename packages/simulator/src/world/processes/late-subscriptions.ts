@@ -55,7 +55,7 @@ export class LateSubscriptions {
   readonly #handle: (input: ClientInput) => void
   readonly #last = new Map<string, number>()
   /** The log positions that the client has seen, from which a replay may start. */
-  readonly #places: { readonly epoch: Epoch; readonly index: LogIndex }[] = []
+  readonly #positions: { readonly epoch: Epoch; readonly index: LogIndex }[] = []
 
   /** @param lastOrdered returns the highest log index at any server; recorded only for the checkers */
   constructor(parts: Surroundings, lastOrdered: () => LogIndex, handle: (input: ClientInput) => void) {
@@ -105,7 +105,7 @@ export class LateSubscriptions {
       return
     }
     this.#last.set(publisher, n)
-    this.#places.push({ epoch, index })
+    this.#positions.push({ epoch, index })
     for (const { filters, got, begunBefore, hasEnded, gaps } of this.all)
       if (begunBefore !== undefined && !hasEnded && filters.some((filter) => filterMatches(filter, topic!)))
         got.push({ ...delivery, gaps })
@@ -156,7 +156,7 @@ export class LateSubscriptions {
       case 'time':
         return { time: Math.floor(queue.nowMs - random.between(0, 3_000)) }
       case 'place':
-        return this.#places.length === 0 ? undefined : random.pick(this.#places)
+        return this.#positions.length === 0 ? undefined : random.pick(this.#positions)
     }
   }
 

@@ -47,10 +47,10 @@ export class LibraryClient extends ClientProcess<Observers> {
   readonly #issuer: TokenIssuer | undefined
   #registration: Registration | undefined
   #handling: Handling | undefined
-  #isBeingWelcomed = false
+  #isHandlingLogin = false
   /** The indexes of lines that were too long. The core may report them later, if it was busy when they were read. */
   readonly #tooLong = new Set<number>()
-  #isPassingOver = false
+  #isSkipping = false
   #isReplaying = false
   /** True while processing the refusal of a renewal whose token had expired, or that overlapped another. */
   #isRenewalExcused = false
@@ -66,8 +66,8 @@ export class LibraryClient extends ClientProcess<Observers> {
     execute: (effect) => this.#execute(effect),
     read: (text, endpoint) => {
       this.#checkWindow(text)
-      if (this.#isTooLong(text)) this.#cannotTake(text)
-      else this.#heard(JSON.parse(text) as ServerCommand, endpoint)
+      if (this.#isTooLong(text)) this.#skipOversized(text)
+      else this.#receive(JSON.parse(text) as ServerCommand, endpoint)
     },
     complete: (command) => this.#withToken(command),
     connected: () => (this.#unreturned = this.#renewals = 0),
@@ -244,7 +244,7 @@ export class LibraryClient extends ClientProcess<Observers> {
         return this.#failed(`message ${effect.ticket} failed: ${effect.info}`)
       case 'report':
         if (
-          this.#isBeingWelcomed &&
+          this.#isHandlingLogin &&
           effect.event.event === 'warning' &&
           effect.event.code === 'new-session'
         ) {
@@ -252,11 +252,11 @@ export class LibraryClient extends ClientProcess<Observers> {
           return
         }
         // A gap in the login reply reports an expired backlog, which `Backlog` checks.
-        if (effect.event.event === 'gap' && this.#isBeingWelcomed) return
+        if (effect.event.event === 'gap' && this.#isHandlingLogin) return
         if (effect.event.event === 'online') this.loops?.start(this.options.durable ?? [])
         // `DurableDelivery` checks the gaps in a durable subscription's replay.
         if (this.#isReplaying) return
-        if (this.#isPassingOver || this.#isAboutLongLine(effect.event)) return this.#passedOver(effect.event)
+        if (this.#isSkipping || this.#isAboutLongLine(effect.event)) return this.#reportSkipped(effect.event)
         if (effect.event.event === 'gap') this.missed(effect.event.from, effect.event.to)
         else if (effect.event.event === 'warning' && !this.#isRenewalExcused)
           this.complain(JSON.stringify(effect.event))
@@ -269,12 +269,12 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   #failed(info: string): void {
-    if (this.#isBeingWelcomed) this.#failedAtLogin.push(info)
+    if (this.#isHandlingLogin) this.#failedAtLogin.push(info)
     else this.complain(info)
   }
 
   /** Checkers identify a client by its publisher id, so a client that loses its session ends. */
-  #afterWelcome(): void {
+  #afterLogin(): void {
     const failures = this.#failedAtLogin.splice(0)
     if (!this.#hasLostSession) return failures.forEach((info) => this.complain(info))
     this.parts.observers.clientLostSession(this)
@@ -332,13 +332,13 @@ export class LibraryClient extends ClientProcess<Observers> {
   }
 
   /** Like the real shell, reads only the end of an oversized line, which has its log position. */
-  #cannotTake(text: string): void {
+  #skipOversized(text: string): void {
     const place = positionAtEnd(text)
     if (place !== undefined) this.parts.observers.clientCannotTake(this, place)
     if (place !== undefined) this.#tooLong.add(place.index)
-    this.#isPassingOver = true
+    this.#isSkipping = true
     this.#shell.handle({ type: 'unreadable', place, info: 'too long' })
-    this.#isPassingOver = false
+    this.#isSkipping = false
     if (this.isLoggedIn && place !== undefined) this.position = place.index
   }
 
@@ -348,20 +348,20 @@ export class LibraryClient extends ClientProcess<Observers> {
     return event.event === 'warning' && event.info.endsWith('cannot be read: too long')
   }
 
-  #passedOver(event: ClientEvent): void {
+  #reportSkipped(event: ClientEvent): void {
     if (event.event === 'gap') this.parts.observers.clientPassedOver(this, event.from, event.missed)
     else if (event.event !== 'warning') this.complain(`${event.event}, at a line that it cannot take`)
   }
 
   /** Records the client's position and identity for the checkers, and passes the command to the core. */
-  #heard(command: ServerCommand, endpoint: string): void {
+  #receive(command: ServerCommand, endpoint: string): void {
     if (command.command === 'LOGIN_SUCCESS') this.#loggedIn(command, endpoint)
     this.parts.observers.clientHears(this, command)
     if (command.command === 'EPOCH' || command.command === 'AT') this.position = command.index
     if (command.command === 'GAP') this.position = command.to
     if (command.command === 'ACTIVITY_BROADCAST' && command.retained !== true && command.replayed !== true)
       this.position = command.index ?? this.position
-    this.#isBeingWelcomed = command.command === 'LOGIN_SUCCESS'
+    this.#isHandlingLogin = command.command === 'LOGIN_SUCCESS'
     this.#isReplaying = this.loops !== undefined && ['SUBSCRIBED', 'REPLAYED'].includes(command.command)
     this.#isRenewalExcused =
       command.command === 'RENEW_FAILED' &&
@@ -370,8 +370,8 @@ export class LibraryClient extends ClientProcess<Observers> {
     this.#shell.handle({ type: 'command', value: command })
     this.#isRenewalExcused = false
     this.#isReplaying = false
-    this.#isBeingWelcomed = false
-    if (command.command === 'LOGIN_SUCCESS') this.#afterWelcome()
+    this.#isHandlingLogin = false
+    if (command.command === 'LOGIN_SUCCESS') this.#afterLogin()
   }
 
   #loggedIn(

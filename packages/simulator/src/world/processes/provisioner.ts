@@ -12,7 +12,7 @@ export class Provisioner {
   #started = 0
   /** Starts that have begun and were not given up. */
   readonly #wanted = new Set<string>()
-  readonly #byWish = new Map<string, ServerProcess>()
+  readonly #byRequest = new Map<string, ServerProcess>()
 
   constructor(parts: WorldParts, plan: GrowthPlan, start: (plan: ServerPlan) => ServerProcess) {
     this.#parts = parts
@@ -29,14 +29,14 @@ export class Provisioner {
   }
 
   #provision(server: ServerProcess, { type, attempt }: ProvisionEffect): void {
-    const wish = `${server.id} ${attempt}`
+    const request = `${server.id} ${attempt}`
     if (type === 'abandon-start') {
-      this.#wanted.delete(wish)
-      this.#byWish.get(wish)?.askToLeave()
+      this.#wanted.delete(request)
+      this.#byRequest.get(request)?.askToLeave()
       return
     }
     const { queue, random } = this.#parts
-    this.#wanted.add(wish)
+    this.#wanted.add(request)
     const fails = random.chance(this.#plan.failing)
     const isSilent = random.chance(0.5)
     queue.after(random.between(...this.#plan.startTakesMs), () => {
@@ -45,10 +45,10 @@ export class Provisioner {
         return
       }
       // A start that was begun continues if the server that has begun it dies.
-      if (!this.#wanted.has(wish)) return
+      if (!this.#wanted.has(request)) return
       const name = `g${++this.#started}`
       const grown = { name, remote: server.host, startAtMs: 0, skewMs: 0, isGrown: true }
-      this.#byWish.set(wish, this.#start(grown))
+      this.#byRequest.set(request, this.#start(grown))
     })
   }
 }

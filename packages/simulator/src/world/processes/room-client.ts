@@ -77,7 +77,7 @@ export class RoomClient {
   #settled = 0
   /** The number of messages that were refused, but that an earlier server may have published. */
   #doubtful = 0
-  readonly #says = new Map<number, string>()
+  readonly #texts = new Map<number, string>()
   /** For the current session: the last sequence number acknowledged as logged, and the withdrawn numbers. */
   #numbers = { publisher: '', logged: 0, withdrawn: new Set<number>() }
   #isPublishing = true
@@ -143,7 +143,7 @@ export class RoomClient {
       const topic = (ticket % 3 === 0 ? this.#someInbox(ticket) : undefined) ?? `room/${ticket % roomCount}`
       const retain = this.options.asksForPast && random.chance(0.3)
       const activity = retain && random.chance(0.2) ? {} : { text: says }
-      this.#says.set(ticket, says)
+      this.#texts.set(ticket, says)
       const request = this.options.sendsRequests &&
         isInbox(topic) && {
           timeoutMs: Infinity,
@@ -186,12 +186,12 @@ export class RoomClient {
           this.complaints.push(`denied: ${effect.info}`)
         return
       case 'failed':
-        if (effect.reason !== undefined) this.refused.add(this.#says.get(effect.ticket)!)
+        if (effect.reason !== undefined) this.refused.add(this.#texts.get(effect.ticket)!)
         else if (effect.mayHaveHappened) this.#doubtful++
         else this.complaints.push(`failed: ${effect.info}`)
         return
       case 'report':
-        return this.#hear(effect.event)
+        return this.#handleEvent(effect.event)
       case 'stop':
         this.#isPublishing = false
         if (effect.error?.info.includes('joined an older cluster, and discarded')) this.isScreenedOut = true
@@ -213,7 +213,7 @@ export class RoomClient {
     withdrawn.add(id)
   }
 
-  #hear(event: ClientEvent): void {
+  #handleEvent(event: ClientEvent): void {
     if (event.event === 'gap') {
       this.hasGap = true
       this.late.noteGap()

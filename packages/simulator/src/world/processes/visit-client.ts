@@ -23,9 +23,9 @@ const confirmEvery = 4
 const pingEveryMs = 1_000
 const silenceLimitMs = 2_500
 
-type Heard<Name extends ServerCommand['command']> = Extract<ServerCommand, { command: Name }>
+type CommandOf<Name extends ServerCommand['command']> = Extract<ServerCommand, { command: Name }>
 
-export interface Had {
+export interface ReceivedMessage {
   readonly key: string
   readonly index: LogIndex
 }
@@ -34,7 +34,7 @@ export class VisitClient extends DiallingClient<Observers> {
   readonly account: Account
   readonly isCareful: boolean
   /** For a confirming client: the messages received over all its connections, with their indexes at delivery. */
-  readonly had: Had[] = []
+  readonly had: ReceivedMessage[] = []
   /** For a plain client: the texts of all received messages. */
   readonly read: string[] = []
   /** For a confirming client: its confirmations over all its connections. */
@@ -52,7 +52,7 @@ export class VisitClient extends DiallingClient<Observers> {
   #unconfirmed = 0
   /** The highest sequence number received from each publisher since the last login. */
   #highest = new Map<PublisherId, number>()
-  #wasCut = false
+  #wasTruncated = false
   #presenceAt: LogIndex = 0
 
   constructor(parts: WorldParts, options: ClientProcessOptions, account: Account, isCareful: boolean) {
@@ -68,7 +68,7 @@ export class VisitClient extends DiallingClient<Observers> {
 
   /** Ends a durable subscription of the device. */
   unsubscribe(filter: string): void {
-    if (this.isLoggedIn) this.#say({ command: 'UNSUBSCRIBE', filters: [filter] })
+    if (this.isLoggedIn) this.#send({ command: 'UNSUBSCRIBE', filters: [filter] })
   }
 
   /** Logs out gracefully if logged in, and ends the process. */
@@ -76,7 +76,7 @@ export class VisitClient extends DiallingClient<Observers> {
     if (!this.isLoggedIn) return this.crash()
     if (this.isCareful && this.#unconfirmed > 0) this.#confirm()
     this.hasLoggedOut = true
-    this.#say({ command: 'LOGOUT' })
+    this.#send({ command: 'LOGOUT' })
     this.dialler.close()
     this.crash()
   }
@@ -97,7 +97,7 @@ export class VisitClient extends DiallingClient<Observers> {
 
   protected override opened(socket: LineSocket): void {
     if (this.account.state === 'owned') this.#logIn()
-    else this.#say({ command: 'REGISTER', ...this.#credentials() })
+    else this.#send({ command: 'REGISTER', ...this.#credentials() })
     if (this.isCareful) this.#watch(socket)
   }
 
@@ -109,7 +109,7 @@ export class VisitClient extends DiallingClient<Observers> {
         this.dialler.close()
         return this.reconnect()
       }
-      if (this.isLoggedIn) this.#say({ command: 'PING' })
+      if (this.isLoggedIn) this.#send({ command: 'PING' })
       this.#watch(socket)
     })
   }
@@ -118,7 +118,7 @@ export class VisitClient extends DiallingClient<Observers> {
     const { name: holder, device } = this.options
     const features = ['resume', 'presence', ...(device === undefined ? [] : ['topics'])]
     const careful = this.isCareful ? { features, holder, device } : {}
-    this.#say({ command: 'LOGIN', ...this.#credentials(), ...careful })
+    this.#send({ command: 'LOGIN', ...this.#credentials(), ...careful })
   }
 
   #credentials(): { username: string; secret: string } {
@@ -130,7 +130,7 @@ export class VisitClient extends DiallingClient<Observers> {
     this.parts.observers.clientHears(this, message)
     switch (message.command) {
       case 'PING':
-        return this.#say({ command: 'PONG' })
+        return this.#send({ command: 'PONG' })
       case 'REGISTER_SUCCESS':
         this.account.state = 'owned'
         return this.#logIn()
@@ -152,14 +152,14 @@ export class VisitClient extends DiallingClient<Observers> {
         this.#epoch = message.epoch
         return
       case 'EPOCH':
-        if (message.index <= this.position) this.#wasCut = true
+        if (message.index <= this.position) this.#wasTruncated = true
         this.#presenceAt = Math.min(this.#presenceAt, message.index)
         this.position = message.index
         this.#epoch = message.epoch
         return
       case 'GAP':
         if (message.from <= this.position) {
-          this.#wasCut = true
+          this.#wasTruncated = true
           this.#presenceAt = Math.min(this.#presenceAt, message.from)
         }
         this.position = message.to
@@ -170,7 +170,7 @@ export class VisitClient extends DiallingClient<Observers> {
         this.online = message.onlineMore === true ? undefined : new Set(message.online)
         return
       case 'PRESENCE':
-        return this.#toldOf(message)
+        return this.#updatePresence(message)
       case 'PONG':
         return
       case 'REDIRECT':
@@ -187,7 +187,7 @@ export class VisitClient extends DiallingClient<Observers> {
   }
 
   #loggedIn(
-    { at, lineage, online, onlineMore, durable = [] }: Heard<'LOGIN_SUCCESS'>,
+    { at, lineage, online, onlineMore, durable = [] }: CommandOf<'LOGIN_SUCCESS'>,
     endpoint: string,
   ): void {
     if (this.isCareful && (at === undefined || online === undefined))
@@ -196,7 +196,7 @@ export class VisitClient extends DiallingClient<Observers> {
     this.#epoch = lineage?.at(-1)?.[0]
     this.online = onlineMore === true ? undefined : new Set(online)
     this.#highest = new Map()
-    this.#wasCut = false
+    this.#wasTruncated = false
     this.#presenceAt = 0
     this.#unconfirmed = 0
     this.endpoint = endpoint
@@ -205,23 +205,23 @@ export class VisitClient extends DiallingClient<Observers> {
     if (wanted === undefined) return
     const begun = [...wanted].filter((filter) => !durable.includes(filter))
     const ended = durable.filter((filter) => !wanted.has(filter))
-    if (begun.length > 0) this.#say({ command: 'SUBSCRIBE', filters: begun, durable: true })
-    if (ended.length > 0) this.#say({ command: 'UNSUBSCRIBE', filters: ended })
+    if (begun.length > 0) this.#send({ command: 'SUBSCRIBE', filters: begun, durable: true })
+    if (ended.length > 0) this.#send({ command: 'UNSUBSCRIBE', filters: ended })
   }
 
-  #received({ publisher, n, index, epoch }: Heard<'ACTIVITY_BROADCAST'>): void {
+  #received({ publisher, n, index, epoch }: CommandOf<'ACTIVITY_BROADCAST'>): void {
     if (publisher === undefined || n === undefined || index === undefined || epoch === undefined)
       return this.complain('a broadcast without its place')
     if (index <= this.position) this.complain(`${publisher}:${n} at ${index} after ${this.position}`)
     this.position = index
     this.#epoch = epoch
     if (n > (this.#highest.get(publisher) ?? 0)) this.had.push({ key: `${publisher}:${n}`, index })
-    else if (!this.#wasCut) this.parts.observers.clientGotAgain(this, `${publisher}:${n}`)
+    else if (!this.#wasTruncated) this.parts.observers.clientGotAgain(this, `${publisher}:${n}`)
     this.#highest.set(publisher, Math.max(n, this.#highest.get(publisher) ?? 0))
     if (++this.#unconfirmed >= confirmEvery) this.#confirm()
   }
 
-  #toldOf({ username, online, index }: Heard<'PRESENCE'>): void {
+  #updatePresence({ username, online, index }: CommandOf<'PRESENCE'>): void {
     // After a truncation, presence updates beyond the client's position may be corrected by ones with lower indexes.
     if (index !== undefined && index < this.#presenceAt && index <= this.position)
       this.complain(`PRESENCE of ${index} after ${this.#presenceAt}`)
@@ -233,11 +233,11 @@ export class VisitClient extends DiallingClient<Observers> {
   #confirm(): void {
     this.#unconfirmed = 0
     this.confirmed.push({ index: this.position, atMs: this.parts.queue.nowMs })
-    this.#say({ command: 'DELIVERED', index: this.position, epoch: this.#epoch })
+    this.#send({ command: 'DELIVERED', index: this.position, epoch: this.#epoch })
   }
 
   /** Handles a refusal. The server then closes the connection, and the client reconnects. */
-  #denied({ command, info, code }: Heard<'LOGIN_FAILED' | 'REGISTER_FAILED'>): void {
+  #denied({ command, info, code }: CommandOf<'LOGIN_FAILED' | 'REGISTER_FAILED'>): void {
     if (command === 'REGISTER_FAILED' ? code === 'outcome-unknown' : isTemporary(code)) return
     // No other client wants this name: if it is taken, an earlier attempt of this one has succeeded.
     if (command === 'REGISTER_FAILED') this.account.state = 'owned'
@@ -248,7 +248,7 @@ export class VisitClient extends DiallingClient<Observers> {
     else if (code !== 'bad-credentials') this.complain(info)
   }
 
-  #say(command: object): void {
+  #send(command: object): void {
     this.parts.observers.clientSays(this, command as ClientCommand)
     this.dialler.send(command)
   }

@@ -33,7 +33,7 @@ export interface VisitorWatch extends ClientWatch {
 export class VisitorClient extends ClientProcess<VisitorWatch> {
   readonly #dialler = new Dialler(this.parts, this.host)
   /** Rises with every connection, so that late timers of an old one do nothing. */
-  #life = 0
+  #generation = 0
   #isRegistered = false
   #names = 1
   #isAtEnd = false
@@ -70,7 +70,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   #visit(): void {
     const { random, observers, queue } = this.parts
     const endpoint = random.pick(this.options.servers)
-    const life = ++this.#life
+    const life = ++this.#generation
     let visit: Visit | undefined
     this.#dialler.dial(endpoint, {
       opened: () => (visit = this.#ask(endpoint)),
@@ -116,7 +116,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   #over(life: number, hurries = false): void {
-    if (this.#life !== life) return
+    if (this.#generation !== life) return
     this.#leave()
     const { queue, random } = this.parts
     queue.after(random.between(0.2, 1.8) * (hurries ? hurriedPauseMs : meanPauseMs), () => {
@@ -127,7 +127,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   #leave(): void {
-    this.#life++
+    this.#generation++
     this.#dialler.close()
   }
 }

@@ -43,11 +43,11 @@ export function describeMessage(message: ServerMessage, nameOf: NameOf): string 
         ? message.cut === true
           ? `my log ends at ${message.from - 1} now`
           : `committed up to ${message.commit}`
-        : `log ${message.from}${wordsOfEntries(pendingIn(message.runs))}, committed up to ${message.commit}`
+        : `log ${message.from}${describeEntries(pendingIn(message.runs))}, committed up to ${message.commit}`
     case 'ACK':
       return `my log equals yours up to ${message.index}`
     case 'UP':
-      return `up${wordsOfEntries(pendingIn(message.runs))}`
+      return `up${describeEntries(pendingIn(message.runs))}`
     case 'HELD':
       return `held up to batch ${message.batch}`
     case 'PATH':
@@ -98,7 +98,7 @@ export function describeMessage(message: ServerMessage, nameOf: NameOf): string 
 const names = (list: readonly { readonly id: string }[], nameOf: NameOf): string =>
   list.length === 0 ? 'none' : list.map(({ id }) => nameOf(id)).join(', ')
 
-function wordsOfEntries(entries: readonly PendingEntry[]): string {
+function describeEntries(entries: readonly PendingEntry[]): string {
   const shown = entries
     .slice(0, 3)
     .map((entry) => (entry.kind === 'marker' ? ' (a new term)' : ` ${shortEntry(entry)}`))

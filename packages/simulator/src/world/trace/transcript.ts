@@ -23,19 +23,22 @@ export class Transcript implements Observer {
   }
 
   serverStarted(server: ServerProcess): void {
-    this.#tell(server.id, 'starts')
+    this.#record(server.id, 'starts')
   }
 
   serverEnded(server: ServerProcess): void {
-    this.#tell(server.id, server.endInfo)
+    this.#record(server.id, server.endInfo)
   }
 
   serverThrew(server: ServerProcess, error: unknown): void {
-    this.#tell(server.id, `threw ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
+    this.#record(
+      server.id,
+      `threw ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
+    )
   }
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
-    this.#tell(
+    this.#record(
       server.id,
       describeEvent(event, (id) => id),
     )
@@ -43,65 +46,65 @@ export class Transcript implements Observer {
 
   serverSends(server: ServerProcess, link: LinkId, message: ServerMessage): void {
     const text = describeMessage(message, (id) => id)
-    if (text !== undefined) this.#tell(`${server.id} -> ${server.peerOf(link)}`, text)
+    if (text !== undefined) this.#record(`${server.id} -> ${server.peerOf(link)}`, text)
   }
 
   serverTells(server: ServerProcess, client: ClientId, command: ServerCommand): void {
     if (command.command === 'PONG' || command.command === 'SERVERS') return
     const text = JSON.stringify(command)
-    this.#tell(
+    this.#record(
       `${server.id} -> ${server.peerOfClient(client)}`,
       text.length > 160 ? `${text.slice(0, 160)}…` : text,
     )
   }
 
   clockCrashed(): void {
-    this.#tell('clock', 'crashed')
+    this.#record('clock', 'crashed')
   }
 
   clockStarted(): void {
-    this.#tell('clock', 'starts')
+    this.#record('clock', 'starts')
   }
 
   clientPublished(client: ClientProcess, n: number): void {
-    this.#tell(client.options.name, `publishes ${client.publisher?.slice(0, 6)}:${n}`)
+    this.#record(client.options.name, `publishes ${client.publisher?.slice(0, 6)}:${n}`)
   }
 
   clientDelivered(client: ClientProcess, { publisher, n, index }: Delivery): void {
-    this.#tell(client.options.name, `got ${publisher.slice(0, 6)}:${n} at ${index}`)
+    this.#record(client.options.name, `got ${publisher.slice(0, 6)}:${n} at ${index}`)
   }
 
   clientEnded(client: ClientProcess): void {
-    this.#tell(client.options.name, 'crashed')
+    this.#record(client.options.name, 'crashed')
   }
 
   clientLostSession(client: ClientProcess): void {
-    this.#tell(client.options.name, 'has lost its session')
+    this.#record(client.options.name, 'has lost its session')
   }
 
   clientComplains(client: ClientProcess, info: string): void {
-    this.#tell(client.options.name, `complains: ${info}`)
+    this.#record(client.options.name, `complains: ${info}`)
   }
 
   mqttSends({ plan, connections }: MqttClient, packet: mqtt.ClientPacket): void {
     const text = describePacket(packet, this.#world.platform)
-    if (text !== undefined) this.#tell(`${plan.name} -> ${connections.at(-1)!.server.id}`, text)
+    if (text !== undefined) this.#record(`${plan.name} -> ${connections.at(-1)!.server.id}`, text)
   }
 
   mqttReceives({ plan, connections }: MqttClient, packet: mqtt.ServerPacket): void {
     const text = describePacket(packet, this.#world.platform)
-    if (text !== undefined) this.#tell(`${plan.name} <- ${connections.at(-1)!.server.id}`, text)
+    if (text !== undefined) this.#record(`${plan.name} <- ${connections.at(-1)!.server.id}`, text)
   }
 
   workerReports({ plan }: Worker, text: string): void {
-    this.#tell(plan.name, text)
+    this.#record(plan.name, text)
   }
 
   faultStruck(text: string): void {
-    this.#tell('----', text)
+    this.#record('----', text)
   }
 
-  #tell(who: string, what: string): void {
+  #record(who: string, what: string): void {
     this.#write(`${this.#world.elapsedMs.toFixed(1).padStart(9)}  ${who.padEnd(16)}  ${what}`)
   }
 }

@@ -7,14 +7,14 @@ export const accountsMutants: readonly Mutant[] = [
     file: 'server/dist/core/broker/logins/login-flood.js',
     from: 'question.salt === salt && isSameSecret',
     to: 'question.salt === salt',
-    in: 'who-logs-in-where-the-log-lags.json',
+    in: 'a-user-logs-in-at-a-lagging-server.json',
   },
   {
     title: 'a server rejects an unknown user without asking the other servers',
     file: 'server/dist/core/broker/logins/authentication.js',
     from: 'this.#checkProvisional(asked, cached);\n        else\n            this.#inquire(asked);',
     to: 'this.#checkProvisional(asked, cached);\n        else\n            asked.refused(refusal("not-registered", "is not registered"));',
-    in: 'who-logs-in-where-the-log-lags.json',
+    in: 'a-user-logs-in-at-a-lagging-server.json',
   },
   {
     title: "servers ignore the announcement of a session's new holder",

@@ -7,7 +7,7 @@ export const clientMutants: readonly Mutant[] = [
     file: 'client/dist/core/server-search.js',
     from: 'this.#connectLimits.ranOut(phase.endpoint);',
     to: '',
-    in: 'a-client-a-second-away.json',
+    in: 'a-client-connects-over-a-link-with-a-one-second-round-trip.json',
   },
   {
     title: 'a client disconnects from a server that sends an oversized line',

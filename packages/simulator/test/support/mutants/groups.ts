@@ -56,7 +56,7 @@ export const groupsMutants: readonly Mutant[] = [
     file: 'server/dist/core/broker/groups/dispatcher.js',
     from: 'this.#owesTurn.add(group);',
     to: '',
-    in: 'a-crash-leaves-many-suspects.json',
+    in: 'a-worker-crash-leaves-many-suspect-jobs.json',
   },
   {
     title: 'members are not told of missed jobs',

@@ -63,7 +63,7 @@ export const logMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/log/snapshot-install.js',
     from: 'this.#dequeueCovered(snapshot.index);',
     to: '',
-    in: 'what-a-snapshot-brings-stays-in-the-queue.json',
+    in: 'entries-covered-by-a-snapshot-stay-in-the-queue.json',
   },
   {
     title: 'an entry that is already in the log is queued again',
@@ -84,7 +84,7 @@ export const logMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/log/snapshot-install.js',
     from: 'this.#isDue = false;\n        this.#intake = this.#newIntake();',
     to: 'this.#isDue = false;',
-    in: 'a-snapshot-that-breaks-off.json',
+    in: 'a-snapshot-transfer-is-interrupted.json',
   },
   {
     title: 'a server whose logins are skipped does not log its users in again',
@@ -98,7 +98,7 @@ export const logMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/log/kept-runs.js',
     from: 'removed.push(run.slice(end - first + 1));',
     to: '',
-    in: 'a-partition-cuts-a-run-in-its-middle.json',
+    in: 'a-partition-splits-a-run-of-entries.json',
   },
   {
     title: 'retention keeps a whole run of entries when it should drop a part',
@@ -112,14 +112,14 @@ export const logMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/log/sequencer.js',
     from: 'wallClockMoved() {\n        this.#reserve.clear();',
     to: 'wallClockMoved() {',
-    in: 'a-machine-sleeps-on-a-reserve-of-timestamps.json',
+    in: 'a-machine-is-suspended-with-prefetched-timestamps.json',
   },
   {
     title: 'prefetched timestamps never expire',
     file: 'server/dist/core/replication/log/timestamp-reserve.js',
     from: 'nowMs >= this.#untilMs || ',
     to: '',
-    in: 'a-root-is-stopped-with-a-reserve-of-timestamps.json',
+    in: 'a-root-is-paused-with-prefetched-timestamps.json',
   },
   {
     title: 'a turn with only messages does not update the deadline for replication receipts',

@@ -14,14 +14,14 @@ export const placementMutants: readonly Mutant[] = [
     file: 'server/dist/core/broker/placement/balance.js',
     from: 'this.#ours - had >= worthMoving',
     to: 'true',
-    in: 'old-news-of-an-idle-server.json',
+    in: 'a-stale-load-announcement-shows-a-server-as-idle.json',
   },
   {
     title: 'a redirected client with a session is redirected again if its reserved slot was taken',
     file: 'server/dist/core/broker/placement/balance.js',
     from: 'goesOn && this.#expected.wentOn()',
     to: 'false',
-    in: 'others-take-the-place-of-who-was-sent.json',
+    in: 'new-clients-take-the-slot-reserved-for-a-redirected-client.json',
   },
   {
     title: 'a redirected user counts as offline until it arrives',

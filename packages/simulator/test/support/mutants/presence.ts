@@ -63,7 +63,7 @@ export const presenceMutants: readonly Mutant[] = [
     file: 'server/dist/core/broker/presence/presence-tracker.js',
     from: 'local.had ?? this.#certainOf(local)',
     to: 'local.had ?? this.#positionOf(local)',
-    in: 'who-comes-back-before-a-killed-line-is-noticed.json',
+    in: 'a-user-reconnects-before-its-dead-connection-is-noticed.json',
   },
   {
     title: 'the list of online users is labelled with too high a log index',

@@ -56,7 +56,7 @@ export const treeMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/tree/liveness.js',
     from: 'if (isTreeLink(peer))\n            this.heard(peer);',
     to: '',
-    in: 'a-long-frame-on-a-thin-line.json',
+    in: 'a-long-frame-crosses-a-low-bandwidth-link.json',
   },
   {
     title: 'roots probe incompatible servers without backoff',
@@ -70,7 +70,7 @@ export const treeMutants: readonly Mutant[] = [
     file: 'server/dist/core/replication/tree/liveness.js',
     from: 'applied: appliedFor(peer)',
     to: '',
-    in: 'a-wish-is-lost-with-its-link.json',
+    in: 'a-request-for-an-everywhere-acknowledgement-is-lost-with-its-link.json',
   },
   {
     title: 'a server that is being drained keeps its children',

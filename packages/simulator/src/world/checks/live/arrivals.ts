@@ -9,12 +9,12 @@ import type { Delivery } from '../../processes/delivery.js'
 import { kept, type Lamp } from './lamp.js'
 
 /** A healthy cluster delivers a message to every client well within this time. */
-const patienceMs = 3_000
+const deliveryTimeoutMs = 3_000
 
 interface Publisher {
   readonly name: string
   /** Messages that some client has not received yet, oldest first. */
-  readonly underWay: { readonly n: number; readonly atMs: number }[]
+  readonly undelivered: { readonly n: number; readonly atMs: number }[]
 }
 
 export class Arrivals implements Observer {
@@ -23,7 +23,7 @@ export class Arrivals implements Observer {
   readonly #last = new Map<ClientProcess, Map<PublisherId, number>>()
   readonly #since = new Map<ClientProcess, number>()
   /** Clients that were told of expired messages, and may therefore have gaps. */
-  readonly #told = new Set<ClientProcess>()
+  readonly #notifiedOfGap = new Set<ClientProcess>()
   published = 0
   delivered = 0
   lost: Lamp = kept
@@ -43,12 +43,12 @@ export class Arrivals implements Observer {
     this.published++
     let known = this.#publishers.get(publisher)
     if (known === undefined)
-      this.#publishers.set(publisher, (known = { name: client.options.name, underWay: [] }))
-    known.underWay.push({ n, atMs: this.#nowMs() })
+      this.#publishers.set(publisher, (known = { name: client.options.name, undelivered: [] }))
+    known.undelivered.push({ n, atMs: this.#nowMs() })
   }
 
   clientMissed(client: ClientProcess, from: LogIndex, to: LogIndex): void {
-    this.#told.add(client)
+    this.#notifiedOfGap.add(client)
     if (this.lost.state === 'kept')
       this.lost = {
         state: 'open',
@@ -62,9 +62,9 @@ export class Arrivals implements Observer {
     if (last === undefined) this.#last.set(client, (last = new Map<PublisherId, number>()))
     const before = last.get(publisher)
     if (before !== undefined && n <= before)
-      this.twice = { state: 'broken', why: `${client.host} received ${this.#words(publisher, n)} twice` }
-    else if (before !== undefined && n > before + 1 && !this.#told.has(client))
-      this.#isLost(client, publisher, before + 1)
+      this.twice = { state: 'broken', why: `${client.host} received ${this.#describe(publisher, n)} twice` }
+    else if (before !== undefined && n > before + 1 && !this.#notifiedOfGap.has(client))
+      this.#reportLost(client, publisher, before + 1)
     last.set(publisher, Math.max(n, before ?? 0))
   }
 
@@ -73,31 +73,31 @@ export class Arrivals implements Observer {
    * @param wholeSinceMs since when the cluster has been healthy, or undefined if it is not
    */
   look(wholeSinceMs: number | undefined): void {
-    const dueMs = wholeSinceMs === undefined ? -Infinity : this.#nowMs() - patienceMs
-    for (const [publisher, { underWay }] of this.#publishers)
+    const dueMs = wholeSinceMs === undefined ? -Infinity : this.#nowMs() - deliveryTimeoutMs
+    for (const [publisher, { undelivered: underWay }] of this.#publishers)
       for (let first = underWay[0]; first !== undefined; first = underWay[0]) {
-        const without = this.#whoLacks(publisher, first.n, first.atMs)
+        const without = this.#clientLacking(publisher, first.n, first.atMs)
         if (without !== undefined) {
           if (Math.max(first.atMs, wholeSinceMs ?? 0) > dueMs) break
-          this.#isLost(without, publisher, first.n)
+          this.#reportLost(without, publisher, first.n)
         }
         underWay.shift()
       }
   }
 
-  #whoLacks(publisher: PublisherId, n: number, publishedMs: number): ClientProcess | undefined {
+  #clientLacking(publisher: PublisherId, n: number, publishedMs: number): ClientProcess | undefined {
     for (const [client, sinceMs] of this.#since)
       if (client.isAlive && sinceMs < publishedMs && (this.#last.get(client)?.get(publisher) ?? 0) < n)
         return client
     return undefined
   }
 
-  #isLost(client: ClientProcess, publisher: PublisherId, n: number): void {
-    if (this.lost.state === 'broken' || this.#told.has(client)) return
-    this.lost = { state: 'broken', why: `${client.host} never received ${this.#words(publisher, n)}` }
+  #reportLost(client: ClientProcess, publisher: PublisherId, n: number): void {
+    if (this.lost.state === 'broken' || this.#notifiedOfGap.has(client)) return
+    this.lost = { state: 'broken', why: `${client.host} never received ${this.#describe(publisher, n)}` }
   }
 
-  #words(publisher: PublisherId, n: number): string {
+  #describe(publisher: PublisherId, n: number): string {
     return `message ${n} of ${this.#publishers.get(publisher)?.name ?? publisher}`
   }
 }

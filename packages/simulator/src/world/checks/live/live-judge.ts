@@ -25,7 +25,7 @@ const settledAfterMs = 4_000
 /** A cluster without partitions must have exactly one root within this time. */
 const rootWithinMs = 10_000
 
-const whyNotPromised: Readonly<Record<Exclude<OrderPromise, 'holds'>, string>> = {
+const whyNotGuaranteed: Readonly<Record<Exclude<OrderPromise, 'holds'>, string>> = {
   'partitioned too long': 'the partition lasted long enough for each side to order messages independently',
   'in-sync children died': 'the root and all its heirs failed together',
   'crash inside an election': 'servers failed during a root election',
@@ -40,7 +40,7 @@ export class LiveJudge implements Observer {
   readonly #order: SameOrder
   #precondition: OrderPrecondition
   #orderLamp: Lamp = kept
-  #wholeSinceMs: number | undefined
+  #healthySinceMs: number | undefined
   #notOneRootSinceMs: number | undefined
 
   /**
@@ -88,13 +88,14 @@ export class LiveJudge implements Observer {
     if (this.#roots().length === 1) this.#notOneRootSinceMs = undefined
     else this.#notOneRootSinceMs ??= nowMs
     const isWhole = isOneTree && !this.#isDisturbed() && world.clients.every((client) => client.isLoggedIn)
-    if (isWhole) this.#wholeSinceMs ??= nowMs
-    else this.#wholeSinceMs = undefined
-    this.arrivals.look(this.#wholeSinceMs)
-    if (this.#wholeSinceMs !== undefined && nowMs - this.#wholeSinceMs > settledAfterMs) this.#beginAnew()
+    if (isWhole) this.#healthySinceMs ??= nowMs
+    else this.#healthySinceMs = undefined
+    this.arrivals.look(this.#healthySinceMs)
+    if (this.#healthySinceMs !== undefined && nowMs - this.#healthySinceMs > settledAfterMs)
+      this.#forgetFaults()
   }
 
-  #beginAnew(): void {
+  #forgetFaults(): void {
     if (this.#orderLamp.state === 'open') this.#orderLamp = kept
     this.#faults.length = 0
     this.#precondition = new OrderPrecondition(this.#world)
@@ -106,7 +107,7 @@ export class LiveJudge implements Observer {
     this.#orderLamp =
       promise === 'holds'
         ? { state: 'broken', why }
-        : { state: 'open', why: `${why}: ${whyNotPromised[promise]}` }
+        : { state: 'open', why: `${why}: ${whyNotGuaranteed[promise]}` }
   }
 
   #roots(): ServerProcess[] {

@@ -7,10 +7,10 @@ import type { ClientProcess } from '../../processes/client-process.js'
 import type { Delivery } from '../../processes/delivery.js'
 
 /** How many messages are remembered. Clients that lag further behind are not checked. */
-const mostPlaces = 50_000
+const maxRanks = 50_000
 
 export class SameOrder implements Observer {
-  readonly #places = new Map<string, number>()
+  readonly #ranks = new Map<string, number>()
   readonly #furthest = new Map<ClientProcess, { readonly place: number; readonly key: string }>()
   readonly #disagrees: (why: string) => void
   #next = 1
@@ -21,10 +21,10 @@ export class SameOrder implements Observer {
 
   clientDelivered(client: ClientProcess, { publisher, n, text }: Delivery): void {
     const key = `${publisher}:${n}`
-    let place = this.#places.get(key)
+    let place = this.#ranks.get(key)
     if (place === undefined) {
-      this.#places.set(key, (place = this.#next++))
-      if (this.#places.size > mostPlaces) this.#forgetHalf()
+      this.#ranks.set(key, (place = this.#next++))
+      if (this.#ranks.size > maxRanks) this.#forgetHalf()
     }
     const before = this.#furthest.get(client)
     if (before === undefined || place > before.place) this.#furthest.set(client, { place, key: text })
@@ -33,10 +33,10 @@ export class SameOrder implements Observer {
   }
 
   #forgetHalf(): void {
-    const end = this.#next - mostPlaces / 2
-    for (const [key, place] of this.#places) {
+    const end = this.#next - maxRanks / 2
+    for (const [key, place] of this.#ranks) {
       if (place >= end) return
-      this.#places.delete(key)
+      this.#ranks.delete(key)
     }
   }
 }

@@ -10,7 +10,7 @@ import type { Directory } from '../directory.js'
 import type { ServerProcess } from '../server-process.js'
 import type { JobRun, Membership, Move } from './records.js'
 
-type Said<Name> = Extract<ServerCommand, { command: Name }>
+type CommandOf<Name> = Extract<ServerCommand, { command: Name }>
 
 export interface WorkerWatch {
   workerReports(worker: Worker, text: string): void
@@ -38,7 +38,7 @@ export class Worker {
   /** A redirect that it has not resumed from, with the jobs that were running. */
   #move: { readonly from: Membership; readonly sinceMs: number; readonly runs: readonly JobRun[] } | undefined
   /** The part of the last JOBS batch that has not arrived yet. */
-  #batch: Said<'JOBS'> | undefined
+  #batch: CommandOf<'JOBS'> | undefined
   /** Runs that are being settled, by the nonce of the PING that follows their SETTLE. */
   readonly #settling = new Map<number, JobRun>()
   #nonce = 0
@@ -136,32 +136,34 @@ export class Worker {
     this.#settling.clear()
   }
 
-  #receive(said: ServerCommand, server: ServerProcess, arrivedMs: number): void {
+  #receive(message: ServerCommand, server: ServerProcess, arrivedMs: number): void {
     const { queue, observers } = this.parts
     this.#heardMs = queue.nowMs
-    if (said.command === 'ACTIVITY_BROADCAST' && said.job === true) return this.#take(said, arrivedMs)
-    if (this.#batch !== undefined) this.complaints.push(`${said.command} interrupts JOBS`)
-    switch (said.command) {
+    if (message.command === 'ACTIVITY_BROADCAST' && message.job === true)
+      return this.#take(message, arrivedMs)
+    if (this.#batch !== undefined) this.complaints.push(`${message.command} interrupts JOBS`)
+    switch (message.command) {
       case 'LOGIN_SUCCESS':
-        this.#session = { session: said.session!, publisher: said.publisher!, lineage: said.lineage }
+        this.#session = { session: message.session!, publisher: message.publisher!, lineage: message.lineage }
         return this.#join(server)
       case 'LOGIN_FAILED':
-        return isTemporary(said.code) ? undefined : this.#forget()
+        return isTemporary(message.code) ? undefined : this.#forget()
       case 'JOBS_MISSED':
-        if (said.id === this.membership?.id) this.membership.missed = said.total
+        if (message.id === this.membership?.id) this.membership.missed = message.total
         return
       case 'CONSUMING':
-        if (said.id !== this.membership?.id) return void this.complaints.push('CONSUMING has an unknown id')
+        if (message.id !== this.membership?.id)
+          return void this.complaints.push('CONSUMING has an unknown id')
         if (this.#isStopping && this.plan.resumes === true && this.membership.confirmedAtMs === undefined)
           this.#stopConsuming(this.membership)
         this.membership.confirmedAtMs = queue.nowMs
         this.#endMove()
         return this.#report(`consumes at ${server.host}`)
       case 'JOBS':
-        this.#batch = said
+        this.#batch = message
         return
       case 'CONSUME_FAILED':
-        return this.#refused(said, server)
+        return this.#refused(message, server)
       case 'UNCONSUMED':
         this.#report('has stopped')
         this.membership = undefined
@@ -170,15 +172,15 @@ export class Worker {
       case 'PING':
         return this.#send({ command: 'PONG' })
       case 'PONG': {
-        const run = this.#settling.get(said.nonce ?? 0)
-        this.#settling.delete(said.nonce ?? 0)
+        const run = this.#settling.get(message.nonce ?? 0)
+        this.#settling.delete(message.nonce ?? 0)
         return run && observers.workerSettled(run)
       }
       case 'REDIRECT':
         this.#beginMove(arrivedMs)
         return this.#disconnect()
       case 'INVALID_MESSAGE':
-        if (said.code !== 'messages-missed') this.complaints.push(said.info)
+        if (message.code !== 'messages-missed') this.complaints.push(message.info)
         return
       default:
         return
@@ -225,7 +227,7 @@ export class Worker {
     })
   }
 
-  #refused({ code, info }: Said<'CONSUME_FAILED'>, server: ServerProcess): void {
+  #refused({ code, info }: CommandOf<'CONSUME_FAILED'>, server: ServerProcess): void {
     this.#report(`is no member: ${info}`)
     // `GroupRights` judges whether it was rightly forbidden.
     if (!isTemporary(code) && code !== 'forbidden') this.complaints.push(info)
@@ -236,7 +238,7 @@ export class Worker {
     this.#after(retryWithinMs, () => this.#dialler === dialler && this.#join(server))
   }
 
-  #take({ publisher, n = 0, activity }: Said<'ACTIVITY_BROADCAST'>, atMs: number): void {
+  #take({ publisher, n = 0, activity }: CommandOf<'ACTIVITY_BROADCAST'>, atMs: number): void {
     const { random } = this.parts
     const { membership } = this
     const batch = this.#batch

@@ -3,10 +3,10 @@ import { verdictOf, type Verdict } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { World } from '@jwp/simulator/world'
 import test from 'ava'
-import { longCutPlan } from '../support/long-cut-plan.js'
+import { longPartitionPlan } from '../support/long-partition-plan.js'
 
 test('after a merge, the ACL changes of both sides apply, and the stricter of two conflicting changes wins', (t) => {
-  const world = new World(longCutPlan, nodePlatform, [])
+  const world = new World(longPartitionPlan, nodePlatform, [])
   const say = (server: number, verdict: Verdict, filter: string): void => {
     const change = { who: 'everyone', may: 'subscribe', filter, verdict } as const
     world.alive()[server]!.receive({ type: 'change-access', request: 0, change })

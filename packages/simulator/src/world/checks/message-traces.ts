@@ -8,14 +8,14 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 
-export class TracedPassages extends Checker implements Observer {
-  readonly #told: { readonly by: string; readonly passage: Passage }[] = []
+export class MessageTraces extends Checker implements Observer {
+  readonly #records: { readonly by: string; readonly passage: Passage }[] = []
   /** The number of trace records whose message is in the final log. */
   judged = 0
 
   serverTraces(server: ServerProcess, word: TraceWord): void {
     if (word.says === 'begins') return
-    this.#told.push({ by: server.id, passage: word })
+    this.#records.push({ by: server.id, passage: word })
     const { arrived, loggedMs, committedMs, deliveredMs, index } = word
     const steps = [arrived?.atMs, loggedMs, committedMs, deliveredMs].filter((atMs) => atMs !== undefined)
     if (steps.some((atMs, k) => atMs < (steps[k - 1] ?? 0)))
@@ -27,7 +27,7 @@ export class TracedPassages extends Checker implements Observer {
 
   /** Call after the cluster has converged. */
   judge({ entries }: ShadowLog): void {
-    for (const { by, passage } of this.#told) {
+    for (const { by, passage } of this.#records) {
       const { epoch, index, publisher, n, timestamp } = passage
       const entry = entries[index - 1]
       if (entry?.epoch !== epoch) continue

@@ -28,7 +28,7 @@
  *   part     b, d                     partitions these hosts from all others
  *   heal                              ends the partition
  *   advance  3000ms
- *   show     polls                    records more: see the topics in storyteller.ts
+ *   show     polls                    records more: see the topics in transcript-recorder.ts
  *   seed     3                        sets the random seed, which decides, for example, which frames a crash loses
  */
 export interface Command {

@@ -10,9 +10,9 @@ import { entryKey } from './log-shadow.js'
 import type { Missed } from './missed.js'
 
 /** A client may meet the same line a few times: after a reconnect in the middle of it, or when its buffer was full. */
-const oftenAtOnePosition = 5
+const maxEncounters = 5
 
-interface Told {
+interface Encounters {
   /** For each oversized message, how often the client has reported it as missed. */
   readonly missed: Map<string, number>
   readonly places: Map<string, number>
@@ -20,8 +20,8 @@ interface Told {
   readonly keys: Map<LogIndex, string>
 }
 
-export class Untakeable extends Checker implements Observer {
-  readonly #told = new Map<ClientProcess, Told>()
+export class OversizedLines extends Checker implements Observer {
+  readonly #encounters = new Map<ClientProcess, Encounters>()
   readonly #missed: Missed
   /** The number of oversized lines that clients skipped. */
   count = 0
@@ -32,15 +32,15 @@ export class Untakeable extends Checker implements Observer {
   }
 
   clientCannotTake(client: ClientProcess, { publisher, n, epoch, index }: LinePosition): void {
-    const told = this.#of(client)
+    const encounters = this.#of(client)
     const key = entryKey(publisher, n)
-    told.keys.set(index, key)
+    encounters.keys.set(index, key)
     // A client that has a newer message from this publisher need not report this one, which a merge has logged again.
-    if (!told.missed.has(key) && n > client.highestSeen(publisher)) told.missed.set(key, 0)
+    if (!encounters.missed.has(key) && n > client.highestSeen(publisher)) encounters.missed.set(key, 0)
     const place = `${epoch}:${index}`
-    const times = (told.places.get(place) ?? 0) + 1
-    told.places.set(place, times)
-    if (times === oftenAtOnePosition + 1)
+    const times = (encounters.places.get(place) ?? 0) + 1
+    encounters.places.set(place, times)
+    if (times === maxEncounters + 1)
       this.accuse(
         'a line that cannot be taken is passed once',
         `${client.host} came to ${place} ${times} times`,
@@ -49,10 +49,10 @@ export class Untakeable extends Checker implements Observer {
 
   clientPassedOver(client: ClientProcess, index: LogIndex, missed: number): void {
     this.count++
-    const told = this.#of(client)
-    const key = told.keys.get(index) ?? ''
-    const times = (told.missed.get(key) ?? 0) + 1
-    told.missed.set(key, times)
+    const encounters = this.#of(client)
+    const key = encounters.keys.get(index) ?? ''
+    const times = (encounters.missed.get(key) ?? 0) + 1
+    encounters.missed.set(key, times)
     if (missed !== 1 || times > 1)
       this.accuse(
         'a line that cannot be taken is passed once',
@@ -65,16 +65,16 @@ export class Untakeable extends Checker implements Observer {
    * the message has expired by then, the server reports the gap instead.
    */
   judge(): void {
-    for (const [client, { missed }] of this.#told)
+    for (const [client, { missed }] of this.#encounters)
       for (const [key, times] of missed)
         if (client.isAlive && times === 0 && !this.#missed.wasTold(client, key))
           this.accuse('gaps are reported', `${client.host} was not told that it missed ${key}`)
   }
 
-  #of(client: ClientProcess): Told {
-    let told = this.#told.get(client)
-    if (told === undefined)
-      this.#told.set(client, (told = { missed: new Map(), places: new Map(), keys: new Map() }))
-    return told
+  #of(client: ClientProcess): Encounters {
+    let encounters = this.#encounters.get(client)
+    if (encounters === undefined)
+      this.#encounters.set(client, (encounters = { missed: new Map(), places: new Map(), keys: new Map() }))
+    return encounters
   }
 }

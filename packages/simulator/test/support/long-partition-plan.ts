@@ -3,7 +3,7 @@ import type { WorldPlan } from '@jwp/simulator/world'
 const names = ['s0', 's1', 's2', 's3']
 
 /** Four servers whose halves, s0 with s1 and s2 with s3, are apart from 3 s to 17 s: longer than the log is kept. */
-export const longCutPlan: WorldPlan = {
+export const longPartitionPlan: WorldPlan = {
   seed: 1,
   servers: names.map((name, i) => ({ name, remote: names[i - 1], startAtMs: i * 200, skewMs: 0 })),
   clients: [],

@@ -11,7 +11,7 @@ import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 import { jsonOf } from './read-bytes.js'
 
-export class Holders extends Checker implements Observer {
+export class SessionHolders extends Checker implements Observer {
   readonly #acknowledged = new Map<ClientProcess, number>()
 
   clientAcknowledged(client: ClientProcess, n: number): void {

@@ -19,20 +19,20 @@ import type { ServerProcess } from '#dist/world/processes/server-process.js'
 export const topics = ['polls', 'checks', 'log', 'held', 'heirs', 'refusals'] as const
 export type Topic = (typeof topics)[number]
 
-export class Storyteller implements Observer {
+export class TranscriptRecorder implements Observer {
   readonly watchesTopics = true
   readonly lines: string[] = []
   readonly #shown: ReadonlySet<Topic>
   readonly #clientOf = new Map<string, string>()
   /** False during setup, which is not recorded. */
-  isTelling = false
+  isRecording = false
 
   constructor(shown: ReadonlySet<Topic>) {
     this.#shown = shown
   }
 
   say(who: string, what: string): void {
-    if (this.isTelling) this.lines.push(`${who.padEnd(12)}  ${what}`.trimEnd())
+    if (this.isRecording) this.lines.push(`${who.padEnd(12)}  ${what}`.trimEnd())
   }
 
   serverStarted(server: ServerProcess): void {
@@ -112,9 +112,9 @@ export class Storyteller implements Observer {
     this.say(foreign.host, `of another version, is asked by ${host}: ${message.type}`)
   }
 
-  foreignAnswered(foreign: ForeignServer, door: Address, answers: readonly ServerMessage[]): void {
+  foreignAnswered(foreign: ForeignServer, target: Address, answers: readonly ServerMessage[]): void {
     const words = answers.map((answer) => ('info' in answer ? answer.info : answer.type))
-    this.say(foreign.host, `of another version, receives from ${door.name}: ${words.join()}`)
+    this.say(foreign.host, `of another version, receives from ${target.name}: ${words.join()}`)
   }
 
   nameOfPublisher(publisher: PublisherId): string {

@@ -23,9 +23,9 @@ const slackMs = 300
 
 const guarantee = 'an "everywhere" acknowledgement comes soon after all servers have the message'
 
-export class ToldEverywhere extends Checker implements Observer {
+export class EverywhereLatency extends Checker implements Observer {
   readonly #applied = new Map<ServerProcess, number>()
-  readonly #told = new Map<ClientProcess, number>()
+  readonly #acknowledged = new Map<ClientProcess, number>()
   /** The progress of the lowest applied index, ascending in time and index. */
   #steps: Step[] = []
   /** When something last happened to the tree or the network. */
@@ -74,8 +74,8 @@ export class ToldEverywhere extends Checker implements Observer {
 
   clientAcknowledged(client: ClientProcess, n: number): void {
     const { ackLevel } = client.options
-    const told = this.#told.get(client) ?? 0
-    this.#told.set(client, Math.max(told, n))
+    const told = this.#acknowledged.get(client) ?? 0
+    this.#acknowledged.set(client, Math.max(told, n))
     if (ackLevel !== 'everywhere' || n <= told || client.publisher === undefined) return
     const server = client.endpoint === undefined ? undefined : this.world.serverAt(client.endpoint)
     if (server === undefined) return

@@ -7,9 +7,9 @@ const shortest = 0.5
 const longest = 500
 
 /** Above this one-way latency, the default simulated timers are too short. */
-export const longLineMs = 20
+export const highLatencyMs = 20
 
-export function drawLongLines(seed: number): NetworkShape {
+export function drawHighLatencyLinks(seed: number): NetworkShape {
   const random = new Random(Math.imul(seed, 0x27d4eb2f) ^ 0xfa2)
   // Latencies are log-uniform. In half of the runs, all links have about the same.
   const draw = (): number => shortest * (longest / shortest) ** random.next()

@@ -11,7 +11,7 @@ const silent: readonly FaultKind[] = ['partition', 'cut', 'flap', 'pause', 'slow
 const isSilent = (fault: Fault): boolean =>
   silent.includes(fault.kind) || (fault.kind === 'calendar' && fault.sleepsMs > 0)
 
-export class HeardPeers extends Checker implements Observer {
+export class PeerTimeouts extends Checker implements Observer {
   serverReports(server: ServerProcess, event: ServerEvent): void {
     if (event.event !== 'orphaned' && event.event !== 'child-lost') return
     if (event.why !== 'silent for too long') return

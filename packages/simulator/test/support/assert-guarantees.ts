@@ -4,7 +4,7 @@ import { faultMixes, nodePlatform, replayCommand, type FaultMix } from '@jwp/sim
 import { runSeed, type RunResult } from '@jwp/simulator/world'
 
 /** @returns the run's result, for further assertions */
-export function keepsItsPromises(t: ExecutionContext, seed: number, faults: FaultMix): RunResult {
+export function assertGuarantees(t: ExecutionContext, seed: number, faults: FaultMix): RunResult {
   const result = runSeed(seed, faultMixes[faults], nodePlatform)
   const broken = result.violations.map(
     ({ promise, atMs, what }) => `${promise} (${Math.round(atMs)} ms): ${what}`,

@@ -61,13 +61,13 @@ function enact(scenario: Scenario): { world: World; violations: readonly Violati
 }
 
 const seeds = Array.from({ length: 12 }, (_, i) => 100 + i)
-const allAreIn = (world: World): boolean => world.clients.every((client) => client.isLoggedIn)
+const areAllLoggedIn = (world: World): boolean => world.clients.every((client) => client.isLoggedIn)
 
 test('autoscaling starts just enough servers for all clients to log in', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 13, balance: seed % 2 === 0 })
     t.true(
-      world.advanceUntil(() => world.clients.length === 13 && allAreIn(world), 30_000),
+      world.advanceUntil(() => world.clients.length === 13 && areAllLoggedIn(world), 30_000),
       `seed ${seed}`,
     )
     t.is(world.alive().length, 5, `seed ${seed}`)
@@ -79,7 +79,7 @@ test('all clients eventually log in although server starts fail, with an error o
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 11, failing: 0.4 })
     t.true(
-      world.advanceUntil(() => world.clients.length === 11 && allAreIn(world), 120_000),
+      world.advanceUntil(() => world.clients.length === 11 && areAllLoggedIn(world), 120_000),
       `seed ${seed}`,
     )
     t.deepEqual(violations, [])
@@ -97,7 +97,7 @@ test('clients log in again after their servers crash, including autoscaled ones'
       world.advance(random.between(500, 4_000))
     }
     t.true(
-      world.advanceUntil(() => allAreIn(world), 60_000),
+      world.advanceUntil(() => areAllLoggedIn(world), 60_000),
       `seed ${seed}: ${world.clients.filter((client) => !client.isLoggedIn).length} are out`,
     )
     t.deepEqual(violations, [])
@@ -129,13 +129,13 @@ test('at the autoscaling limit, an extra client gets in only when another one le
 test('autoscaled servers exit when they are no longer needed, and the remaining cluster converges', (t) => {
   for (const seed of seeds) {
     const { world, violations } = enact({ seed, clients: 13 })
-    world.advanceUntil(() => world.clients.length === 13 && allAreIn(world), 30_000)
+    world.advanceUntil(() => world.clients.length === 13 && areAllLoggedIn(world), 30_000)
     for (const client of world.clients.slice(4)) client.crash()
     t.true(
       world.advanceUntil(() => world.alive().length === 2, 60_000),
       `seed ${seed}: ${world.alive().length} are left`,
     )
-    t.true(world.advanceUntil(() => allAreIn4(world), 20_000))
+    t.true(world.advanceUntil(() => areSurvivorsLoggedIn(world), 20_000))
     world.advance(10_000)
     t.is(world.alive().length, 2, 'no server comes and goes')
     for (const client of world.clients) client.stopPublishing()
@@ -147,5 +147,5 @@ test('autoscaled servers exit when they are no longer needed, and the remaining 
   }
 })
 
-const allAreIn4 = (world: World): boolean =>
+const areSurvivorsLoggedIn = (world: World): boolean =>
   world.clients.filter((client) => client.isAlive).every((client) => client.isLoggedIn)

@@ -9,7 +9,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 import type { Visit, VisitorClient } from '../processes/visitor-client.js'
 import { Checker } from './checker.js'
 
-export class Visits extends Checker implements Observer {
+export class LoginAnswers extends Checker implements Observer {
   /** By visitor: the root that already knew its account when the login began. */
   readonly #knewAtFirst = new Map<VisitorClient, ServerProcess>()
   /** The number of login replies that were checked. */

@@ -5,10 +5,10 @@ import { Judge, whyNotConverged, World, type Fault, type WorldPlan } from '@jwp/
 import { Dialler } from '#dist/world/processes/dialler.js'
 import { LineSocket } from '#dist/world/processes/line-socket.js'
 import type { ServerProcess } from '#dist/world/processes/server-process.js'
-import { listOf, parseTree, type Command } from './story-script.js'
-import { shortName, Storyteller, topics, type Topic } from './storyteller.js'
+import { listOf, parseTree, type Command } from './transcript-script.js'
+import { shortName, TranscriptRecorder, topics, type Topic } from './transcript-recorder.js'
 
-export interface PlayedStory {
+export interface ScriptResult {
   readonly text: string
   /** Violated guarantees, and any failure to converge. Must be empty, whatever the transcript says. */
   readonly wrong: readonly string[]
@@ -43,27 +43,27 @@ function planFor(commands: readonly Command[]): WorldPlan {
   }
 }
 
-export function playStory(commands: readonly Command[]): PlayedStory {
+export function runScript(commands: readonly Command[]): ScriptResult {
   const shown = commands
     .filter(({ verb }) => verb === 'show')
     .flatMap(({ rest }) => listOf(rest).map(asTopic))
-  const teller = new Storyteller(new Set(shown))
+  const recorder = new TranscriptRecorder(new Set(shown))
   const judge = new Judge()
-  const world = new World(planFor(commands), nodePlatform, [...judge.observers, teller])
+  const world = new World(planFor(commands), nodePlatform, [...judge.observers, recorder])
   judge.watch(world)
-  const stage = new Stage(world, teller)
+  const runner = new ScriptRunner(world, recorder)
   for (const command of commands) {
-    if (!teller.isTelling && !settingScene.has(command.verb)) {
+    if (!recorder.isRecording && !setupVerbs.has(command.verb)) {
       world.advance(settleMs)
-      teller.isTelling = true
+      recorder.isRecording = true
     }
-    if (teller.isTelling && command.verb !== 'advance')
-      teller.lines.push(`---- ${command.verb} ${command.rest}`.trimEnd())
-    stage.play(command)
+    if (recorder.isRecording && command.verb !== 'advance')
+      recorder.lines.push(`---- ${command.verb} ${command.rest}`.trimEnd())
+    runner.play(command)
   }
   judge.judgeEnd()
   const notConverged = whyNotConverged(world)
-  const told = [...teller.lines, `==== ${drawTree(world.alive())}`]
+  const told = [...recorder.lines, `==== ${drawTree(world.alive())}`]
   return {
     text: `${told.join('\n')}\n`,
     wrong: [
@@ -73,17 +73,17 @@ export function playStory(commands: readonly Command[]): PlayedStory {
   }
 }
 
-const settingScene = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'watch', 'show', 'seed'])
+const setupVerbs = new Set(['tree', 'client', 'mqtt', 'worker', 'member', 'watch', 'show', 'seed'])
 
-class Stage {
+class ScriptRunner {
   readonly #world: World
-  readonly #teller: Storyteller
+  readonly #recorder: TranscriptRecorder
   #heal: (() => void) | undefined
   #drain: (() => void) | undefined
 
-  constructor(world: World, teller: Storyteller) {
+  constructor(world: World, recorder: TranscriptRecorder) {
     this.#world = world
-    this.#teller = teller
+    this.#recorder = recorder
   }
 
   play({ verb, rest }: Command): void {
@@ -160,7 +160,7 @@ class Stage {
         return this.#server(first).receive({ type: 'drain', request: 0, isOn: false })
       case 'crash':
         for (const name of listOf(rest)) {
-          if (name === 'clock') this.#teller.say('clock', 'crashed')
+          if (name === 'clock') this.#recorder.say('clock', 'crashed')
           if (name === 'clock') world.clock.crash()
           else world.crash(this.#server(name))
         }
@@ -240,16 +240,16 @@ class Stage {
       opened: (connection) => {
         const socket = new LineSocket(connection, 'dialler', nodePlatform, {
           line: (text) => {
-            this.#teller.say(username, `receives ${text}`)
+            this.#recorder.say(username, `receives ${text}`)
             socket.close()
           },
-          closed: (info) => this.#teller.say(username, `loses its connection: ${info}`),
+          closed: (info) => this.#recorder.say(username, `loses its connection: ${info}`),
         })
         socket.writeLine(JSON.stringify({ command, username, secret }))
         socket.flush()
         return socket
       },
-      failed: (why) => this.#teller.say(username, `cannot connect: ${why}`),
+      failed: (why) => this.#recorder.say(username, `cannot connect: ${why}`),
     })
   }
 
@@ -257,7 +257,7 @@ class Stage {
     const { host, port } = this.#world.addressOf(at)
     const { queue, network, platform } = this.#world
     const dialler = new Dialler({ queue, network, platform, random: new Random(1) }, 'reader')
-    const say = (text: string): void => this.#teller.say('reader', text)
+    const say = (text: string): void => this.#recorder.say('reader', text)
     dialler.dial(`${host}:${port}`, {
       opened: () =>
         dialler.send({ command: 'LOGIN', username: 'anonymous', features: ['topics', 'history'] }),

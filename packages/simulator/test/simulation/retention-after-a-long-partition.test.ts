@@ -3,10 +3,10 @@ import type { PolicyLimits } from '@jwp/protocol'
 import { nodePlatform } from '@jwp/simulator'
 import { World } from '@jwp/simulator/world'
 import test from 'ava'
-import { longCutPlan } from '../support/long-cut-plan.js'
+import { longPartitionPlan } from '../support/long-partition-plan.js'
 
 test('after a merge all servers have both sides’ policies, and of concurrent changes the longer retention', (t) => {
-  const world = new World(longCutPlan, nodePlatform, [])
+  const world = new World(longPartitionPlan, nodePlatform, [])
   const set = (server: number, filter: string, limits?: PolicyLimits): void => {
     const change = limits === undefined ? ({ does: 'remove' } as const) : ({ does: 'set', limits } as const)
     world
@@ -55,7 +55,7 @@ for (const [keeping, expiring] of [
     }
     const world = new World(
       {
-        ...longCutPlan,
+        ...longPartitionPlan,
         clients: [publisher, flood],
         faults: [
           {

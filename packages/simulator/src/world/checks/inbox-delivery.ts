@@ -6,7 +6,7 @@ import { isInbox, type RoomClient } from '../processes/room-client.js'
 import type { ShadowLog } from './log-shadow.js'
 import { StreamChecker } from './stream-checker.js'
 
-export class Letters extends StreamChecker {
+export class InboxDelivery extends StreamChecker {
   /** The number of inbox messages that a client had to get. */
   judged = 0
 

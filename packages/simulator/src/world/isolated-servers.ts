@@ -17,7 +17,7 @@ export function introduceUnknownServers(world: World): string[] {
     world.startServer(first, { remote: world.alive()[0]!.host })
     introduced.push(first)
   }
-  const groups = groupsOfAcquaintance(world.alive())
+  const groups = connectedComponents(world.alive())
   groups.sort((a, b) => b.length - a.length)
   const [main, ...unknown] = groups
   for (const server of unknown.flat()) {
@@ -29,10 +29,10 @@ export function introduceUnknownServers(world: World): string[] {
 }
 
 /** Groups live servers into connected components. Two are connected if one knows the other's address. */
-function groupsOfAcquaintance(alive: readonly ServerProcess[]): ServerProcess[][] {
+function connectedComponents(alive: readonly ServerProcess[]): ServerProcess[][] {
   const groupOf = new Map<string, Set<ServerProcess>>()
   for (const server of alive) groupOf.set(server.host, new Set([server]))
-  const hostAt = new Map(alive.map(({ host, options }) => [placeOf(options.address), host]))
+  const hostAt = new Map(alive.map(({ host, options }) => [endpointOf(options.address), host]))
   for (const server of alive) {
     for (const host of hostsKnownTo(server, hostAt)) {
       const mine = groupOf.get(server.host)!
@@ -60,10 +60,10 @@ function hostsKnownTo(server: ServerProcess, hostAt: ReadonlyMap<string, string>
   const addresses = role === 'child' ? [] : [...asked]
   if (remote !== undefined) addresses.push(remote)
   for (const address of addresses) {
-    const host = hostAt.get(placeOf(address))
+    const host = hostAt.get(endpointOf(address))
     if (host !== undefined) known.push(host)
   }
   return known
 }
 
-const placeOf = ({ host, port }: { host: string; port: number }): string => `${host}:${port}`
+const endpointOf = ({ host, port }: { host: string; port: number }): string => `${host}:${port}`

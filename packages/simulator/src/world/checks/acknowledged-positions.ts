@@ -8,26 +8,26 @@ import type { ClientProcess } from '../processes/client-process.js'
 import { Checker } from './checker.js'
 import { entryKey, type ShadowLog } from './log-shadow.js'
 
-interface Told {
+interface Acknowledgement {
   readonly by: string
   readonly key: string
   readonly place: LogPlace
 }
 
-export class ToldPlaces extends Checker implements Observer {
+export class AcknowledgedPositions extends Checker implements Observer {
   readonly watchesTopics = true
-  readonly #told: Told[] = []
+  readonly #acknowledgements: Acknowledgement[] = []
   /** The number of acknowledged positions found in the final log. */
   judged = 0
 
   clientAcknowledged({ publisher, options }: ClientProcess, n: number, place?: LogPlace): void {
     if (place !== undefined && publisher !== undefined)
-      this.#told.push({ by: options.name, key: entryKey(publisher, n), place })
+      this.#acknowledgements.push({ by: options.name, key: entryKey(publisher, n), place })
   }
 
   /** Call after the cluster has converged. */
   judge({ entries }: ShadowLog): void {
-    for (const { by, key, place } of this.#told) {
+    for (const { by, key, place } of this.#acknowledgements) {
       const entry = entries[place.index - 1]
       if (entry?.epoch !== place.epoch) continue
       this.judged++
