@@ -16,7 +16,7 @@ const usualDiskPaceMs: DiskPace = [0.5, 3]
 export interface StartOptions {
   /** Name of a server to join instead of the planned one. */
   readonly remote?: string
-  /** Its disk was replaced by an empty one. */
+  /** The server restarts with an empty disk. */
   readonly losesDisk?: boolean
   /** The server starts without a configured parent or contacts. */
   readonly isAlone?: boolean

@@ -58,7 +58,7 @@ function checker(): (server: ServerProcess, secrets: readonly string[], isInWith
   }
 }
 
-test('the account checker excuses a truncated password, through further truncations, until it is logged again', (t) => {
+test('the account checker excuses a password whose entry was truncated, even repeatedly, until it is logged again', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'blue'), [])
@@ -66,14 +66,14 @@ test('the account checker excuses a truncated password, through further truncati
   t.deepEqual(turn(here, ['red', 'blue', 'pink'], 'blue'), accused)
 })
 
-test('the account checker excuses no password other than the truncated one', (t) => {
+test('the account checker excuses no password other than the one whose entry was truncated', (t) => {
   const turn = checker()
   turn(here, ['red', 'green', 'blue'], 'blue')
   t.deepEqual(turn(here, ['red', 'green'], 'red'), accused)
   t.deepEqual(turn(here, ['red', 'green'], 'never logged'), accused)
 })
 
-test('the account checker does not excuse a password that was truncated only at another server', (t) => {
+test('the account checker does not excuse a password whose entry was truncated only at another server', (t) => {
   const turn = checker()
   turn(elsewhere, ['red', 'green'], 'green')
   turn(elsewhere, ['red'], 'green')

@@ -213,7 +213,7 @@ export class DurableDelivery extends Checker implements Observer {
       const isUnknown = index < madeAgainAt
       if (origin !== undefined && (over !== undefined || byFork !== undefined || isUnknown))
         return origin.excuse
-      // It may have unsubscribed on an abandoned branch, at an index that says nothing about the final log.
+      // The device may have unsubscribed on an abandoned branch, at an index that says nothing about the final log.
       if (byFork !== undefined && (over !== undefined || overtaken.has(key))) return byFork
       if (index > missedUpTo || !this.losses.wasReported(visitor, key)) return undefined
       if (index < keptFrom) return 'the message had left a log before the subscription was confirmed'

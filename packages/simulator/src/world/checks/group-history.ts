@@ -7,7 +7,7 @@ import { jsonOf } from './read-bytes.js'
 export interface LoggedJob {
   readonly key: string
   readonly index: LogIndex
-  /** Unique in a run. A dead letter has the text of its job. */
+  /** The job's payload, which is unique in a run. A dead letter has the text of its job. */
   readonly text: string
 }
 

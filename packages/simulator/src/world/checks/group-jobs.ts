@@ -216,7 +216,7 @@ export class GroupJobs extends GroupOperation implements Observer {
     const loggedBy = this.#settledIn.get(run) === run.membership ? this.#loggedBy.get(run) : undefined
     if (run.outcome !== 'done') return true
     if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
-    // Its server died before the outcome was in the log, and the member resumed elsewhere.
+    // A job may repeat if the member's server died before logging the outcome, and the member resumed elsewhere.
     const { id: home, isAlive } = run.membership.server
     // The replica of its queue may have died too, and brought the outcome back after the job was handed out again.
     const lateReturns = [...this.#returnedAfter.values()].filter(

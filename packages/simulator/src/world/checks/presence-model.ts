@@ -22,7 +22,7 @@ export interface ModelUser {
   readonly windows: { readonly after: number; upTo: number }[]
   /** The offline periods that a repeated login entry has made part of a window. */
   reopened?: { readonly after: number; readonly upTo: number }[]
-  /** Of the backlog, the user has received everything up to here. */
+  /** The index up to which the user has received its backlog. */
   cursor: number
   /** The cursor before a durable subscription moved it back. The windows that it had passed stay delivered. */
   rewoundFrom?: number

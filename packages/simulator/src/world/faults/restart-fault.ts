@@ -7,7 +7,7 @@ export interface RestartFault {
   readonly atMs: number
   /** Selects one of the servers that are dead at that time. */
   readonly order: number
-  /** Its disk, if it has one, was replaced by an empty one. Default false. */
+  /** Whether the server restarts with an empty disk. Default false. */
   readonly losesDisk?: boolean
   /** Comes back under another host and port. Default false. */
   readonly moves?: boolean

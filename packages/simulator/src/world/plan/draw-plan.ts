@@ -76,7 +76,7 @@ function withWatcher(plan: WorldPlan): WorldPlan {
 
 function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPlan {
   const random = new Random(Math.imul(seed, 0x9e3779b1) ^ 0x5eed)
-  // Small worlds find most mistakes and run fastest; big ones find the rest.
+  // Small clusters find most bugs and run fastest; large ones find the rest.
   const isAboutHistory = families.includes('history')
   const isAboutMqtt = families.includes('mqtt')
   const isAboutGroups = families.includes('groups')

@@ -5,7 +5,7 @@ export interface OccupantPlan {
   readonly startAtMs: number
   readonly rooms: readonly string[]
   readonly graceMs: number
-  /** The longest pause between two of its actions. */
+  /** The longest pause between two actions of the client. */
   readonly actsWithinMs: number
   readonly window?: number | undefined
   /** When and how the client ends. Ignored after the fault phase. */

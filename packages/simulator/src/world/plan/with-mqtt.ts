@@ -25,7 +25,7 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
   const faults = isCutOff
     ? [drawCutOff(random, names)]
     : faultsAmong(drawn, mqttClients, () => random.chance(0.3))
-  // A merge does not promise that a filter from one side continues one from the other.
+  // Switching filters across a long partition may lose messages, so it needs brief ones.
   const maySwitch = !isCutOff && drawn !== plan.faults
   return {
     ...{ seed, network, maxChildren, codec, harmMs, healWithinMs },

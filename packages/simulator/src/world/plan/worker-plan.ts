@@ -5,7 +5,7 @@ export interface WorkerPlan {
   /** The worker connects to the first of these servers, and reconnects to any. */
   readonly servers: readonly string[]
   readonly startAtMs: number
-  /** The same for all members of a group. */
+  /** The group's settings, which all its members share. */
   readonly group: GroupPlan
   readonly concurrency: number
   readonly leaseMs: number

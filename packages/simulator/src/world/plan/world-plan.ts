@@ -14,17 +14,17 @@ export interface ServerPlan {
   readonly remote: string | undefined
   /** Servers that this one remembers from before the run. Default: none. */
   readonly contacts?: readonly string[]
-  /** When it is started, in milliseconds since the beginning. */
+  /** The server's start time, in milliseconds from the start of the run. */
   readonly startAtMs: number
-  /** How far its clock is off, in whole milliseconds. */
+  /** The offset of the server's clock, in whole milliseconds. */
   readonly skewMs: number
-  /** Keeps its state on a disk that outlives it. Default false. */
+  /** Whether the server persists its state across restarts. Default false. */
   readonly disk?: boolean
   /** The server was started by autoscaling, and exits when idle. Default false. */
   readonly isGrown?: boolean
   /** The highest feature level that the server's initial software supports. Default: the newest. */
   readonly speaks?: number
-  /** Its own `--history-bytes`, which is too small for the backlogs. Default: the plan's. */
+  /** Overrides the plan's `--history-bytes` for this server, to make it too small for the backlogs. */
   readonly historyBytes?: number
 }
 

@@ -58,7 +58,7 @@ export abstract class ClientProcess<Watch extends ClientWatch = ClientWatch> {
   publisher: PublisherId | undefined
   /** The `host:port` of the server at which the client is logged in. */
   endpoint: string | undefined
-  /** The last index of the log that it has been told of. */
+  /** The last log index that the client has been told of. */
   position: LogIndex = 0
   endedAtMs: number | undefined
   /** Messages are numbered 1, 2, 3… in the order in which they were published. */

@@ -49,7 +49,7 @@ export class Disk {
   /** Incremented when the process ends, so that its pending writes report nothing. */
   #generation = 0
   #isFull = false
-  /** While it hangs: the writes that would have completed, in order. */
+  /** While the disk hangs: the writes that would have completed, in order. */
   #blocked: (() => void)[] | undefined
 
   constructor(queue: EventQueue, random: Random, pace: DiskPace) {

@@ -32,9 +32,9 @@ export class EventSourceClient {
   readonly got: LinePosition[] = []
   /** Each reconnection: its last event id, and how many messages had come by then. */
   readonly resumptions: { readonly cursor: LogPosition; readonly count: number }[] = []
-  /** Its first event id. */
+  /** The first event id that the client received. */
   since: LogPosition | undefined
-  /** When it was last told of lost messages. */
+  /** When the client was last told of lost messages. */
   lastGapMs: number | undefined
   connections = 0
   readonly #parts: Surroundings

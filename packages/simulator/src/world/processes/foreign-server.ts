@@ -17,7 +17,7 @@ export interface ForeignOptions {
   /** The host of the normal server that this one replaces. */
   readonly host: string
   readonly era: ForeignEra
-  /** Time between two join requests; undefined: it sends none. */
+  /** The interval between join requests, or undefined to send none. */
   readonly knockEveryMs: number | undefined
   /** The servers to which it sends join requests. */
   readonly knocksAt: () => readonly Address[]

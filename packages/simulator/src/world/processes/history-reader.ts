@@ -11,7 +11,7 @@ export interface Page {
   readonly server: ServerProcess
   /** The server's applied index before the request. */
   readonly applied: number
-  /** The epoch of that index in its log. */
+  /** The epoch of the server's applied index. */
   readonly epoch: string | undefined
   /** The server lacked a range that no other could supply, so it cannot know what the page misses. */
   readonly hasHole: boolean

@@ -40,7 +40,7 @@ export interface LateSubscription {
   hasEnded: boolean
   /** How often the SUBSCRIBE was sent, including resends after reconnects. */
   asked: number
-  /** Gaps reported since its live delivery began. */
+  /** The number of gaps reported since the subscription went live. */
   gaps: number
 }
 

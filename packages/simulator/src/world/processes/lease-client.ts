@@ -11,7 +11,7 @@ import { LibraryShell } from './library-shell.js'
 export interface LeaseWrite {
   /** Unique in a run. */
   readonly text: string
-  /** The timestamp of the value that it had read; 0: none. */
+  /** The timestamp of the value that the client had read before this write, or 0 if there was none. */
   readonly after: Timestamp
   readonly expirySeconds: number
   acknowledgedMs: number
@@ -32,7 +32,7 @@ export class LeaseClient {
   readonly topic: string
   readonly writes: LeaseWrite[] = []
   readonly reads: LeaseRead[] = []
-  /** What its subscription with `removals` has delivered. */
+  /** The values and removal notices that the client's subscription has delivered. */
   readonly watched: Broadcast[] = []
   /** A read or a write has no answer yet. */
   isWaiting = false

@@ -37,7 +37,7 @@ export class LibraryClient extends ClientProcess<Observers> {
   readonly isCareful = true
   /** The messages that the client has handled, with their indexes at delivery. */
   readonly had: { readonly key: string; readonly index: LogIndex }[] = []
-  /** What it has confirmed, and when, over all its connections. */
+  /** The client's delivery confirmations, over all its connections. */
   readonly confirmed: Confirmation[] = []
   /** When the client last lost a logged-in connection. */
   lostAtMs: number | undefined

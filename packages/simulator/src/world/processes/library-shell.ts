@@ -13,7 +13,7 @@ import type { LineSocket } from './line-socket.js'
 
 /** The program that uses the library. */
 export interface LibraryProgram {
-  /** Every effect, after the shell has done its part. */
+  /** Called with every effect of the core, after the shell has executed it. */
   execute(effect: ClientEffect): void
   /** A line of the server, which the program passes on to the core. */
   read(text: string, endpoint: string): void

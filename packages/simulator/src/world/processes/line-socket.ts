@@ -19,7 +19,7 @@ export class LineSocket implements ConnectionEnd {
   #out = ''
   #isPaused = false
   #isHeld = false
-  /** Not read while paused: lines, then perhaps the end. */
+  /** The lines, and perhaps the close event, that arrived while reading was paused. */
   #unread: (() => void)[] = []
 
   constructor(connection: Connection, side: Side, platform: Platform, handler: LineHandler) {

@@ -34,7 +34,7 @@ export class Registration {
     this.#ask()
   }
 
-  /** Its process is killed. */
+  /** Aborts the registration, as if the client process were killed. */
   crash(): void {
     this.#isOver = true
     this.#dialler.crash()

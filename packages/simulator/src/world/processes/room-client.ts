@@ -36,7 +36,7 @@ export interface RoomClientOptions {
   readonly others: readonly RoomClient[] | undefined
   /** The client retains some messages, and keeps making new subscriptions with replay. */
   readonly asksForPast: boolean
-  /** Its messages to inboxes are requests with properties. */
+  /** The client's inbox messages are requests with properties. */
   readonly sendsRequests: boolean
   /** Returns the highest log index at any server. Recorded only for the checkers. */
   readonly lastOrdered: () => LogIndex

@@ -116,7 +116,7 @@ export class ServerLinks {
     this.#owner.receive(messages.map((message) => ({ type: 'link-message', link, message })))
   }
 
-  /** @returns whether it was open */
+  /** @returns whether the link was open */
   close(link: LinkId): boolean {
     this.#dialling.get(link)?.()
     this.#dialling.delete(link)

@@ -57,7 +57,7 @@ export interface ServerProcessOptions {
   readonly balance: boolean
   /** The disk, which outlives the process. Undefined for a server without persistence. */
   readonly disk: Disk | undefined
-  /** How far its own clock is off, in whole milliseconds. */
+  /** The offset of the server's clock, in whole milliseconds. */
   readonly skewMs: number
   /** Whether messages go through the codec, as over real sockets, or are handed over as they are (faster). */
   readonly codec: boolean
@@ -66,7 +66,7 @@ export interface ServerProcessOptions {
   /** See `ServerOptions`. */
   readonly newestLevel?: number | undefined
   readonly strict?: ServerOptions['strict']
-  /** It accepts the tokens of `TokenIssuer`. */
+  /** The server uses external authentication, and accepts the tokens of `TokenIssuer`. */
   readonly outsideAccounts?: boolean | undefined
 }
 

@@ -86,7 +86,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
     queue.after(limitMs, () => this.#over(life))
   }
 
-  /** @returns undefined if it registers instead of logging in */
+  /** @returns the login attempt, or undefined if the client registers instead */
   #ask(endpoint: string): Visit | undefined {
     const kind = this.parts.random.pick(['right', 'right', 'wrong', 'unknown'] as const)
     const secret = `secret of ${this.options.name}`

@@ -7,9 +7,9 @@ export interface Membership {
   readonly server: ServerProcess
   /** When CONSUMING came. */
   confirmedAtMs?: number
-  /** When it ended other than by UNCONSUMED. */
+  /** When the membership ended other than by UNCONSUMED. */
   lostAtMs?: number
-  /** It ended with a REDIRECT. */
+  /** The membership ended with a REDIRECT. */
   isMoved?: boolean
   /**
    * A second CONSUME has lowered the concurrency to 0. If the lease had just expired, that CONSUME has rejoined the
@@ -47,6 +47,6 @@ export interface Move {
   readonly from: Membership
   /** The time from the redirect's arrival until the worker had resumed. */
   readonly tookMs: number
-  /** The jobs that it ran when it was redirected, and has not got back. */
+  /** The jobs that the worker was running at the redirect, and has not got back. */
   readonly dropped: readonly JobRun[]
 }

@@ -35,7 +35,7 @@ export class Worker {
   #session: Resume | undefined
   /** For a worker that resumes: the latest run of each job since its process or session began. */
   #known = new Map<string, JobRun>()
-  /** A redirect that it has not resumed from, with the jobs that were running. */
+  /** A redirect from which the worker has not resumed yet, with the jobs that were running. */
   #move: { readonly from: Membership; readonly sinceMs: number; readonly runs: readonly JobRun[] } | undefined
   /** The part of the last JOBS batch that has not arrived yet. */
   #batch: CommandOf<'JOBS'> | undefined
@@ -229,7 +229,7 @@ export class Worker {
 
   #refused({ code, info }: CommandOf<'CONSUME_FAILED'>, server: ServerProcess): void {
     this.#report(`is no member: ${info}`)
-    // `GroupRights` judges whether it was rightly forbidden.
+    // `GroupRights` checks whether a `forbidden` refusal was justified.
     if (!isTemporary(code) && code !== 'forbidden') this.complaints.push(info)
     this.#lose()
     this.#move = undefined

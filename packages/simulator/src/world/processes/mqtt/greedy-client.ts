@@ -17,7 +17,7 @@ export const modestUser = 'modest'
 export interface GreedyVisit {
   readonly user: typeof greedyUser | typeof modestUser
   readonly server: string
-  /** Its client id. */
+  /** The MQTT client id. */
   readonly name: string
   readonly filters: number
   /** Pipelined, to the topics `USER/FIRST` and up. An empty payload clears. */

@@ -6,7 +6,7 @@ export interface Received {
   readonly topic: string
   readonly qos: mqtt.QoS
   readonly retain: boolean
-  /** The number of the connection that brought it. */
+  /** The number of the connection on which the message arrived. */
   readonly connection: number
   readonly atMs: number
 }

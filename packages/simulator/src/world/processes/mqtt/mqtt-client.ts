@@ -26,7 +26,7 @@ export type Parting = 'disconnect' | 'close' | 'abandon'
 export interface MqttConnection {
   readonly server: ServerProcess
   readonly atMs: number
-  /** The payload of its will. */
+  /** The payload of the connection's will. */
   readonly will: string
   isAccepted: boolean
   /** PINGREQs that await their PINGRESP. */
@@ -65,16 +65,16 @@ export class MqttClient {
   unrequestedPingResponses = 0
   isAlive = true
   #isPublishing = true
-  /** Its last CONNECT was refused by a quota. The quota checker judges whether that was right. */
+  /** The client's last CONNECT was refused by a quota. The quota checker decides whether that was justified. */
   #isOverQuota = false
   readonly subackTimesMs: number[] = []
   #isSubscribed = false
-  /** The last level of its newest filters. */
+  /** The wildcard in which the client's current filters end. */
   #wildcard: '#' | '+' = '#'
   /** To unsubscribe from once this connection's SUBSCRIBE is acknowledged. */
   #replaced: string[] | undefined
   #dialler: Dialler | undefined
-  /** Absent while it dials or waits. */
+  /** The current connection. Undefined while the client dials or waits to reconnect. */
   #connection: MqttConnection | undefined
   #heardMs = 0
 
@@ -101,7 +101,7 @@ export class MqttClient {
     return this.#connection?.isAccepted === true ? this.#connection.server : undefined
   }
 
-  /** It has a shared subscription. */
+  /** Whether the client has a shared subscription. */
   get isWorker(): boolean {
     return this.plan.subscriptions.some(({ filter }) => filter.startsWith('$share/'))
   }
@@ -165,7 +165,7 @@ export class MqttClient {
     queue.after(awayMs, () => this.#dial(random.pick(this.plan.servers)))
   }
 
-  /** @param server undefined: it has just died */
+  /** @param server undefined if the server died just after accepting the socket */
   #connect(server: ServerProcess | undefined): void {
     if (server === undefined) return
     const { name, version, receiveMaximum, willDelaySeconds: delaySeconds } = this.plan

@@ -10,13 +10,13 @@ export interface Published {
   readonly connection: number
   /** PUBACK or PUBREC has come. */
   isAcknowledged: boolean
-  /** When its packet id became free. */
+  /** When the message's packet id became free. */
   completedAtMs?: number
 }
 
 export class Outbound {
   readonly all: Published[] = []
-  /** By packet id, in the order of sending. */
+  /** The unfinished messages by packet id, in the order of sending. */
   readonly inFlight = new Map<number, Published>()
 
   constructor(
