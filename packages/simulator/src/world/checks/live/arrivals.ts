@@ -74,14 +74,14 @@ export class Arrivals implements Observer {
    */
   look(wholeSinceMs: number | undefined): void {
     const dueMs = wholeSinceMs === undefined ? -Infinity : this.#nowMs() - deliveryTimeoutMs
-    for (const [publisher, { undelivered: underWay }] of this.#publishers)
-      for (let first = underWay[0]; first !== undefined; first = underWay[0]) {
+    for (const [publisher, { undelivered }] of this.#publishers)
+      for (let first = undelivered[0]; first !== undefined; first = undelivered[0]) {
         const without = this.#clientLacking(publisher, first.n, first.atMs)
         if (without !== undefined) {
           if (Math.max(first.atMs, wholeSinceMs ?? 0) > dueMs) break
           this.#reportLost(without, publisher, first.n)
         }
-        underWay.shift()
+        undelivered.shift()
       }
   }
 
