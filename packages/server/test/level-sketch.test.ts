@@ -2,10 +2,10 @@
 import test from 'ava'
 import fc from 'fast-check'
 import { filterMatches } from '@jwp/protocol'
-import { LevelSketch, sketchKeysOf } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
+import { TopicBloomFilter, bloomKeysOf } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
 
-const sketchOf = (topics: readonly string[]): LevelSketch =>
-  new LevelSketch(
+const sketchOf = (topics: readonly string[]): TopicBloomFilter =>
+  new TopicBloomFilter(
     topics.map((topic) => ({ topic })),
     topics.length,
   )
@@ -22,7 +22,7 @@ test('a sketch never rules out a filter that matches', (t) => {
       (topics, filter) => {
         if (!topics.some((topic) => filterMatches(filter, topic))) return true
         matches++
-        return sketchOf(topics).mayMatch(sketchKeysOf(filter))
+        return sketchOf(topics).mayMatch(bloomKeysOf(filter))
       },
     ),
     { numRuns: 1_000 },
@@ -33,6 +33,6 @@ test('a sketch never rules out a filter that matches', (t) => {
 test('a sketch rules out nearly all filters with a level or a length that no topic has', (t) => {
   const sketch = sketchOf(Array.from({ length: 1_024 }, (_, k) => `room/${k}/chat`))
   const misses = Array.from({ length: 1_000 }, (_, k) => `room/+/other${k}`)
-  t.true(misses.filter((filter) => sketch.mayMatch(sketchKeysOf(filter))).length < 20)
-  t.false(sketch.mayMatch(sketchKeysOf('room/+')))
+  t.true(misses.filter((filter) => sketch.mayMatch(bloomKeysOf(filter))).length < 20)
+  t.false(sketch.mayMatch(bloomKeysOf('room/+')))
 })

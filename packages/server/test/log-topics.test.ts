@@ -2,7 +2,7 @@
 import { asClientId, filterMatches, type LogEntry, type LogRun } from '@jwp/protocol'
 import test from 'ava'
 import fc from 'fast-check'
-import { sketchKeysOf, type LevelSketch } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '#dist/core/broker/history/storage/topic-bloom-filter.js'
 import { LogTopics } from '#dist/core/broker/history/storage/log-topics.js'
 import { TopicReaders } from '#dist/core/broker/sessions/topic-readers.js'
 import { partial } from './support/partial.js'
@@ -22,7 +22,7 @@ function fill(logTopics: LogTopics, entries: string[], runs: number, seed: numbe
 }
 
 const sketched = (filter: string) => ({
-  mayMatch: (sketch: LevelSketch) => sketch.mayMatch(sketchKeysOf(filter)),
+  mayMatch: (sketch: TopicBloomFilter) => sketch.mayMatch(bloomKeysOf(filter)),
 })
 
 test('a stream skips up to its next message or an ACL change, also after drops and truncations', (t) => {

@@ -14,7 +14,7 @@ import { loginRequestOf } from '#dist/core/protocols/json-lines/login-shape.js'
 import { Decisions } from '#dist/core/broker/sessions/decisions.js'
 import { Sessions } from '#dist/core/broker/sessions/sessions.js'
 import { queueLimitEntries } from '#dist/core/broker/publishing/backpressure.js'
-import type { PlaceRequest } from '#dist/core/broker/placement/capacity.js'
+import type { SlotRequest } from '#dist/core/broker/placement/capacity.js'
 import type { User } from '#dist/core/broker/accounts/directory.js'
 import type { Backlog } from '#dist/core/broker/durable/backlog.js'
 import { emptyHistory } from './support/empty-history.js'
@@ -45,7 +45,7 @@ class Fixture extends ComponentFixture {
   provisionalAccount: RegisterBody | undefined
   /** Pending requests to the mocks, which the test answers. */
   credentials: Credentials | undefined
-  place: PlaceRequest | undefined
+  place: SlotRequest | undefined
   whenLogged: ((backlog: Backlog) => void) | undefined
   caughtUp: (() => void) | undefined
   waitsFor: Lineage | undefined
@@ -111,7 +111,7 @@ class Fixture extends ComponentFixture {
         join: (_, { after, format }) => this.calls.push(`deliver ${format} after ${after}`),
       },
       serverList: { current: () => [] },
-      balance: { arrived: (_, { goesOn }) => this.calls.push(goesOn ? 'goes on' : 'is new') },
+      balance: { arrived: (_, { isResuming }) => this.calls.push(isResuming ? 'goes on' : 'is new') },
     }),
   )
   readonly login = new Login(

@@ -23,7 +23,7 @@ test('consecutive messages in the log form one range, which can be reported in p
     { id: 2, count: 2, epoch, index: 12, timestamp: 101 },
     { id: 4, count: 2, epoch, index: 20, timestamp: 200 },
   ])
-  places.told(5)
+  places.acknowledged(5)
   t.deepEqual(places.between(0, 6), [{ id: 4, count: 3, epoch, index: 20, timestamp: 200 }])
 })
 

@@ -45,7 +45,7 @@ export { loginCommand, publishCommand } from './protocols/http/http-commands.js'
 export type { KnownRecipient, KnownUser, UserSession } from './broker/operators/users.js'
 export type { BusyTopic, BusyTopics } from './broker/monitoring/busy-topics.js'
 export type { LoadReport } from './broker/monitoring/load-report.js'
-export type { Passage, TraceWish, TraceWord } from './broker/monitoring/passage.js'
+export type { Passage, TraceWish, TraceWord } from './broker/monitoring/trace-records.js'
 export type { SlowReader } from './broker/monitoring/load-report.js'
 export { MemoryHistoryStore } from './broker/history/storage/memory-store.js'
 export type {

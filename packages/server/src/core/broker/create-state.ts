@@ -50,7 +50,7 @@ import { ConnectionLog } from './sessions/connection-log.js'
 import { ConnectionUsage } from './sessions/connection-usage.js'
 import { Decisions } from './sessions/decisions.js'
 import { ExpiredPublishers } from './sessions/expired-publishers.js'
-import { LoginEnds } from './sessions/login-ends.js'
+import { LoginExpiry } from './sessions/login-expiry.js'
 import { PublisherOwners } from './sessions/publisher-owners.js'
 import { ReadFlow } from './sessions/read-flow.js'
 import { SessionCursors } from './sessions/session-cursors.js'
@@ -194,7 +194,7 @@ function createSessions(stored: StoredState, later: LaterComponents) {
     connectionLog: new ConnectionLog(stored),
     cursors: new SessionCursors({ ...stored, quotas, sessions }),
     takeovers: new Takeovers({ ...stored, sessions }),
-    loginEnds: new LoginEnds({ ...stored, sessions }),
+    loginEnds: new LoginExpiry({ ...stored, sessions }),
     topicReaders: new TopicReaders(
       (client, filter, sign) => connectionUsage.add(client, sign * heapCosts.filter(filter)),
       (topic) => logTopics.named(topic),

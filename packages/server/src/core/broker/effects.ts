@@ -2,7 +2,7 @@
 import type { ClientEffect } from './common/client-outbox.js'
 import type { HistoryEffect } from './history/storage/store.js'
 import type { JobEffect } from './logins/jobs.js'
-import type { TraceEffect } from './monitoring/passage.js'
+import type { TraceEffect } from './monitoring/trace-records.js'
 import type { GrowthEffect } from './placement/provisioning.js'
 
 export type BrokerEffect = ClientEffect | GrowthEffect | HistoryEffect | JobEffect | TraceEffect

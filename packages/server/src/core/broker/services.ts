@@ -15,7 +15,7 @@ export {
 } from './mqtt-sessions/rows.js'
 export type { FormerRow, SubscriptionOptions, SubscriptionRow, WillRow } from './mqtt-sessions/rows.js'
 export { heapCosts, textBytes } from './quotas/heap-costs.js'
-export { fairRoom } from './quotas/quota.js'
+export { fairAllowance } from './quotas/quota.js'
 export { Usage } from './quotas/usage.js'
 
 type Parts = Broker['parts']

@@ -67,7 +67,7 @@ export const accountsMutants: readonly Mutant[] = [
   },
   {
     title: 'a login outlives its token',
-    file: 'server/dist/core/broker/sessions/login-ends.js',
+    file: 'server/dist/core/broker/sessions/login-expiry.js',
     from: 'this.#ends.takeDue(time.nowMs)',
     to: 'this.#ends.takeDue(time.nowMs).slice(0, 0)',
     in: 'tokens',

@@ -54,7 +54,7 @@ export const groupsMutants: readonly Mutant[] = [
   {
     title: 'jobs suspected of crashing workers never give way to new jobs',
     file: 'server/dist/core/broker/groups/dispatcher.js',
-    from: 'this.#owesTurn.add(group);',
+    from: 'this.#justRanSuspect.add(group);',
     to: '',
     in: 'a-worker-crash-leaves-many-suspect-jobs.json',
   },

@@ -27,7 +27,7 @@ import {
   type StoredTable,
   type TableProjection,
 } from '../common/projection.js'
-import { registrationIn } from './registration-in.js'
+import { registrationIn } from './registration-entry.js'
 import type { CommonParts } from '../common/parts.js'
 import { bodyOf } from '../common/keyed-table.js'
 import { UndoMap } from '../common/undo-map.js'

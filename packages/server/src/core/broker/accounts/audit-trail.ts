@@ -15,7 +15,7 @@ export const auditTable: StoredTable<readonly AuditRow[]> = {
 }
 
 export class AuditTrail implements TableProjection {
-  /** In log order. May exceed the limit while rows can still be truncated. */
+  /** The audit rows in log order. They may exceed the limit while rows can still be truncated. */
   #rows: readonly AuditRow[] = []
 
   constructor(private readonly needs: Pick<CommonParts, 'platform'>) {}

@@ -22,8 +22,8 @@ import {
   type TableProjection,
 } from '../common/projection.js'
 import { levelFive } from '../common/level-five.js'
-import { outsideAccount, outsideUser } from './outside-user.js'
-import { registrationIn } from './registration-in.js'
+import { externalAccountId, externalUser } from './external-user.js'
+import { registrationIn } from './registration-entry.js'
 
 /** `salt` and `verifier` belong to the current password. */
 export interface User extends RegisterBody {
@@ -106,7 +106,7 @@ export class Directory implements TableProjection {
     const { amendments } = this.needs
     if (!amendments.mayBeBanned(username)) return undefined
     const user = this.#users.get(username)
-    return banOf(user && amendments.of(user)) ?? outsideUser(username, amendments).ban
+    return banOf(user && amendments.of(user)) ?? externalUser(username, amendments).ban
   }
 
   /** The name's account was deleted, and it has no new owner. */
@@ -232,7 +232,8 @@ export class Directory implements TableProjection {
   /** From feature level 5, a new account displaces an external user that has taken over a deleted name. */
   #freeIfExternal(body: RegisterBody, index: LogIndex): void {
     const user = this.#users.get(body.username)
-    if (user === undefined || accountOf(user) !== outsideAccount || accountOf(body) === outsideAccount) return
+    if (user === undefined || accountOf(user) !== externalAccountId || accountOf(body) === externalAccountId)
+      return
     if (this.needs.clusterLevel.inLog >= levelFive) this.#free(user, index)
   }
 

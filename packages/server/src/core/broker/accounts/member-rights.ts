@@ -3,7 +3,7 @@ import { anonymous, refusal, type Refusal } from '@jwp/protocol'
 import type { Member } from '../common/client-state.js'
 import type { Amendments } from './amendments.js'
 import type { Directory, User } from './directory.js'
-import { outsideAccount } from './outside-user.js'
+import { externalAccountId } from './external-user.js'
 
 export interface MemberRightsNeeds {
   readonly directory: Pick<Directory, 'banOf' | 'find'>
@@ -20,7 +20,7 @@ export class MemberRights {
     const owner = directory.find(username)
     const ban = directory.banOf(username)
     const ifBanned = ban && banned({ username, ban })
-    if (account === outsideAccount && (owner === undefined || owner.account === account)) return ifBanned
+    if (account === externalAccountId && (owner === undefined || owner.account === account)) return ifBanned
     if (owner?.account !== account) {
       if (amendments.rowOf({ username, account })?.isDeleted === true)
         return refusal('account-deleted', `${username} was deleted`)

@@ -9,7 +9,7 @@ import type { RegisterBody } from '@jwp/protocol'
 const maxAccounts = 1_024
 
 export class ProvisionalAccounts {
-  /** Oldest first. */
+  /** The cached accounts by user name, oldest first. */
   readonly #accounts = new Map<string, RegisterBody>()
 
   get size(): number {

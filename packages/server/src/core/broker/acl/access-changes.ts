@@ -56,7 +56,7 @@ export class AccessChanges {
     const { verdict, by } = change
     const key = this.#keyOf(change)
     const whyNot =
-      this.#whyNoRoom(key, verdict) ??
+      this.#whyOverLimit(key, verdict) ??
       levelGate.open(key.filter === clientsTopic ? levelSix : entryKindFor(key))
     if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
     this.#publish({ ...key, verdict, knows: permissions.rowOf(key)?.knows ?? [], by }, (index) => {
@@ -80,7 +80,7 @@ export class AccessChanges {
     return row === undefined ? 'default' : verdictOf(row)
   }
 
-  #whyNoRoom(key: AccessKey, verdict: Verdict): string | undefined {
+  #whyOverLimit(key: AccessKey, verdict: Verdict): string | undefined {
     const { permissions, levelGate } = this.needs
     if (verdict !== 'default' && this.#verdictOf(key) === 'default' && permissions.size >= maxAccessRules)
       return `the limit of ${maxAccessRules} ACL rules is reached: reset some, or combine them with wildcards or {user}`

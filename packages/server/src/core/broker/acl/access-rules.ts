@@ -27,7 +27,7 @@ import { hasPlaceholderIn, storedFilterOf, storedPresenceFilter } from '../commo
 import { firstWhere } from '../common/first-where.js'
 
 /** A string is a user name, and stands for a login without a client id or per-login rules. */
-type Who = Subject | string
+type SubjectOrName = Subject | string
 
 interface Filters {
   readonly allowed: readonly string[]
@@ -136,7 +136,7 @@ export class AccessRules {
   }
 
   /** @param topic undefined for a broadcast */
-  allows(who: Who, may: 'publish' | 'subscribe', topic: string | undefined): boolean {
+  allows(who: SubjectOrName, may: 'publish' | 'subscribe', topic: string | undefined): boolean {
     const subject = subjectOf(who)
     if (!this.#needsRules(may, subject, topic)) return topic !== eventsTopic
     // Reading a dead letter also needs permission for its original topic.
@@ -164,7 +164,7 @@ export class AccessRules {
   }
 
   /** Whether every topic that matches this filter is denied. */
-  shuts(who: Who, asked: string): boolean {
+  shuts(who: SubjectOrName, asked: string): boolean {
     const [subject, filter] = [subjectOf(who), roomOf(asked)]
     if (!this.#needsRules('subscribe', subject, filter)) return filter === eventsTopic
     const { allowed, denied } = this.#filtersFor(subject, 'subscribe')
@@ -222,7 +222,7 @@ export class AccessRules {
   }
 }
 
-const subjectOf = (who: Who): Subject => (typeof who === 'string' ? { username: who } : who)
+const subjectOf = (who: SubjectOrName): Subject => (typeof who === 'string' ? { username: who } : who)
 const isDenying = (rule: Rule): boolean => rule.isDenying
 const isAnyName = (filter: string): boolean => filter === '+' || filter === '#'
 
@@ -247,13 +247,13 @@ function coverTogether(filters: readonly string[], filter: string): boolean {
 }
 
 const noRules: readonly Rule[] = []
-const ofLogins = new WeakMap<readonly SessionRule[], Record<AccessKind, Rule[]>>()
+const loginRulesCache = new WeakMap<readonly SessionRule[], Record<AccessKind, Rule[]>>()
 
 function ownRules(own: readonly SessionRule[] | undefined, kind: AccessKind): readonly Rule[] {
   if (own === undefined || own.length === 0) return noRules
-  let rules = ofLogins.get(own)
+  let rules = loginRulesCache.get(own)
   if (rules === undefined) {
-    ofLogins.set(own, (rules = { publish: [], subscribe: [], group: [] }))
+    loginRulesCache.set(own, (rules = { publish: [], subscribe: [], group: [] }))
     for (const { may, filter, verdict } of own)
       rules[may].push(ruleOf(storedFilterOf({ may, filter }), verdict, hasPlaceholderIn(filter)))
   }

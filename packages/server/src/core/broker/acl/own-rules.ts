@@ -8,7 +8,7 @@ export class OwnRules implements SessionListener {
   /** Called when a login is renewed. */
   readonly listeners: ((client: ClientState) => void)[] = []
   readonly #clients = new Set<ClientId>()
-  /** By user name, and by client id. */
+  /** The local clients, by user name and by client id. */
   readonly #byName = new Map<string, Set<ClientId>>()
   readonly #names = new Map<ClientId, readonly string[]>()
   #hasWarned = false

@@ -63,7 +63,7 @@ export class Permissions implements TableProjection {
   /** The current rules: `#base` with all steps applied. */
   #table = new Map<string, AccessRow>()
   #now: AccessRules | undefined
-  /** The rules before each of the last steps. */
+  /** The rule sets that were in effect before each of the most recent changes. */
   #recent: AccessRules[] = []
   #counts = { rules: 0, resets: 0 }
   /** Cache of earlier rule sets, by number of steps applied. */

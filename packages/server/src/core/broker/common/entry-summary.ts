@@ -18,7 +18,7 @@ import {
 import { shownRuleOf } from './stored-rules.js'
 
 /** Maximum length of a quoted body, in characters. */
-const longest = 200
+const maxQuotedLength = 200
 
 export interface OperatorAction {
   /** The operator's self-reported name. */
@@ -96,7 +96,7 @@ export function entryWords(entry: EntryContent, platform: Pick<Platform, 'decode
 }
 
 const shortened = (text: string): string =>
-  visibleText(text.length > longest ? `${text.slice(0, longest)}…` : text)
+  visibleText(text.length > maxQuotedLength ? `${text.slice(0, maxQuotedLength)}…` : text)
 
 /** Strips the envelope that servers add. */
 function activityIn(line: string): string {

@@ -35,7 +35,7 @@ export interface LoginRequest extends LoginCredentials {
   readonly holder: string
   /** The client knows the log positions of its messages up to this id; undefined: it needs no earlier ones. */
   readonly placedUpTo: number | undefined
-  /** Undefined without `usesTopics`. */
+  /** The initial subscriptions, or undefined for a client without `usesTopics`. */
   readonly choice: TopicChoice | undefined
   /** The device whose backlog is used; empty: the one shared by unnamed devices. Needs `usesTopics`. */
   readonly device: string

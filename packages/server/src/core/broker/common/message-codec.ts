@@ -20,7 +20,7 @@ import {
 /** A message ready for the log. */
 export interface StoredMessage {
   readonly body: Uint8Array
-  /** Undefined: a broadcast. */
+  /** The topic, or undefined for a broadcast. */
   readonly topic: string | undefined
   /** The effect on the topic's retained message. */
   readonly retain: RetainMark | undefined

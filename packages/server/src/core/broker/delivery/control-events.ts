@@ -47,7 +47,7 @@ export class ControlEvents {
       .map(({ username, online }) => ({ type: 'presence-changed', username, online, timestamp, ...position }))
   }
 
-  /** Sends the current list, which supersedes all earlier presence changes. */
+  /** Sends the current list of online users, which supersedes all earlier presence changes. */
   sendOnline(stream: Stream): void {
     const { presence, writer } = this.needs
     stream.isListDue = false
@@ -67,8 +67,8 @@ export class ControlEvents {
     const { cursor: index } = stream
     const slices = slicesOf(stream)
     const slice = stream.positionSlice++ % slices
-    const isOwed = stream.positionSlice < stream.positionOwedFrom + slices
-    stream.positionDueMs = isOwed ? this.#nextSliceMs(stream) : undefined
+    const hasMoreSlices = stream.positionSlice < stream.positionOwedFrom + slices
+    stream.positionDueMs = hasMoreSlices ? this.#nextSliceMs(stream) : undefined
     const epoch = this.needs.log.epochAt(index)
     const clients: ClientId[] = []
     for (const client of stream.clients) if (client % slices === slice) clients.push(client)

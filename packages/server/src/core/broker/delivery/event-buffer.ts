@@ -9,7 +9,7 @@ export interface Delivery {
 }
 
 /** An event for the subscribers of some filters. */
-interface Chosen {
+interface TargetedEvent {
   /** Sort key: log order. */
   readonly order: number
   /** Number of common events that precede it. */
@@ -19,7 +19,7 @@ interface Chosen {
 
 export class EventBuffer {
   readonly #common: StreamItem[] = []
-  readonly #chosen = new Map<Readers, Chosen[]>()
+  readonly #targeted = new Map<Readers, TargetedEvent[]>()
   #count = 0
   /** Total number of messages. */
   activities = 0
@@ -31,48 +31,48 @@ export class EventBuffer {
 
   /** @param readers a client in several of these sets gets the event once */
   addFor(readers: readonly Readers[], event: StreamItem): void {
-    const chosen: Chosen = { order: this.#count++, after: this.#common.length, event }
+    const chosen: TargetedEvent = { order: this.#count++, after: this.#common.length, event }
     this.activities += event.run?.count ?? 0
     for (const each of readers) {
-      const before = this.#chosen.get(each)
-      if (before === undefined) this.#chosen.set(each, [chosen])
+      const before = this.#targeted.get(each)
+      if (before === undefined) this.#targeted.set(each, [chosen])
       else before.push(chosen)
     }
   }
 
   deliveriesTo(clients: Readers): Delivery[] {
     const events = this.#common
-    if (this.#chosen.size === 0) return events.length === 0 ? [] : [{ clients: [...clients], events }]
-    const takers = this.#takersAmong(clients)
+    if (this.#targeted.size === 0) return events.length === 0 ? [] : [{ clients: [...clients], events }]
+    const groups = this.#groupByFilters(clients)
     const members = new Map<Group, ClientId[]>()
-    takers.forEach((group, client) => {
+    groups.forEach((group, client) => {
       const others = members.get(group)
       if (others === undefined) members.set(group, [client])
       else others.push(client)
     })
     const deliveries: Delivery[] = []
     members.forEach((some, group) =>
-      deliveries.push({ clients: some, events: this.#eventsOf(chosenFor(group)) }),
+      deliveries.push({ clients: some, events: this.#eventsOf(targetedEventsOf(group)) }),
     )
-    if (events.length > 0 && takers.size < clients.size)
-      deliveries.push({ clients: [...clients].filter((client) => !takers.has(client)), events })
+    if (events.length > 0 && groups.size < clients.size)
+      deliveries.push({ clients: [...clients].filter((client) => !groups.has(client)), events })
     return deliveries
   }
 
   /** Groups the clients that get more than the common events by their matching filters. */
-  #takersAmong(clients: Readers): Map<ClientId, Group> {
+  #groupByFilters(clients: Readers): Map<ClientId, Group> {
     const none = new Group()
-    const takers = new Map<ClientId, Group>()
-    this.#chosen.forEach((chosen, readers) => {
+    const groups = new Map<ClientId, Group>()
+    this.#targeted.forEach((chosen, readers) => {
       const few = readers.size < clients.size ? readers : clients
       const many = few === readers ? clients : readers
       for (const client of few)
-        if (many.has(client)) takers.set(client, (takers.get(client) ?? none).with(chosen))
+        if (many.has(client)) groups.set(client, (groups.get(client) ?? none).with(chosen))
     })
-    return takers
+    return groups
   }
 
-  #eventsOf(chosen: readonly Chosen[]): StreamItem[] {
+  #eventsOf(chosen: readonly TargetedEvent[]): StreamItem[] {
     if (this.#common.length === 0) return chosen.map(eventIn)
     const events: StreamItem[] = []
     let at = 0
@@ -92,20 +92,20 @@ class Group {
 
   constructor(
     readonly before?: Group,
-    readonly chosen?: readonly Chosen[],
+    readonly chosen?: readonly TargetedEvent[],
   ) {}
 
-  with(chosen: readonly Chosen[]): Group {
+  with(chosen: readonly TargetedEvent[]): Group {
     return this.#latest?.chosen === chosen ? this.#latest : (this.#latest = new Group(this, chosen))
   }
 }
 
-const eventIn = ({ event }: Chosen): StreamItem => event
+const eventIn = ({ event }: TargetedEvent): StreamItem => event
 
 /** The events for a group, in log order and without duplicates. */
-function chosenFor(group: Group): readonly Chosen[] {
+function targetedEventsOf(group: Group): readonly TargetedEvent[] {
   if (group.before!.chosen === undefined) return group.chosen!
-  const all: Chosen[] = []
+  const all: TargetedEvent[] = []
   for (let at = group; at.chosen !== undefined; at = at.before!) for (const one of at.chosen) all.push(one)
   return all.sort((a, b) => a.order - b.order).filter((one, k) => k === 0 || one !== all[k - 1])
 }

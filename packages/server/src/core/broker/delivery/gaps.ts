@@ -26,22 +26,22 @@ export class Gaps {
   pass(stream: Stream, to: LogIndex, missed: number): void {
     const from = stream.cursor + 1
     stream.cursor = to
-    this.#tellMissed(stream, from, missed)
+    this.#reportMissed(stream, from, missed)
   }
 
   /** The entry at the cursor is a placeholder for messages that no server retains. */
-  tellSkipped(stream: Stream): void {
+  reportSkipped(stream: Stream): void {
     let missed = 0
     for (const [publisher, from, to] of this.needs.log.skippedAt(stream.cursor))
       missed += Math.max(0, to - Math.max(from - 1, stream.had?.get(publisher) ?? 0))
-    if (missed > 0) this.#tellMissed(stream, stream.cursor, missed)
+    if (missed > 0) this.#reportMissed(stream, stream.cursor, missed)
   }
 
   /**
    * Reports a gap from `from` to the stream's cursor. A client that has missed messages and cannot accept gaps is
    * disconnected.
    */
-  #tellMissed(stream: Stream, from: LogIndex, missed: number): void {
+  #reportMissed(stream: Stream, from: LogIndex, missed: number): void {
     const { outbox, sessions, log } = this.needs
     const to = stream.cursor
     // The gap may span whole epochs, whose boundaries the client cannot know.

@@ -17,7 +17,7 @@ export interface ReplayRequest extends Pick<
 > {
   /** Replay after this log index; undefined: no history. */
   readonly after?: LogIndex | undefined
-  /** Also replay the last N matches before that index. */
+  /** Also replay the last N matching messages up to the index `after`. */
   readonly last?: number | undefined
   /** The client's request id. */
   readonly id?: number

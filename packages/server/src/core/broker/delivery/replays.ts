@@ -52,7 +52,7 @@ export class Replays implements LogProjection, SessionListener {
   }
 
   /** @throws InvalidCommand when this client has asked for too many at once */
-  mustTake(client: ClientId, filters: number): void {
+  assertWithinLimit(client: ClientId, filters: number): void {
     const waiting = this.#waiting.get(client) ?? []
     const sum = waiting.reduce((count, replay) => count + Math.max(1, replay.filters.length), filters)
     if (sum > maxFilters)
@@ -92,14 +92,14 @@ export class Replays implements LogProjection, SessionListener {
     const { clientBytes, restMs } = liveTraffic.isRecent ? paces.besideLive : paces.alone
     let left = turnBytes
     for (const [client, replays] of [...this.#waiting]) {
-      if (!this.#canTake(client, replays)) continue
+      if (!this.#canAdvance(client, replays)) continue
       const { pace } = replays[0]!
       if (left > 0 && time.nowMs >= pace.nextMs) {
         const budget = { bytes: Math.min(clientBytes, left) }
         left -= budget.bytes
         this.#advance(client, replays, budget)
         left += budget.bytes
-        if (!this.#canTake(client, replays) || replays[0]!.reader.isWaiting) continue
+        if (!this.#canAdvance(client, replays) || replays[0]!.reader.isWaiting) continue
         if (++pace.steps > stepsWithoutPause) pace.nextMs = time.nowMs + restMs
       }
       this.nextStepMs = earliest(this.nextStepMs, Math.max(time.nowMs, pace.nextMs))
@@ -126,7 +126,7 @@ export class Replays implements LogProjection, SessionListener {
     this.#waiting.set(client, [...started, replay, ...others.filter(({ isStarted }) => !isStarted)])
   }
 
-  #canTake(client: ClientId, replays: readonly Replay[]): boolean {
+  #canAdvance(client: ClientId, replays: readonly Replay[]): boolean {
     if (replays[0]?.isStarted !== true) return false
     return !this.needs.streams.isBlocked(client) && this.needs.clientWindows.roomOf(client) > 0
   }

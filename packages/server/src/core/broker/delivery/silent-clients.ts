@@ -8,10 +8,10 @@ import type { ClientState } from '../common/client-state.js'
 import type { DeliveryParts } from './parts.js'
 
 /** How many times all clients are checked per heartbeat timeout. */
-const looksPerLimit = 4
+const checksPerTimeout = 4
 
 export class SilentClients {
-  #nextLookMs: number | undefined
+  #nextCheckMs: number | undefined
   /** The connections that have heartbeats, or whose login may still ask for them. */
   readonly #watched = new Set<ClientId>()
 
@@ -20,7 +20,7 @@ export class SilentClients {
   opened(client: ClientId): void {
     const { sessions, time } = this.needs
     if (sessions.count === 1) this.#watched.clear()
-    if (this.#watched.add(client).size === 1) this.#nextLookMs = time.nowMs + this.#everyMs
+    if (this.#watched.add(client).size === 1) this.#nextCheckMs = time.nowMs + this.#everyMs
   }
 
   heard(client: ClientState): void {
@@ -32,7 +32,7 @@ export class SilentClients {
     const dueMs = this.nextDeadlineMs()
     const { time } = this.needs
     if (dueMs === undefined || time.nowMs < dueMs) return
-    this.#nextLookMs = time.nowMs + this.#everyMs
+    this.#nextCheckMs = time.nowMs + this.#everyMs
     // If this process has stalled, the clients' input may still be unread in the sockets.
     const wasLate = time.nowMs - dueMs > this.#everyMs / 2
     for (const id of this.#watched) {
@@ -41,15 +41,15 @@ export class SilentClients {
         this.#watched.delete(id)
       if (client?.features.isNegotiated !== true) continue
       if (wasLate || this.needs.readFlow.isPaused(client)) this.heard(client)
-      else this.#look(client)
+      else this.#check(client)
     }
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.needs.sessions.count === 0 || this.#watched.size === 0 ? undefined : this.#nextLookMs
+    return this.needs.sessions.count === 0 || this.#watched.size === 0 ? undefined : this.#nextCheckMs
   }
 
-  #look(client: ClientState): void {
+  #check(client: ClientState): void {
     const { time, options, outbox, sessions, streams } = this.needs
     const limitMs = options.timing.clientSilenceMs
     const silentMs = time.nowMs - client.heardMs
@@ -68,6 +68,6 @@ export class SilentClients {
   }
 
   get #everyMs(): number {
-    return this.needs.options.timing.clientSilenceMs / looksPerLimit
+    return this.needs.options.timing.clientSilenceMs / checksPerTimeout
   }
 }

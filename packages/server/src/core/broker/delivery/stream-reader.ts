@@ -1,7 +1,7 @@
 /** Reads one turn's batch of the log for a stream. `EventBuffer` divides it among the subscribers. */
 import { maxBatchBytes, type ClientId, type LogIndex, type LogRun } from '@jwp/protocol'
 import { isMemberTopic, topicAt, uniformEnd, uniformFrom } from '@jwp/protocol/internal'
-import { sketchKeysOf, type LevelSketch } from '../history/storage/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '../history/storage/topic-bloom-filter.js'
 import type { LoggedTopic } from '../history/storage/log-topics.js'
 import { firstStretchOf } from '../history/reading/message-expiry.js'
 import type { Reader } from '../history/reading/reader.js'
@@ -20,7 +20,7 @@ import type { LogProjection } from '../../replication/services.js'
 export interface StreamReaderNeeds extends DeliveryParts {
   readonly writer: Pick<StreamWriter, 'write'>
   readonly control: Pick<ControlEvents, 'add' | 'schedulePosition' | 'sendOnline'>
-  readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'tellSkipped'>
+  readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'reportSkipped'>
   /** These clients have reached an ACL change at this index. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
@@ -36,8 +36,10 @@ const passedRunBytes = 64
  */
 const skippedEntryBytes = 16
 const maxSkipped = 16_384
-/** With more filters than this, nearly every page of the topic index may match, so its sketches are not consulted. */
-const maxSketchedFilters = 16
+/**
+ * With more filters than this, nearly every page of the topic index may match, so its Bloom filters are not consulted.
+ */
+const maxProbedFilters = 16
 /**
  * Bytes read from the history per stream and turn. A higher value speeds up backlogs, but slows concurrent live
  * delivery.
@@ -80,7 +82,7 @@ export class StreamReader implements LogProjection {
     let buffer = new EventBuffer()
     let bytes = 0
     const maxBytes = takeStep(stream)
-    const skipsExpired = isBehind && !this.#isAdapters(stream)
+    const skipsExpired = isBehind && !this.#belongsToAdapter(stream)
     let maySkip = isBehind
     /** The run at the cursor, which may be mixed, and the index before it. */
     let run: LogRun | undefined
@@ -96,7 +98,7 @@ export class StreamReader implements LogProjection {
         continue
       }
       const to = Math.min(applied, hole?.[0] ?? applied, this.#sectionEnd(stream))
-      const skipped = maySkip ? this.#skipUntaken(stream, to) : 0
+      const skipped = maySkip ? this.#skipUnsubscribed(stream, to) : 0
       bytes += skipped * skippedEntryBytes
       maySkip = skipped === maxSkipped
       if (skipped > 0) continue
@@ -127,7 +129,7 @@ export class StreamReader implements LogProjection {
         // Flush first, to keep the gap in order with the messages.
         writer.write(stream, buffer)
         buffer = new EventBuffer()
-        gaps.tellSkipped(stream)
+        gaps.reportSkipped(stream)
       } else if (run.kind === 'access' || run.kind === 'rule') {
         stream.cursor++
         writer.write(stream, buffer)
@@ -136,7 +138,7 @@ export class StreamReader implements LogProjection {
         this.needs.onAccessChanged([...stream.clients], stream.cursor)
         this.#section = undefined
         readingRights.begin(isBehind)
-      } else if ((run.kind === 'retained' || run.kind === 'purge') && !this.#isAdapters(stream)) {
+      } else if ((run.kind === 'retained' || run.kind === 'purge') && !this.#belongsToAdapter(stream)) {
         stream.cursor++
         bytes +=
           run.kind === 'purge'
@@ -156,7 +158,7 @@ export class StreamReader implements LogProjection {
     if (hasSkippedRetained) addStaleNotice(this.needs, buffer, stream.clients, 'skipped')
     writer.write(stream, buffer)
     if (stream.cursor >= (stream.durableBacklog?.upTo ?? Infinity)) stream.durableBacklog = undefined
-    if (stream.had !== undefined && stream.cursor === applied) this.#forgetHad(stream)
+    if (stream.had !== undefined && stream.cursor === applied) this.#endDeduplication(stream)
     return true
   }
 
@@ -165,16 +167,16 @@ export class StreamReader implements LogProjection {
    * would read the messages of all the others.
    * @returns the number of entries that it has passed
    */
-  #skipUntaken(stream: Stream, to: LogIndex): number {
+  #skipUnsubscribed(stream: Stream, to: LogIndex): number {
     const { log, logTopics, topicReaders, control } = this.needs
     const { cursor, clients, presenceAfter, taken } = stream
     if (clients.size > 1 || presenceAfter !== undefined) return 0
     const [only] = clients
     const own = topicReaders.filtersOf(only!)
     let keys: number[][] | undefined
-    const mayMatch = (sketch: LevelSketch): boolean => {
-      if (own.size > maxSketchedFilters) return true
-      keys ??= [...own, ...(taken === 'topics' ? [] : [''])].map(sketchKeysOf)
+    const mayMatch = (sketch: TopicBloomFilter): boolean => {
+      if (own.size > maxProbedFilters) return true
+      keys ??= [...own, ...(taken === 'topics' ? [] : [''])].map(bloomKeysOf)
       return keys.some((each) => sketch.mayMatch(each))
     }
     stream.cursor = logTopics.lastUntaken(
@@ -209,7 +211,7 @@ export class StreamReader implements LogProjection {
       broadcasts: taken !== 'topics',
       durable: durableBacklog?.durable.map(([filter]) => filter) ?? [],
       away: durableBacklog?.awayRanges ?? stream.skippedRanges,
-      includesExpired: this.#isAdapters(stream),
+      includesExpired: this.#belongsToAdapter(stream),
       ...(reliable && onlyReliable(reliable.filters)),
       ...(hasAwaited && { asks: 'none' as const }),
     }
@@ -263,7 +265,7 @@ export class StreamReader implements LogProjection {
    * Whether the stream's only client belongs to a stateful adapter. That adapter applies expiry itself, since it must
    * resend in-flight messages.
    */
-  #isAdapters({ clients }: Stream): boolean {
+  #belongsToAdapter({ clients }: Stream): boolean {
     const [only] = clients
     return clients.size === 1 && this.needs.outbox.adapter?.owns(only!) === true
   }
@@ -335,7 +337,7 @@ export class StreamReader implements LogProjection {
     return readers.some((each) => each.has(only!)) ? 'all' : []
   }
 
-  #forgetHad(stream: Stream): void {
+  #endDeduplication(stream: Stream): void {
     for (const [publisher, n] of stream.had!) if (this.needs.sessions.appliedNumber(publisher) < n) return
     stream.had = undefined
   }

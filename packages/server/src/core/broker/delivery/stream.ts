@@ -5,12 +5,12 @@ import type { DurableBacklog } from '../durable/backlog-section.js'
 import type { StreamFormat } from '../common/stream-event.js'
 
 /** Clients without `usesTopics` get only broadcasts. */
-export type Taken = 'broadcasts' | 'topics' | 'both'
+export type MessageKinds = 'broadcasts' | 'topics' | 'both'
 
 export interface Subscription {
   readonly format: StreamFormat
   /** The kinds of message to deliver. Default: broadcasts. */
-  readonly taken?: Taken
+  readonly taken?: MessageKinds
   /** Presence is sent for changes after this position; undefined: it is not sent. */
   readonly presenceAfter?: LogIndex | undefined
   /** Delivery begins after this log index. */
@@ -23,7 +23,7 @@ export interface Subscription {
 
 export interface Stream {
   readonly format: StreamFormat
-  readonly taken: Taken
+  readonly taken: MessageKinds
   /** The clients use flow control. They have separate streams, so that others need no counting. */
   readonly isWindowed: boolean
   /** When to send the position because entries were filtered out; undefined: not due. */

@@ -8,8 +8,8 @@ import type { ClientWindows } from './client-windows.js'
 import type { SessionListener } from '../common/session-listener.js'
 import { earliest } from '../../base/earliest.js'
 import type { TurnTime } from '../../base/turn-time.js'
-import { streamOf, type Stream, type Subscription, type Taken } from './stream.js'
-import { TimesBefore } from './times-before.js'
+import { streamOf, type Stream, type Subscription, type MessageKinds } from './stream.js'
+import { EarlierWriteTimes } from './earlier-write-times.js'
 
 export interface StreamsNeeds {
   readonly time: TurnTime
@@ -21,10 +21,10 @@ const rewoundStepBytes = 2_048
 export class Streams implements SessionListener {
   #all: Stream[] = []
   readonly #byClient = new Map<ClientId, Stream>()
-  readonly #timesBefore: TimesBefore
+  readonly #earlierWriteTimes: EarlierWriteTimes
 
   constructor(private readonly needs: StreamsNeeds) {
-    this.#timesBefore = new TimesBefore(needs.time)
+    this.#earlierWriteTimes = new EarlierWriteTimes(needs.time)
   }
 
   /** Copy before iterating if clients may join, leave or be split off meanwhile. */
@@ -52,7 +52,7 @@ export class Streams implements SessionListener {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
     this.#byClient.delete(client)
-    this.#timesBefore.forget(client)
+    this.#earlierWriteTimes.forget(client)
     stream.clients.delete(client)
     if (stream.clients.size === 0) this.#all = this.#all.filter((other) => other !== stream)
   }
@@ -60,7 +60,7 @@ export class Streams implements SessionListener {
   /** The socket is full: the client continues in its own stream. */
   blocked(client: ClientId): void {
     const stream = this.#byClient.get(client)
-    if (stream !== undefined && !stream.blocked) this.#part(client, stream).blocked = true
+    if (stream !== undefined && !stream.blocked) this.#splitOff(client, stream).blocked = true
   }
 
   drained(client: ClientId): void {
@@ -90,7 +90,7 @@ export class Streams implements SessionListener {
    * Among the streams of this kind, returns the position of the one with the most clients, and the clients that lag
    * behind it.
    */
-  spreadOf(taken: Taken): { position: LogIndex; behind: ClientId[] } {
+  spreadOf(taken: MessageKinds): { position: LogIndex; behind: ClientId[] } {
     const streams = this.#all.filter((stream) => stream.taken === taken)
     let [position, most] = [0, 0]
     for (const { cursor, clients } of streams)
@@ -166,7 +166,7 @@ export class Streams implements SessionListener {
   settledUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return 0
-    const settled = this.#timesBefore.of(client, stream).settledAt(this.needs.time.nowMs)
+    const settled = this.#earlierWriteTimes.of(client, stream).settledAt(this.needs.time.nowMs)
     return Math.min(settled, this.writtenUpTo(client))
   }
 
@@ -174,7 +174,7 @@ export class Streams implements SessionListener {
   setPresence(client: ClientId, isOn: boolean): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
-    const own = stream.clients.size === 1 ? stream : this.#part(client, stream)
+    const own = stream.clients.size === 1 ? stream : this.#splitOff(client, stream)
     own.presenceAfter = isOn ? own.cursor : undefined
     own.isListDue = isOn
   }
@@ -182,14 +182,14 @@ export class Streams implements SessionListener {
   /** Pauses delivery until `release`. */
   hold(client: ClientId): void {
     const stream = this.#byClient.get(client)
-    if (stream !== undefined) this.#part(client, stream).isHeld = true
+    if (stream !== undefined) this.#splitOff(client, stream).isHeld = true
   }
 
   /** Moves the client's cursor back to `index`, to redeliver messages that the client did not accept in this turn. */
   rewind(client: ClientId, index: LogIndex): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return
-    const own = stream.clients.size === 1 ? stream : this.#part(client, stream)
+    const own = stream.clients.size === 1 ? stream : this.#splitOff(client, stream)
     own.cursor = Math.min(own.cursor, index)
     own.before = Math.min(own.before, index)
     own.stepBytes = rewoundStepBytes
@@ -227,7 +227,7 @@ export class Streams implements SessionListener {
       if (!stream.isWindowed || stream.cursor >= applied) continue
       for (const client of [...stream.clients]) {
         if (stream.clients.size === 1) break
-        if (this.needs.clientWindows.roomOf(client) < applied - stream.cursor) this.#part(client, stream)
+        if (this.needs.clientWindows.roomOf(client) < applied - stream.cursor) this.#splitOff(client, stream)
       }
     }
   }
@@ -235,7 +235,8 @@ export class Streams implements SessionListener {
   /** Gives each client behind `base` its own stream, since the history is searched per client. */
   partThoseBehind(base: LogIndex): void {
     for (const stream of this.#all)
-      if (stream.cursor < base) for (const client of [...stream.clients].slice(1)) this.#part(client, stream)
+      if (stream.cursor < base)
+        for (const client of [...stream.clients].slice(1)) this.#splitOff(client, stream)
   }
 
   /** Merges equivalent streams with the same cursor within the log. */
@@ -265,19 +266,19 @@ export class Streams implements SessionListener {
 
   /** Discards write times beyond a truncation. */
   truncateTimesTo(end: LogIndex): void {
-    this.#timesBefore.truncateTo(end)
+    this.#earlierWriteTimes.truncateTo(end)
     for (const { times } of this.#all) times.truncateTo(end)
   }
 
   forgetSettledTimes(): void {
-    this.#timesBefore.forgetSettled()
+    this.#earlierWriteTimes.forgetSettled()
   }
 
   #moveAll(from: Stream, to: Stream): void {
     to.positionDueMs = earliest(to.positionDueMs, from.positionDueMs)
     if (from.positionDueMs !== undefined) to.positionOwedFrom = to.positionSlice
     for (const client of from.clients) {
-      if (from.format === 'plain') this.#timesBefore.keep(client, from)
+      if (from.format === 'plain') this.#earlierWriteTimes.keep(client, from)
       to.clients.add(client)
       to.stepBytes = Math.max(to.stepBytes, from.stepBytes)
       to.furthest = Math.max(to.furthest, from.furthest)
@@ -286,8 +287,8 @@ export class Streams implements SessionListener {
   }
 
   /** Moves the client to its own stream. */
-  #part(client: ClientId, stream: Stream): Stream {
-    const times = this.#timesBefore.of(client, stream).copy()
+  #splitOff(client: ClientId, stream: Stream): Stream {
+    const times = this.#earlierWriteTimes.of(client, stream).copy()
     this.leave(client)
     const own = { ...stream, clients: new Set([client]), times }
     this.#add(own)

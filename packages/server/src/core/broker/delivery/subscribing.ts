@@ -25,13 +25,13 @@ import type { SessionListener } from '../common/session-listener.js'
 import type { DeliveryParts } from './parts.js'
 
 /** A replay that precedes live messages, and its description for the client. */
-interface Past {
+interface PlannedReplay {
   readonly answer: Pick<SubscriptionChange, 'replay' | 'missed' | 'info'>
   readonly request: ReplayRequest
 }
 
 export interface SubscribingNeeds extends DeliveryParts {
-  readonly replays: Pick<Replays, 'begin' | 'mustTake' | 'withdraw'>
+  readonly replays: Pick<Replays, 'begin' | 'assertWithinLimit' | 'withdraw'>
 }
 
 export class Subscribing implements SessionListener {
@@ -133,8 +133,8 @@ export class Subscribing implements SessionListener {
       throw new InvalidCommand('a session inbox cannot be durable')
     if (isDurable && filters.some(isMemberTopic)) throw new InvalidCommand('presence cannot be durable')
     const broadcasts = from !== undefined && replaysBroadcasts
-    const past = this.#pastFor(client, allowed, broadcasts, from)
-    const why = this.#whyNoRoom(client, allowed, isDurable, past)
+    const past = this.#planReplay(client, allowed, broadcasts, from)
+    const why = this.#whyOverQuota(client, allowed, isDurable, past)
     this.needs.connectionLog.refused(client, denied, 'acl')
     if (why === undefined) this.needs.connectionLog.granted(client, allowed)
     else this.needs.connectionLog.refused(client, allowed, 'quota')
@@ -157,11 +157,11 @@ export class Subscribing implements SessionListener {
   }
 
   /** The quota error for this subscription, if any. Filters that the client already has are not counted again. */
-  #whyNoRoom(
+  #whyOverQuota(
     client: ClientState,
     filters: readonly string[],
     isDurable: boolean,
-    past: Past | undefined,
+    past: PlannedReplay | undefined,
   ): string | undefined {
     const { topicReaders, quotas, durableSubscriptions } = this.needs
     const known = topicReaders.filtersOf(client.id)
@@ -177,12 +177,12 @@ export class Subscribing implements SessionListener {
    * Prepares the replay for a subscription, or returns undefined if there is nothing to replay.
    * @throws InvalidCommand
    */
-  #pastFor(
+  #planReplay(
     client: ClientState,
     filters: readonly string[],
     broadcasts: boolean,
     from: ReplayStart | undefined,
-  ): Past | undefined {
+  ): PlannedReplay | undefined {
     const { replays, retained, streams, permissions } = this.needs
     const mayRead = (topic: string): boolean =>
       permissions.now.allows(client.member ?? anonymous, 'subscribe', topic)
@@ -191,7 +191,7 @@ export class Subscribing implements SessionListener {
         ? filters.some((filter) => isMemberTopic(filter) || retained.mayMatch(filter, mayRead))
         : filters.length > 0 || broadcasts
     if (!isWanted) return undefined
-    replays.mustTake(client.id, filters.length)
+    replays.assertWithinLimit(client.id, filters.length)
     const wanted = { filters, broadcasts }
     const begun =
       from === undefined
@@ -217,7 +217,7 @@ export class Subscribing implements SessionListener {
     filters: readonly string[],
     denied: readonly string[],
     id: { id?: number },
-    past: Past | undefined,
+    past: PlannedReplay | undefined,
     wantsHistory: boolean,
   ): void {
     const { topicReaders, durableSubscriptions, durableCursors, streams, replays } = this.needs

@@ -4,7 +4,7 @@ import type { AccessRules } from '../acl/access-rules.js'
 import type { Group } from './group-rows.js'
 import type { LeaseRow, MemberRow, Share } from './rows.js'
 
-interface Taker {
+interface Candidate {
   readonly key: string
   readonly row: MemberRow
   load: number
@@ -32,7 +32,7 @@ const firstSuspectAttempt = 3
 
 export class Credit {
   /** The members with free capacity, in the order in which they get jobs. */
-  readonly #takers: Taker[] = []
+  readonly #candidates: Candidate[] = []
   /** The total free capacity of the members, in jobs. */
   free = 0
 
@@ -47,13 +47,13 @@ export class Credit {
       const load = group.jobsOf(key) - (settled.get(key) ?? 0)
       const leases = [...group.leasesOf(key).values()]
       if (load >= row.capacity || leases.some((lease) => this.runsAlone(lease))) continue
-      const taker = { key, row, load, suspects: 0, maxSuspects: Infinity, hasLast: false }
-      for (const lease of leases) this.#hold(taker, lease, lease.indexes.length)
-      this.#takers.push(taker)
+      const candidate = { key, row, load, suspects: 0, maxSuspects: Infinity, hasLast: false }
+      for (const lease of leases) this.#hold(candidate, lease, lease.indexes.length)
+      this.#candidates.push(candidate)
       this.free += row.capacity - load
     }
-    this.#takers.push(...this.#takers.splice(0, rotation % Math.max(1, this.#takers.length)))
-    this.#takers.sort((a, b) => a.load / a.row.capacity - b.load / b.row.capacity)
+    this.#candidates.push(...this.#candidates.splice(0, rotation % Math.max(1, this.#candidates.length)))
+    this.#candidates.sort((a, b) => a.load / a.row.capacity - b.load / b.row.capacity)
   }
 
   /** A suspect job's last attempt runs alone, so that a message that crashes workers cannot make other jobs fail. */
@@ -66,18 +66,18 @@ export class Credit {
     return [...this.group.members.values()].some((row) => this.#mayRead(row, topic))
   }
 
-  hasTakerFor(job: Job): boolean {
-    return this.#takers.some((taker) => this.#canTake(taker, job))
+  hasMemberFor(job: Job): boolean {
+    return this.#candidates.some((candidate) => this.#canTake(candidate, job))
   }
 
   /** @returns the member that gets the job; undefined: none that can take it is free */
   take(job: Job): string | undefined {
-    const taker = this.#next((each) => this.#canTake(each, job))
-    if (taker === undefined) return undefined
+    const candidate = this.#next((each) => this.#canTake(each, job))
+    if (candidate === undefined) return undefined
     this.free--
-    this.#hold(taker, job, 1)
-    if (++taker.load < taker.row.capacity) this.#takers.push(taker)
-    return taker.key
+    this.#hold(candidate, job, 1)
+    if (++candidate.load < candidate.row.capacity) this.#candidates.push(candidate)
+    return candidate.key
   }
 
   /**
@@ -85,20 +85,20 @@ export class Credit {
    * that it drains
    */
   takeAlone(job: Job): string | undefined {
-    const taker =
+    const candidate =
       this.#next((each) => each.load === 0 && this.#canTake(each, job)) ??
       this.#next((each) => this.#canTake(each, job))
-    if (taker === undefined) return undefined
-    this.free -= taker.row.capacity - taker.load
-    return taker.load === 0 ? taker.key : undefined
+    if (candidate === undefined) return undefined
+    this.free -= candidate.row.capacity - candidate.load
+    return candidate.load === 0 ? candidate.key : undefined
   }
 
-  #next(fits: (taker: Taker) => boolean): Taker | undefined {
-    const at = this.#takers.findIndex(fits)
-    return at === -1 ? undefined : at === 0 ? this.#takers.shift() : this.#takers.splice(at, 1)[0]
+  #next(fits: (candidate: Candidate) => boolean): Candidate | undefined {
+    const at = this.#candidates.findIndex(fits)
+    return at === -1 ? undefined : at === 0 ? this.#candidates.shift() : this.#candidates.splice(at, 1)[0]
   }
 
-  #canTake({ row, suspects, maxSuspects, hasLast }: Taker, job: Job): boolean {
+  #canTake({ row, suspects, maxSuspects, hasLast }: Candidate, job: Job): boolean {
     const { topic, lackedBy } = job
     if (lackedBy?.includes(row.home) === true || (topic !== undefined && !this.#mayRead(row, topic)))
       return false
@@ -108,11 +108,11 @@ export class Credit {
     return !hasLast && suspects < Math.min(most, maxSuspects)
   }
 
-  #hold(taker: Taker, job: Job, count: number): void {
-    const most = this.#maxSuspects(taker.row, job)
-    taker.hasLast ||= job.attempt > 1 && this.#isLast(job)
-    taker.maxSuspects = Math.min(taker.maxSuspects, most)
-    if (most < Infinity) taker.suspects += count
+  #hold(candidate: Candidate, job: Job, count: number): void {
+    const most = this.#maxSuspects(candidate.row, job)
+    candidate.hasLast ||= job.attempt > 1 && this.#isLast(job)
+    candidate.maxSuspects = Math.min(candidate.maxSuspects, most)
+    if (most < Infinity) candidate.suspects += count
   }
 
   /**

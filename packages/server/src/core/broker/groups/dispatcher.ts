@@ -36,7 +36,7 @@ const maxWaiting = 10_000
 /** The most leases whose messages are read for a retry, per group and turn. */
 const maxRetries = 256
 /** Jobs that a group may have in leases whatever its owner's quota, so that it makes progress. */
-const leastJobs = 8
+const minLeasedJobs = 8
 /** An upper bound of the heap per leased job, reached when a lease has a single job. */
 const leasedJobBytes = heapCosts.groupLease + heapCosts.groupJob
 
@@ -52,7 +52,7 @@ export class Dispatcher {
   /** Each group's count of missed jobs that are already in the loss ledger. */
   #recorded = new WeakMap<Group, number>()
   /** Groups in which a suspect job has just run alone on a member. Their other jobs go first next time. */
-  readonly #owesTurn = new WeakSet<Group>()
+  readonly #justRanSuspect = new WeakSet<Group>()
   #dueMs = Infinity
   #lossesMs = 0
   #sweepMs = 0
@@ -129,7 +129,7 @@ export class Dispatcher {
     this.#releaseAbsent(group)
     const credit = new Credit(group, permissions.now, this.#rotation++, this.#settledAhead.of(group))
     const waiting = [...group.leasesOf(undefined)]
-    const othersFirst = credit.free > 0 && this.#owesTurn.delete(group)
+    const othersFirst = credit.free > 0 && this.#justRanSuspect.delete(group)
     const isDeferred = ([, lease]: (typeof waiting)[number]): boolean =>
       othersFirst && credit.runsAlone(lease)
     if (
@@ -140,14 +140,14 @@ export class Dispatcher {
       )
     )
       return
-    let room = group.jobsOf(undefined) < maxWaiting ? this.#roomOf(group) : 0
+    let room = group.jobsOf(undefined) < maxWaiting ? this.#jobQuotaOf(group) : 0
     if ((row.deadCursor ?? 0) < (row.deadUpTo ?? 0) && Math.min(credit.free, room) > 0)
       room -= this.#assign(group, credit, Math.min(credit.free, room), { isRevived: true })
     const limit = Math.min(credit.free, room)
     const isBehind = this.#mayHaveLosses(row)
     if (limit > 0 || isSweep || (isBehind && checksLosses)) this.#assign(group, credit, limit, { isSweep })
     if (isBehind && checksLosses) this.#survey(group)
-    if (isBehind) this.#lookAgain(id, this.#lossesMs)
+    if (isBehind) this.#scheduleDispatch(id, this.#lossesMs)
     this.#retryAll(group, credit, waiting.filter(isDeferred))
   }
 
@@ -174,7 +174,7 @@ export class Dispatcher {
       if (!this.#absentMs.has(member)) this.#absentMs.set(member, time.nowMs)
       const dueMs =
         this.#absentMs.get(member)! + Math.ceil(graceOf[member.away] * options.timing.movedWithinMs)
-      if (dueMs > time.nowMs) this.#lookAgain(id, dueMs)
+      if (dueMs > time.nowMs) this.#scheduleDispatch(id, dueMs)
       else this.#log({ does: 'release', group: id, term: this.#term!, key })
     }
   }
@@ -191,9 +191,9 @@ export class Dispatcher {
       const needsMember = !isDead && !isMissed
       if (needsMember && (credit.free === 0 || !this.#isDue(id, lease, Math.min(lease.dueAt ?? 0, latest))))
         continue
-      if (needsMember && !credit.hasTakerFor(lease)) continue
+      if (needsMember && !credit.hasMemberFor(lease)) continue
       if (++retries > maxRetries) {
-        this.#lookAgain(id, this.needs.time.nowMs + pollMs)
+        this.#scheduleDispatch(id, this.needs.time.nowMs + pollMs)
         return false
       }
       const shares = isMissed
@@ -205,9 +205,9 @@ export class Dispatcher {
   }
 
   /** How many more jobs fit the quota of the group's owner. Further jobs wait in the backlog. */
-  #roomOf({ owner, leaseBytes }: Group): number {
+  #jobQuotaOf({ owner, leaseBytes }: Group): number {
     const room = this.needs.quotas.groupMemory.roomOf(owner)
-    return Math.floor(Math.max(room / leasedJobBytes, leastJobs - leaseBytes / leasedJobBytes, 0))
+    return Math.floor(Math.max(room / leasedJobBytes, minLeasedJobs - leaseBytes / leasedJobBytes, 0))
   }
 
   /** @returns the number of jobs taken from the backlog */
@@ -219,7 +219,7 @@ export class Dispatcher {
     for (const { index, topic } of jobs) this.#give(group, credit, shares, index, { topic, attempt: 1 })
     for (const index of skipped) shares.add(index, { end: 'skipped' })
     const isCutShort = limit > 0 && jobs.length === 0 && hasMore
-    if (isCutShort) this.#lookAgain(id, time.nowMs + pollMs)
+    if (isCutShort) this.#scheduleDispatch(id, time.nowMs + pollMs)
     const hasMoved = isRevived ? to > from : (isSweep || isCutShort) && log.activitiesBetween(from, to) > 0
     if (shares.all.length === 0 && missed === 0 && !hasMoved) return 0
     quotas.groupMemory.claim(
@@ -265,7 +265,7 @@ export class Dispatcher {
     const indexes = lease.indexes.slice(0, credit?.free)
     const found = readJobs(this.needs, group.row, { indexes, isRevived })
     if (found === undefined) {
-      this.#lookAgain(group.id, time.nowMs + pollMs)
+      this.#scheduleDispatch(group.id, time.nowMs + pollMs)
       return shares
     }
     for (const [index, why] of found.missing) {
@@ -287,12 +287,12 @@ export class Dispatcher {
           retain: undefined,
         })
         shares.add(index, { end: 'dead' })
-      } else if (credit.runsAlone(job) && credit.hasTakerFor(job)) {
+      } else if (credit.runsAlone(job) && credit.hasMemberFor(job)) {
         const member = credit.takeAlone(job)
         if (member === undefined) continue
         shares.add(index, { member })
-        this.#owesTurn.add(group)
-      } else if (credit.hasTakerFor(job) || (lease.topic === undefined && credit.hasTakerFor(lease)))
+        this.#justRanSuspect.add(group)
+      } else if (credit.hasMemberFor(job) || (lease.topic === undefined && credit.hasMemberFor(lease)))
         this.#give(group, credit, shares, index, job)
     }
     return shares
@@ -301,11 +301,11 @@ export class Dispatcher {
   /** Whether `delayMs` has passed since the timestamp `since`. If not, sets the group's timer. */
   #isDue(id: string, row: object, since: Timestamp, delayMs = 0): boolean {
     const dueMs = since === 0 ? 0 : this.#deadlines.of(row, since, delayMs)
-    if (dueMs > this.needs.time.nowMs) this.#lookAgain(id, dueMs)
+    if (dueMs > this.needs.time.nowMs) this.#scheduleDispatch(id, dueMs)
     return dueMs <= this.needs.time.nowMs
   }
 
-  #lookAgain(id: string, atMs: number): void {
+  #scheduleDispatch(id: string, atMs: number): void {
     this.#timers.set(id, Math.min(atMs, this.#timers.get(id) ?? Infinity))
   }
 

@@ -41,7 +41,7 @@ export interface GroupsNeeds extends Pick<TableParts, 'log' | 'persistent' | 'pl
   readonly onJoined: (home: PublisherId) => void
 }
 
-interface At {
+interface EntryContext {
   readonly index: LogIndex
   readonly entry: LogEntry
   /** The number of leases that this entry has created so far. */
@@ -190,7 +190,7 @@ export class Groups extends GroupRows {
     this.set(index, id, ['g'], { ...row, missed: row.missed + count, missedAt: index, missedUpTo })
   }
 
-  #run(operation: Operation, at: At): void {
+  #run(operation: Operation, at: EntryContext): void {
     if (operation.does === 'join') return this.#join(operation, at)
     const { index, entry } = at
     const group = this.all.get(operation.group)
@@ -229,7 +229,7 @@ export class Groups extends GroupRows {
     }
   }
 
-  #join(join: OperationOf<'join'>, { index, entry }: At): void {
+  #join(join: OperationOf<'join'>, { index, entry }: EntryContext): void {
     const { group: id, name, filter, username, rules, capacity, consumer, generation } = join
     const old = this.all.get(id)
     const [previous, held] = old?.holderOf(consumer) ?? []
@@ -268,7 +268,12 @@ export class Groups extends GroupRows {
     this.needs.onJoined(home)
   }
 
-  #leave(group: Group, member: string, { isLost, isExpired, away }: Leaving, { index, entry }: At): void {
+  #leave(
+    group: Group,
+    member: string,
+    { isLost, isExpired, away }: Leaving,
+    { index, entry }: EntryContext,
+  ): void {
     const row = group.members.get(member)!
     const leases = [...group.leasesOf(member)]
     if (away !== undefined && row.consumer !== undefined && leases.length > 0) {
@@ -296,7 +301,7 @@ export class Groups extends GroupRows {
     group: Group,
     member: string,
     { lease: key, outcome, error, indexes }: OperationOf<'settle'>,
-    at: At,
+    at: EntryContext,
   ): void {
     const lease = group.leases.get(key)
     if (lease === undefined || (outcome !== 'done' && lease.member !== member)) return
@@ -315,7 +320,11 @@ export class Groups extends GroupRows {
     this.#add(group, waiting, at)
   }
 
-  #assign(group: Group, { from, to, missed, isRevived, shares }: OperationOf<'assign'>, at: At): void {
+  #assign(
+    group: Group,
+    { from, to, missed, isRevived, shares }: OperationOf<'assign'>,
+    at: EntryContext,
+  ): void {
     const cursor = isRevived === true ? 'deadCursor' : 'cursor'
     if (from !== (group.row[cursor] ?? 0)) return
     const missedAhead = group.row.missedAhead && Math.max(0, group.row.missedAhead - missed)
@@ -329,7 +338,7 @@ export class Groups extends GroupRows {
       this.unassigned.delete(group)
   }
 
-  #retry(group: Group, { lease: key, shares }: OperationOf<'retry'>, at: At): void {
+  #retry(group: Group, { lease: key, shares }: OperationOf<'retry'>, at: EntryContext): void {
     const lease = group.leases.get(key)
     if (lease === undefined || lease.member !== undefined) return
     for (const share of shares)
@@ -340,7 +349,7 @@ export class Groups extends GroupRows {
     group: Group,
     share: Share,
     { attempt, isSuspect, lackedBy, isRevived }: Omit<LeaseRow, 'indexes'>,
-    at: At,
+    at: EntryContext,
   ): void {
     const { indexes, topic, end } = share
     const { row } = group
@@ -355,7 +364,7 @@ export class Groups extends GroupRows {
   }
 
   /** Removes jobs from a lease. @returns the jobs that the lease contained */
-  #take(group: Group, key: string, indexes: readonly LogIndex[], { index }: At): LogIndex[] {
+  #take(group: Group, key: string, indexes: readonly LogIndex[], { index }: EntryContext): LogIndex[] {
     const lease = group.leases.get(key)
     if (lease === undefined) return []
     const wanted = new Set(indexes)
@@ -369,7 +378,7 @@ export class Groups extends GroupRows {
    * Adds a lease. Its key includes the epoch, since both sides of a partition may create a lease for one member at the
    * same index.
    */
-  #add(group: Group, lease: LeaseRow, at: At): void {
+  #add(group: Group, lease: LeaseRow, at: EntryContext): void {
     if (lease.indexes.length > 0)
       this.set(at.index, group.id, ['l', `${at.index}.${at.leases++} ${at.entry.epoch}`], lease)
   }

@@ -11,7 +11,7 @@ import {
 import { expandedRules, type AccessRules } from '../acl/access-rules.js'
 import type { PendingEntry } from '../mqtt-sessions/operation-batcher.js'
 import { heapCosts } from '../quotas/heap-costs.js'
-import { fairRoom, takeAll } from '../quotas/quota.js'
+import { fairAllowance, takeAll } from '../quotas/quota.js'
 import type { ClientState, Member } from '../common/client-state.js'
 import type { Departure, SessionListener } from '../common/session-listener.js'
 import { memberKey, type Group } from './group-rows.js'
@@ -87,8 +87,8 @@ export class Members implements SessionListener {
     const info = levelGate.open('group')
     if (info !== undefined)
       return refusal(levelGate.needsOperator('group') ? 'unsupported-version' : 'unavailable', info)
-    const noRoom = this.#takeRoom(client.member!, groups.idOf(request), this.#serial + 1)
-    if (noRoom !== undefined) return refusal('no-room', noRoom)
+    const overQuota = this.#claimQuota(client.member!, groups.idOf(request), this.#serial + 1)
+    if (overQuota !== undefined) return refusal('no-room', overQuota)
     const membership = new Membership(
       groupOperations,
       client,
@@ -206,12 +206,12 @@ export class Members implements SessionListener {
   }
 
   /** Claims quota for the membership, and for the group if it is new. @returns the error if a quota is exceeded */
-  #takeRoom({ username, rules }: Member, id: string, serial: number): string | undefined {
+  #claimQuota({ username, rules }: Member, id: string, serial: number): string | undefined {
     const { groups, quotas, self } = this.needs
     const members = groups.all.get(id)?.members
     if (members !== undefined && members.size > maxGroupMembers / 2) {
       const own = [...members.values()].filter((each) => each.username === username).length
-      if (fairRoom(maxGroupMembers - members.size, own) < 1)
+      if (fairAllowance(maxGroupMembers - members.size, own) < 1)
         return `${username} has used its share of the ${maxGroupMembers} members of this group`
     }
     return takeAll(username, [
@@ -245,11 +245,11 @@ export class Members implements SessionListener {
     if (!membership.isConfirmed) {
       // Hand over reclaimed jobs first: the confirmation tells a resuming member that it has no others left to settle.
       const { resumes } = request
-      if (resumes !== undefined && this.#hand(membership, group, resumes) === 'waiting') return false
+      if (resumes !== undefined && this.#deliverLeases(membership, group, resumes) === 'waiting') return false
       membership.isConfirmed = true
       worker.joined()
     }
-    const isComplete = this.#hand(membership, group, membership.capacity) === 'all'
+    const isComplete = this.#deliverLeases(membership, group, membership.capacity) === 'all'
     if (group.row.missed > membership.missed) worker.missed(group.row, membership.before)
     membership.missed = group.row.missed
     return isComplete
@@ -273,7 +273,7 @@ export class Members implements SessionListener {
   }
 
   /** Gives the worker its leases, until it holds `capacity` jobs. */
-  #hand(membership: Membership, group: Group, capacity: number): 'all' | 'full' | 'waiting' {
+  #deliverLeases(membership: Membership, group: Group, capacity: number): 'all' | 'full' | 'waiting' {
     const { streams, time } = this.needs
     const { client, handed, jobs, request } = membership
     const leases = group.leasesOf(this.#keyOf(membership))

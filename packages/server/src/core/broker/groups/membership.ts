@@ -24,7 +24,7 @@ export interface Worker {
 interface HeldJob {
   readonly lease: string
   readonly index: LogIndex
-  /** It is the job's last attempt. Only then is its error logged. */
+  /** Whether this is the job's last attempt. Only then is its error logged. */
   readonly isLast: boolean
 }
 

@@ -83,7 +83,7 @@ export class Archiver implements LogProjection {
     return this.#users.oldest
   }
 
-  /** Undefined without a disk, or if its size is unknown. */
+  /** The disk's free space and its thresholds. Undefined without a disk, or if its size is unknown. */
   get disk(): { free: number; floor: number; reserve: number } | undefined {
     const { spareBytes: free } = this.needs.archive.store
     const { floorBytes: floor, reserveBytes } = this.#eviction.floor

@@ -31,7 +31,7 @@ export interface Credentials {
    * Called once, before any answer, if the credentials are invalid as far as this server knows. `userExists`
    * distinguishes a wrong password from an unknown name.
    */
-  readonly failed: (isThere: boolean) => void
+  readonly failed: (userExists: boolean) => void
   readonly refused: (reason: Refusal) => void
   /** Replaces `failed` and `refused` if neither the log nor any server knows the name. */
   readonly unknown?: (() => void) | undefined

@@ -34,11 +34,11 @@ export class CatchingUp {
    * @param decide starts the pending request that the client waits for
    */
   wait(client: ClientState, lineage: Lineage | undefined, decide: () => Decision, go: () => void): void {
-    if (this.#knowsAsMuch(lineage)) return go()
+    if (this.#hasCaughtUpWith(lineage)) return go()
     const untilMs = lineage === undefined ? Infinity : this.needs.time.nowMs + this.needs.timers.graceMs()
     this.#waiting.set(client, {
       decision: this.needs.decisions.of(client) ?? decide(),
-      isReady: () => this.#knowsAsMuch(lineage),
+      isReady: () => this.#hasCaughtUpWith(lineage),
       untilMs,
       isFetching: () => this.#isFetching(lineage ?? []),
       go,
@@ -86,7 +86,7 @@ export class CatchingUp {
     return role.isOrphan || !loads.hasCaughtUp() || commonPrefix(lineage, log.lineage) > commit.applied
   }
 
-  #knowsAsMuch(lineage: Lineage | undefined): boolean {
+  #hasCaughtUpWith(lineage: Lineage | undefined): boolean {
     const { log, commit, role, loads } = this.needs
     const { applied } = commit
     // A new client has no position, and would treat the whole log as new.

@@ -4,7 +4,7 @@ import type { ClientState, Member } from '../common/client-state.js'
 import type { Directory } from '../accounts/directory.js'
 import type { LoginCredentials } from '../common/login-request.js'
 import { whyNoName } from '../accounts/name-rules.js'
-import { outsideAccount } from '../accounts/outside-user.js'
+import { externalAccountId } from '../accounts/external-user.js'
 
 /**
  * The user that the client's certificate identifies, a refusal, or undefined if the login does not use a certificate.
@@ -31,6 +31,6 @@ export function memberByCertificate(
   // Ignoring the token would drop its permissions, which may be restrictions.
   if (token !== undefined)
     return refusal('bad-credentials', 'log in with either a client certificate or a token, not both')
-  const account = directory.find(name)?.account ?? outsideAccount
+  const account = directory.find(name)?.account ?? externalAccountId
   return { username: name, secret, verifier: undefined, account, rules: [], untilMs: openedMs + validMs }
 }

@@ -7,7 +7,7 @@ import type { ClientState, Member } from '../common/client-state.js'
 import type { AccountAnswer } from '../accounts/account-answer.js'
 import type { LoginCredentials } from '../common/login-request.js'
 import { whyNoName } from '../accounts/name-rules.js'
-import { outsideAccount } from '../accounts/outside-user.js'
+import { externalAccountId } from '../accounts/external-user.js'
 import type { Registration } from './registration.js'
 import type { LoginParts } from './parts.js'
 
@@ -69,7 +69,7 @@ export class ExternalAccounts {
     const { directory, registration } = this.needs
     const { username } = member
     if (!directory.isFree(username)) return asked.right(member)
-    registration.enterAgain({ username, salt: outsideAccount, verifier: outsideAccount }, () => {
+    registration.enterAgain({ username, salt: externalAccountId, verifier: externalAccountId }, () => {
       if (!asked.isAlive()) return
       if (directory.isFree(username)) asked.undecided(`the account ${username} has just changed`)
       else asked.right(member)
@@ -78,7 +78,7 @@ export class ExternalAccounts {
 
   #isRegistered(username: string): boolean {
     const owner = this.needs.directory.find(username)
-    return owner !== undefined && owner.account !== outsideAccount
+    return owner !== undefined && owner.account !== externalAccountId
   }
 
   #memberFrom(answer: AccountAnswer, secret: string | undefined): Member | Refusal {
@@ -91,7 +91,7 @@ export class ExternalAccounts {
     const whyNot = whyNoName(username)
     if (whyNot !== undefined) return refusal('bad-name', `${username} ${whyNot}`)
     const member = {
-      ...{ username, secret, verifier: undefined, account: outsideAccount, rules },
+      ...{ username, secret, verifier: undefined, account: externalAccountId, rules },
       ...(validMs === undefined ? {} : { untilMs: this.needs.time.nowMs + validMs, graceMs }),
     }
     return this.needs.memberRights.whyNot(member) ?? member

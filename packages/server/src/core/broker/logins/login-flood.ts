@@ -45,7 +45,7 @@ interface OpenFlood extends LoginQuestion {
   readonly from: LinkId | undefined
   readonly expiresMs: number
   /** Branches that have not answered. */
-  readonly owing: Set<LinkId>
+  readonly unanswered: Set<LinkId>
   readonly salts: Set<string>
   busy: boolean
   readonly answered: Answered
@@ -88,7 +88,7 @@ export class LoginFlood {
 
   allowed(link: LinkId, message: ServerMessageOf<'LOGIN_ALLOWED'>): void {
     const flood = this.#open.get(message.nonce)
-    if (flood?.owing.has(link) !== true || !isAbout(flood, message)) return
+    if (flood?.unanswered.has(link) !== true || !isAbout(flood, message)) return
     const account = registrationOf(message)
     const { username } = account
     const { directory, provisional, amendments } = this.needs
@@ -102,7 +102,7 @@ export class LoginFlood {
 
   denied(link: LinkId, { nonce, salts, busy }: ServerMessageOf<'LOGIN_DENIED'>): void {
     const flood = this.#open.get(nonce)
-    if (flood?.owing.delete(link) !== true) return
+    if (flood?.unanswered.delete(link) !== true) return
     for (const salt of salts) if (flood.salts.size < maxOfferedSalts) flood.salts.add(salt)
     flood.busy ||= busy
     this.#settle(flood)
@@ -112,7 +112,7 @@ export class LoginFlood {
   linkLost(link: LinkId): void {
     for (const flood of [...this.#open.values()]) {
       if (flood.from === link) this.#close(flood)
-      else if (flood.owing.delete(link)) this.#settle(flood)
+      else if (flood.unanswered.delete(link)) this.#settle(flood)
     }
   }
 
@@ -133,8 +133,8 @@ export class LoginFlood {
   /** @returns the nonce, if an answer is pending */
   #flood(question: LoginQuestion, from: LinkId | undefined, answered: Answered): number | undefined {
     const { time, options, links } = this.needs
-    const owing = new Set(this.#neighboursBut(from))
-    if (owing.size === 0) {
+    const unanswered = new Set(this.#neighboursBut(from))
+    if (unanswered.size === 0) {
       answered(unknownUser)
       return undefined
     }
@@ -147,13 +147,13 @@ export class LoginFlood {
     const nonce = this.#nextNonce++
     this.#openFrom.set(from, openFromThere + 1)
     this.#open.set(nonce, {
-      ...{ username, salt, verifier, nonce, from, owing, answered },
+      ...{ username, salt, verifier, nonce, from, unanswered, answered },
       expiresMs: time.nowMs + options.timing.decideWithinMs,
       salts: new Set(),
       busy: false,
     })
     const pair = salt === undefined || verifier === undefined ? {} : { salt, verifier }
-    for (const link of owing) links.send(link, { type: 'LOGIN_REQUEST', nonce, username, ...pair })
+    for (const link of unanswered) links.send(link, { type: 'LOGIN_REQUEST', nonce, username, ...pair })
     return nonce
   }
 
@@ -185,7 +185,7 @@ export class LoginFlood {
   #settle(flood: OpenFlood): void {
     // One salt is enough in the first round; the second returns any others.
     const isEnough = flood.verifier === undefined && flood.salts.size > 0
-    if (flood.owing.size > 0 && !isEnough) return
+    if (flood.unanswered.size > 0 && !isEnough) return
     this.#close(flood)
     flood.answered({ account: undefined, salts: [...flood.salts], busy: flood.busy })
   }

@@ -106,12 +106,12 @@ export class LoginGuard {
     const { limit } = byAddress
     const addressWaitMs = byAddress.waitMs(addressGroup, limit - 1, nowMs)
     if (addressWaitMs === 0) return undefined
-    const words = `too many failed logins from ${addressGroup} (${limit} a minute at most)`
+    const message = `too many failed logins from ${addressGroup} (${limit} a minute at most)`
     const untilNoFailureMs = byName.waitMs(key, 0, nowMs)
-    if (untilNoFailureMs > 0) return `${words}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
+    if (untilNoFailureMs > 0) return `${message}, ${again(Math.min(addressWaitMs, untilNoFailureMs))}`
     // An unknown name triggers a lookup that loads other servers.
     if (!this.#isKnown(username) && deciding >= Math.ceil(decidingPerAddress / unknownShare))
-      return `${words}, ${again(addressWaitMs)}`
+      return `${message}, ${again(addressWaitMs)}`
     return undefined
   }
 
@@ -119,7 +119,7 @@ export class LoginGuard {
   failed(
     { addressGroup, isTrusted }: ClientState,
     username: string,
-    isThere: boolean,
+    userExists: boolean,
     secret?: string,
   ): void {
     if (addressGroup === undefined) return
@@ -131,7 +131,7 @@ export class LoginGuard {
     if (this.#wrong.size > maxBuckets) this.#wrong.delete(oldest!)
     for (const { byAddress, byName } of isRepeat ? [this.#all] : [this.#all, this.#guesses]) {
       if (isTrusted !== true) byAddress.add(addressGroup, nowMs)
-      if (isThere) byName.add(keyOf(addressGroup, username), nowMs)
+      if (userExists) byName.add(keyOf(addressGroup, username), nowMs)
     }
   }
 

@@ -7,7 +7,7 @@ import type { ClientState, Member } from '../common/client-state.js'
 import { InvalidCommand, type Decoded } from '../common/invalid-command.js'
 import type { LoginCredentials } from '../common/login-request.js'
 import type { ExternalAccounts } from './external-accounts.js'
-import { outsideAccount } from '../accounts/outside-user.js'
+import { externalAccountId } from '../accounts/external-user.js'
 import type { LoginParts } from './parts.js'
 
 interface LoginRenewalNeeds extends LoginParts {
@@ -23,7 +23,7 @@ export class LoginRenewal {
     const { member } = client
     if (client.certificate !== undefined && 'name' in client.certificate)
       return this.#answer(client, refusal('forbidden', 'this login lasts as long as its client certificate'))
-    if (member?.account !== outsideAccount)
+    if (member?.account !== externalAccountId)
       return this.#answer(client, refusal('forbidden', 'this login does not expire'))
     if (this.#pending.has(client)) return this.#refuse(client, unavailable('a renewal is in progress'))
     if (credentials instanceof InvalidCommand)

@@ -19,8 +19,8 @@ import { InvalidCommand } from '../common/invalid-command.js'
 import type { Decision } from '../sessions/decisions.js'
 import { queueLimitEntries } from '../publishing/backpressure.js'
 import type { Backlog, DeliveryStart } from '../durable/backlog.js'
-import { takeConnection, whyNoRoomForDevice } from './login-room.js'
-import { outsideAccount } from '../accounts/outside-user.js'
+import { claimConnectionQuota, whyDeviceOverQuota } from './login-quotas.js'
+import { externalAccountId } from '../accounts/external-user.js'
 import type { Authentication } from './authentication.js'
 import { memberByCertificate } from './certificate-login.js'
 import type { Applicant, ExternalAccounts } from './external-accounts.js'
@@ -142,7 +142,7 @@ class LoginAttempt {
   #fallBack(username: string, secret: string): void {
     const { loginGuard, memberRights } = this.needs
     loginGuard.triedUnknown(this.client, username, secret)
-    const ban = memberRights.whyNot({ username, secret, verifier: undefined, account: outsideAccount })
+    const ban = memberRights.whyNot({ username, secret, verifier: undefined, account: externalAccountId })
     if (ban !== undefined) return this.#refuse(ban)
     this.#unknownName = username
     this.#request = { ...this.#request, username: anonymous, secret: undefined }
@@ -213,7 +213,7 @@ class LoginAttempt {
         this.#request = { ...this.#request, ticket }
         this.#requestSlot({ username, secret, verifier, account })
       },
-      failed: (isThere) => loginGuard.failed(this.client, username, isThere, secret),
+      failed: (userExists) => loginGuard.failed(this.client, username, userExists, secret),
       refused: (reason) => this.#refuse(reason),
       unknown: this.#mayFallBack ? () => this.#fallBack(username, secret) : undefined,
     })
@@ -225,8 +225,8 @@ class LoginAttempt {
     const member = { ...owner, ...(device !== '' && { device }), ...(clientId !== '' && { clientId }) }
     this.#move('placing')
     if (!this.#checkDeviceLimit(member)) return
-    const noRoom = whyNoRoomForDevice(this.needs, member)
-    if (noRoom !== undefined) return this.#refuse(noRoom)
+    const overQuota = whyDeviceOverQuota(this.needs, member)
+    if (overQuota !== undefined) return this.#refuse(overQuota)
     capacity.ask({
       client: this.client,
       replaces:
@@ -292,10 +292,10 @@ class LoginAttempt {
     // A concurrent login elsewhere may have taken the user's last device slot.
     if (!this.#checkDeviceLimit(member)) return
     // Admitted by a provisional account whose registration is still not in the log: the servers that had it died.
-    const heard = provisional.find(username)
-    const isHeard = heard !== undefined && heard.verifier === verifier
-    if (isHeard && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
-      registration.enterAgain(heard)
+    const cached = provisional.find(username)
+    const isProvisional = cached !== undefined && cached.verifier === verifier
+    if (isProvisional && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
+      registration.enterAgain(cached)
     this.#enter(member, welcome.startOfUser(this.#request, backlog))
   }
 
@@ -340,10 +340,10 @@ class LoginAttempt {
     const name = this.#unknownName
     if (memberRights.whyNot(member) !== undefined || (name !== undefined && this.needs.directory.find(name)))
       return this.#refuse(unavailable(`the account ${name ?? member.username} has just changed, try again`))
-    const noRoom =
+    const overQuota =
       this.needs.numbered.whyNotRestore(this.client, this.#request) ??
-      takeConnection(this.needs, this.client, member, this.#request.choice?.filters)
-    if (noRoom !== undefined) return this.#refuse(noRoom)
+      claimConnectionQuota(this.needs, this.client, member, this.#request.choice?.filters)
+    if (overQuota !== undefined) return this.#refuse(overQuota)
     this.#move('in')
     decisions.end(this.client)
     welcome.say(this.client, member, this.#request, start)

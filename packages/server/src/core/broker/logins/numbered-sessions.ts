@@ -38,8 +38,8 @@ export class NumberedSessions {
 
   /** The request under the user's authenticated name. A session created for the claimed name is carried over. */
   renamed(request: LoginRequest, username: string): LoginRequest {
-    const { resume, username: said } = request
-    if (resume === undefined || said === username || !this.isOwn(resume, said))
+    const { resume, username: claimedName } = request
+    if (resume === undefined || claimedName === username || !this.isOwn(resume, claimedName))
       return { ...request, username }
     const publisher = publisherOf(this.#idOf(resume, username), undefined)
     return { ...request, username, resume: { ...resume, publisher } }

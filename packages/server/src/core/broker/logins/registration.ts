@@ -13,7 +13,7 @@ import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { Dismissals } from './dismissals.js'
 import { banned, nameTaken } from '../accounts/member-rights.js'
-import { hasOutsideUsers } from '../accounts/outside-user.js'
+import { hasExternalUsers } from '../accounts/external-user.js'
 import { unknownOwner } from '../quotas/usage.js'
 import type { LoginParts } from './parts.js'
 
@@ -51,7 +51,7 @@ export class Registration implements LogProjection {
     if (options.outsideAccounts === true)
       return notRegistered(username, 'external-accounts', 'the accounts of this cluster are kept elsewhere')
     // With client certificates, anyone could otherwise take a device's name, and its permissions.
-    if (options.limits.registration === 'closed' || hasOutsideUsers(options))
+    if (options.limits.registration === 'closed' || hasExternalUsers(options))
       return notRegistered(username, 'forbidden', 'registration is closed, ask an operator for an account')
     const whyNotName = whyNoName(username)
     if (whyNotName !== undefined) return refusal('bad-name', `${username} ${whyNotName}`)
@@ -61,18 +61,19 @@ export class Registration implements LogProjection {
     if (directory.find(username) !== undefined) return nameTaken(username)
     const ban = directory.banOf(username)
     if (ban !== undefined) return banned({ username, ban })
-    const noRoom = quotas.users.whyNot(unknownOwner, 1)
-    if (noRoom !== undefined) return notRegistered(username, 'no-room', noRoom)
+    const overQuota = quotas.users.whyNot(unknownOwner, 1)
+    if (overQuota !== undefined) return notRegistered(username, 'no-room', overQuota)
     const wait = loginGuard.whyNot(client, username)
     return wait === undefined ? undefined : notRegistered(username, 'unavailable', wait)
   }
 
   /** Dismisses clients whose account has lost its name to this registration. */
   applied({ body, won }: RegisterOutcome): void {
-    const wasHeard = this.needs.provisional.drop(body.username)
+    const wasProvisional = this.needs.provisional.drop(body.username)
     // Unless the name had a provisional account, clients of a different account exist only after a truncation, so a
     // full scan is avoided. An operator may also have given the name of a connected external user to a new account.
-    if (!won || wasHeard || hasOutsideUsers(this.needs.options)) this.needs.dismissals.changed(body.username)
+    if (!won || wasProvisional || hasExternalUsers(this.needs.options))
+      this.needs.dismissals.changed(body.username)
     else this.needs.dismissals.taken(body.username)
   }
 

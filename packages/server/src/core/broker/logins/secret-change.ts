@@ -10,7 +10,7 @@ import { InvalidCommand, valid } from '../common/invalid-command.js'
 import { equalInConstantTime } from '../../base/equal-in-constant-time.js'
 import { whyNoHash, type JobResult } from './jobs.js'
 import { whyNoSecret } from '../accounts/name-rules.js'
-import { keptElsewhere } from '../accounts/outside-user.js'
+import { keptElsewhere } from '../accounts/external-user.js'
 import type { LoginParts } from './parts.js'
 
 export class SecretChange {
@@ -52,8 +52,8 @@ export class SecretChange {
     if (verifier === undefined) return notChanged('external-accounts', keptElsewhere(username))
     const wait = loginGuard.whyNot(client, username, given)
     if (wait !== undefined) return notChanged('unavailable', wait)
-    const flaw = whyNoSecret(newSecret)
-    if (flaw !== undefined) return notChanged('bad-password', flaw)
+    const whyInvalid = whyNoSecret(newSecret)
+    if (whyInvalid !== undefined) return notChanged('bad-password', whyInvalid)
     const levelTooLow = levelGate.whyNot('account')
     if (levelTooLow !== undefined) return notChanged('unavailable', levelTooLow)
     if (given !== undefined && equalInConstantTime(given, secret)) return undefined
@@ -78,8 +78,8 @@ export class SecretChange {
     const { username } = member
     const account = member.account!
     const knows = amendments.rowOf({ username, account })?.secret?.knows ?? []
-    const word = { salt, verifier, isOperators: false }
-    const body: AccountBody = { username, account, does: 'secret', secret: word, knows }
+    const credentials = { salt, verifier, isOperators: false }
+    const body: AccountBody = { username, account, does: 'secret', secret: credentials, knows }
     const decision = decisions.of(client)
     const renewed: Member = { ...member, secret, verifier }
     client.renewed = renewed

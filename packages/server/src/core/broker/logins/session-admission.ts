@@ -8,7 +8,7 @@ import { levelFive } from '../common/level-five.js'
 import { lacksAny, onlyReliable, openBacklog } from '../delivery/archived-backlog.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 import { keepResendsMs } from '../mqtt-sessions/persistent-sessions.js'
-import { formerName, isShared, singledOut, type FormerRow, type WillRow } from '../mqtt-sessions/rows.js'
+import { formerName, isShared, inFlightIndexes, type FormerRow, type WillRow } from '../mqtt-sessions/rows.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { takeAll } from '../quotas/quota.js'
 
@@ -121,7 +121,7 @@ export class SessionAdmission {
     const formerAfter = (index: LogIndex): string[] => [
       ...new Set(former.filter((row) => row.until > index).map(({ filter }) => filter)),
     ]
-    const inFlight = progress === undefined ? [] : singledOut(progress)
+    const inFlight = progress === undefined ? [] : inFlightIndexes(progress)
     const lacksInFlight = (asks: 'none' | 'known'): boolean | undefined =>
       lacksAny(this.needs, { client, filters: [...filters, ...formerAfter(0)] }, inFlight, asks)
     const tests = [

@@ -9,7 +9,7 @@ import {
 } from '@jwp/protocol'
 import type { ClientState, Member, NumberedSession } from '../common/client-state.js'
 import { deniedList, type PresenceRights } from '../delivery/presence-rights.js'
-import type { Taken } from '../delivery/stream.js'
+import type { MessageKinds } from '../delivery/stream.js'
 import { clipToKept } from '../delivery/archived-backlog.js'
 import type { Backlog, DeliveryStart } from '../durable/backlog.js'
 import { onlineList } from '../presence/online-list.js'
@@ -116,7 +116,7 @@ export class Welcome {
       this.needs.clientWindows.begin(client.id, request.choice?.window)
       streams.join(client.id, {
         format: features.confirmsDelivery ? 'positioned' : 'plain',
-        taken: takenBy(client, request),
+        taken: messageKindsOf(client, request),
         presenceAfter: getsPresence ? presence.at : undefined,
         after: at,
         ...(durable.length === 0
@@ -141,7 +141,7 @@ export class Welcome {
         ...this.needs.connectionLog.describe(client),
         ...(device && { device }),
       })
-      balance.arrived(client, { goesOn: client.session !== undefined && resume !== undefined })
+      balance.arrived(client, { isResuming: client.session !== undefined && resume !== undefined })
     }
     decisions.nextLines(client)
   }
@@ -182,7 +182,7 @@ export class Welcome {
   }
 }
 
-function takenBy({ features }: ClientState, { choice }: LoginRequest): Taken {
+function messageKindsOf({ features }: ClientState, { choice }: LoginRequest): MessageKinds {
   if (!features.usesTopics) return 'broadcasts'
   return choice?.broadcasts === false ? 'topics' : 'both'
 }

@@ -15,7 +15,7 @@ import {
 import type { MessageCodec } from '../common/message-codec.js'
 import type { Arrivals } from './arrivals.js'
 import type { Reach } from './audience.js'
-import type { Passage, TraceWish } from './passage.js'
+import type { Passage, TraceWish } from './trace-records.js'
 
 /** Messages followed at once. On overflow the oldest is reported incomplete. */
 const maxFollowed = 1_000

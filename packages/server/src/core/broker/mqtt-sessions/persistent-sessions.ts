@@ -26,7 +26,7 @@ import {
   isSameRow,
   isShared,
   operationsShape,
-  singledOut,
+  inFlightIndexes,
   type Operation,
   type OperationOf,
   type PendingFilter,
@@ -53,13 +53,13 @@ export const keepResendsMs = 86_400_000
 /** A shared empty list. Most progress rows have no exceptions, and each stays in memory as long as its log entry. */
 const none: readonly never[] = []
 
-interface At {
+interface EntryContext {
   readonly index: LogIndex
   readonly entry: Pick<LogEntry, 'epoch' | 'publisher' | 'timestamp'>
 }
 
 export class PersistentSessions extends SessionRows {
-  /** The indexes of void messages, which no subscriber gets. Each is the first message of its run. */
+  /** The indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of its run. */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
@@ -97,7 +97,7 @@ export class PersistentSessions extends SessionRows {
   *pendingOf(key: string): Generator<PendingFilter> {
     const progress = this.get(key, 'p')
     const [mark, sentUpTo] = [this.markOf(key), progress?.sentUpTo ?? 0]
-    const inFlight = sentUpTo > 0 ? singledOut(progress!) : []
+    const inFlight = sentUpTo > 0 ? inFlightIndexes(progress!) : []
     const current = this.all(key, 's').map(([filter, { qos, after }]) => ({
       filter,
       qos,
@@ -111,7 +111,7 @@ export class PersistentSessions extends SessionRows {
     }
   }
 
-  /** Checks only the first message of each uniform run, since a message that may be void always begins a run. */
+  /** Checks only the first message of each run, since a will or a possible duplicate always begins a run. */
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count; k = uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
@@ -172,7 +172,7 @@ export class PersistentSessions extends SessionRows {
     this.onChanged()
   }
 
-  #run(operation: Operation, at: At): void {
+  #run(operation: Operation, at: EntryContext): void {
     const { index, entry } = at
     const { key, stamp } = operation
     if (operation.does === 'alive') {
@@ -237,7 +237,7 @@ export class PersistentSessions extends SessionRows {
       expiryMs,
       keepsResends: areYoung = false,
     }: OperationOf<'connect'>,
-    { index, entry }: At,
+    { index, entry }: EntryContext,
   ): void {
     const before = this.sessions.get(key)
     // Ignore a stale connect, which a partition merge has appended again.
@@ -281,7 +281,10 @@ export class PersistentSessions extends SessionRows {
   }
 
   /** Undoes `lose`, unless another connection has come since, or the session has expired. */
-  #rejoin({ key, stamp, username, clientId, expiryMs }: OperationOf<'connect'>, { index, entry }: At): void {
+  #rejoin(
+    { key, stamp, username, clientId, expiryMs }: OperationOf<'connect'>,
+    { index, entry }: EntryContext,
+  ): void {
     const before = this.sessions.get(key)
     if (before === undefined ? expiryMs > 0 : before.stamp !== stamp || before.previous !== stamp) return
     const row = before ?? { username, clientId, expiryMs, stamp, home: entry.publisher, createdBy: stamp }
@@ -303,7 +306,7 @@ export class PersistentSessions extends SessionRows {
    * Applies a server's delivery watermark. It is ignored if merged into another log, which may lack the progress of the
    * sessions that lagged behind it.
    */
-  #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: At): void {
+  #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: EntryContext): void {
     if (commonIndex(this.needs.log, at, index) === at.at(-1)?.[1] && this.connectedAt.has(entry.publisher))
       this.set(index, '', ['m', entry.publisher], mark)
   }
@@ -316,7 +319,7 @@ export class PersistentSessions extends SessionRows {
 
   #progress(
     { key, at, mark, acknowledged, assigned, sentUpTo, dropsFormer, follows }: OperationOf<'progress'>,
-    { index, entry }: At,
+    { index, entry }: EntryContext,
     isConnected: boolean,
   ): void {
     const common = commonIndex(this.needs.log, at, index)
@@ -354,7 +357,12 @@ export class PersistentSessions extends SessionRows {
     this.onChanged(key)
   }
 
-  #end({ index, entry: { timestamp } }: At, key: string, row: SessionRow, reason: string | undefined): void {
+  #end(
+    { index, entry: { timestamp } }: EntryContext,
+    key: string,
+    row: SessionRow,
+    reason: string | undefined,
+  ): void {
     const will = this.get(key, 'w', row.stamp)
     const dueAt = timestamp + Math.min(will?.delayMs ?? 0, row.expiryMs) * ticksPerMs
     if (will !== undefined) this.set(index, key, ['w', row.stamp], { ...will, dueAt })

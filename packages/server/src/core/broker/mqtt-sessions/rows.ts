@@ -107,14 +107,14 @@ export interface ProgressRow {
   /** The acknowledged messages after `mark`. From feature level 6, those up to `sentUpTo` may be omitted. */
   readonly acknowledged: readonly LogIndex[]
   readonly assigned: readonly Assignment[]
-  /** Of the messages up to here, the session waits only for those in `assigned`. Feature level 5. */
+  /** Of the messages up to this index, the session still needs only those in `assigned`. Feature level 5. */
   readonly sentUpTo?: LogIndex | undefined
   /** The session is connected, and its server's watermark replaces `mark` if it is higher. Feature level 6. */
   readonly follows?: boolean | undefined
 }
 
 /** The messages up to `sentUpTo` that must be read again, in order. */
-export const singledOut = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): LogIndex[] =>
+export const inFlightIndexes = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): LogIndex[] =>
   assigned
     .filter(({ state, retained }) => state !== 'received' && retained === undefined)
     .flatMap(({ index }) => (index > mark && index <= sentUpTo ? [index] : []))
@@ -123,7 +123,7 @@ export const singledOut = ({ mark, assigned, sentUpTo = 0 }: ProgressRow): LogIn
 /** A test whether all messages of a former subscription are acknowledged, although an earlier message may not be. */
 export function deliveredTest(progress: ProgressRow): (row: FormerRow) => boolean {
   const upTo = Math.max(progress.mark, progress.sentUpTo ?? 0)
-  const open = singledOut(progress)
+  const open = inFlightIndexes(progress)
   return ({ after, until }) => until <= upTo && !open.some((index) => after < index && index <= until)
 }
 
@@ -173,7 +173,7 @@ export type Operation = { readonly key: string; readonly stamp: number } & (
         /** The replaced subscription still applies up to `at`. Feature level 5. */
         readonly keepsFormer?: boolean | undefined
       })
-  /** With `at`, the subscription still applies up to there. Feature level 5. */
+  /** If `at` is given, the subscription still applies up to that position. Feature level 5. */
   | { readonly does: 'unsubscribe'; readonly filter: string; readonly at?: LogPosition | undefined }
   | { readonly does: 'release'; readonly id: number }
   /** Records delivery progress. The indexes refer to the log that ends at `at`. */

@@ -1,6 +1,6 @@
 /** Which account a session belongs to. Its key is a hash, so that the next owner of a name inherits nothing. */
 import type { Platform } from '@jwp/protocol'
-import { hasOutsideUsers, outsideAccount } from '../accounts/outside-user.js'
+import { hasExternalUsers, externalAccountId } from '../accounts/external-user.js'
 import { maxShownId } from '../common/connection-change.js'
 import type { TableParts } from './parts.js'
 import type { SessionRow } from './rows.js'
@@ -44,7 +44,8 @@ export class SessionOwners {
     const { amendments, directory, options } = this.needs
     const deleted = amendments.deletedOf(username)
     const isReplaced =
-      hasOutsideUsers(options) && (directory.find(username)?.account ?? outsideAccount) !== outsideAccount
-    return isReplaced ? [...deleted, outsideAccount] : deleted
+      hasExternalUsers(options) &&
+      (directory.find(username)?.account ?? externalAccountId) !== externalAccountId
+    return isReplaced ? [...deleted, externalAccountId] : deleted
   }
 }

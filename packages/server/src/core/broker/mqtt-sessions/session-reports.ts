@@ -15,7 +15,7 @@ export interface SessionReport {
   readonly clientId: string
   /** The server that the client is connected to, or undefined if it is offline. */
   readonly server: string | undefined
-  /** In Unix milliseconds. */
+  /** When the session went offline, in Unix milliseconds. */
   readonly offlineSinceMs: number | undefined
   /** How long the session outlives its connection, or 0 for a clean session. */
   readonly expiryMs: number

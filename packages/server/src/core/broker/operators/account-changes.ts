@@ -12,12 +12,12 @@ import {
 import type { Amendments } from '../accounts/amendments.js'
 import { whyNoName, whyNoSecret } from '../accounts/name-rules.js'
 import {
-  hasOutsideUsers,
+  hasExternalUsers,
   keptElsewhere,
-  outsideAccount,
-  outsideUser,
+  externalAccountId,
+  externalUser,
   type AccountOwner,
-} from '../accounts/outside-user.js'
+} from '../accounts/external-user.js'
 import type { OperatorAction } from '../common/entry-summary.js'
 import { levelFive } from '../common/level-five.js'
 import type { Logins } from '../logins/create-logins.js'
@@ -62,7 +62,7 @@ export class AccountChanges {
         ? `has more than ${maxUsernameBytes} bytes`
         : whyNoName(username)
     const owner = directory.find(username)
-    const isExternal = owner?.account === outsideAccount
+    const isExternal = owner?.account === externalAccountId
     if (username === anonymous || (owner !== undefined && !isExternal)) return this.#refuse(request, taken)
     const whyNot = badName === undefined ? whyNoSecret(secret) : `${username} ${badName}`
     if (whyNot !== undefined) return this.#refuse(request, whyNot)
@@ -88,14 +88,15 @@ export class AccountChanges {
    */
   #withoutAccount({ username, does }: AccountChange): AccountOwner | undefined {
     const { options, amendments } = this.needs
-    const user = outsideUser(username, amendments)
+    const user = externalUser(username, amendments)
     if (user.ban !== undefined && (does === 'ban' || does === 'unban')) return user
     const isName = utf8Length(username) <= maxUsernameBytes && whyNoName(username) === undefined
-    return hasOutsideUsers(options) && isName ? user : undefined
+    return hasExternalUsers(options) && isName ? user : undefined
   }
 
   #whyNot({ username, account, ban }: AccountOwner, change: AccountChange): string | undefined {
-    const isOutside = account === outsideAccount && (hasOutsideUsers(this.needs.options) || ban !== undefined)
+    const isOutside =
+      account === externalAccountId && (hasExternalUsers(this.needs.options) || ban !== undefined)
     if (isOutside && (change.does === 'passwd' || change.does === 'delete'))
       return `${keptElsewhere(username)}: change it there, or ban it here`
     switch (change.does) {
@@ -125,7 +126,7 @@ export class AccountChanges {
     }
   }
 
-  /** Only current connections: if the entry is logged again later, it must not end newer ones. */
+  /** A kick lists the current connections, so that it cannot end newer ones if its entry is logged again later. */
   #connectionsOf(username: string): Extract<AccountDeed, { does: 'kick' }>['connections'] {
     const { presence, persistent } = this.needs
     const sessions = [...persistent.sessions.values()].filter(
@@ -175,8 +176,8 @@ export class AccountChanges {
   #changeBanOfName({ username, account, ban: before }: AccountOwner, action: AccountDeed): void {
     const { amendments, levelGate, ownEntries } = this.needs
     const ban = action.does === 'ban' ? action.ban : action.does === 'delete' ? before : undefined
-    if (ban === undefined || account === outsideAccount) return
-    const name = outsideUser(username, amendments)
+    if (ban === undefined || account === externalAccountId) return
+    const name = externalUser(username, amendments)
     const isNeeded =
       action.does === 'delete'
         ? name.ban === undefined

@@ -1,6 +1,11 @@
 /** Queries for `jwp users`: local sessions, and a user's state in the log. */
 import { anonymous, userOfRecipient, type ClientId, type Timestamp } from '@jwp/protocol'
-import { hasOutsideUsers, outsideAccount, outsideUser, type AccountOwner } from '../accounts/outside-user.js'
+import {
+  hasExternalUsers,
+  externalAccountId,
+  externalUser,
+  type AccountOwner,
+} from '../accounts/external-user.js'
 import { summariesOf } from '../monitoring/clients/client-list.js'
 import { connectedClient, nameOfServer, storedRecipient } from '../monitoring/clients/known-clients.js'
 import { finish, type Job } from '../monitoring/job.js'
@@ -62,8 +67,8 @@ export class Users {
     const { options, directory, amendments, presence } = this.needs
     const names = new Set(directory.names())
     for (const { username, account } of amendments.rows())
-      if (account === outsideAccount && this.#externalUser(username) !== undefined) names.add(username)
-    if (hasOutsideUsers(options))
+      if (account === externalAccountId && this.#externalUser(username) !== undefined) names.add(username)
+    if (hasExternalUsers(options))
       for (const [recipient] of presence.rows()) names.add(userOfRecipient(recipient))
     return names
   }
@@ -104,9 +109,9 @@ export class Users {
   /** A name without an account is known if it is banned, or an external user has logged in with it. */
   #externalUser(username: string): AccountOwner | undefined {
     const { options, amendments, presence } = this.needs
-    const user = outsideUser(username, amendments)
+    const user = externalUser(username, amendments)
     const wasHere =
-      hasOutsideUsers(options) &&
+      hasExternalUsers(options) &&
       presence.recipientsOf(username).some((each) => presence.row(each) !== undefined)
     return wasHere || user.ban !== undefined ? user : undefined
   }

@@ -8,7 +8,7 @@
 import { anonymous, type LinkId, type ServerMessage, type ServerMessageOf } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { LinkOwner, PeerLink } from '../../replication/services.js'
-import { Expected } from './expected.js'
+import { ExpectedClients } from './expected-clients.js'
 import { Offers, type Acceptance, type Candidate, type Offer } from './offers.js'
 import { redirect } from './redirecting.js'
 import type { Loads } from './loads.js'
@@ -41,11 +41,11 @@ const minStayMs = 1_000
 
 export class Balance implements LinkOwner {
   readonly #offers: Offers
-  readonly #expected: Expected
+  readonly #expected: ExpectedClients
   /** Clients that have just logged in, and have not yet been considered for a redirect. */
   readonly #newClients = new Set<ClientState>()
   /** Clients that have used a reservation and are still logging in. */
-  readonly #came = new WeakSet<ClientState>()
+  readonly #usedReservation = new WeakSet<ClientState>()
   /** Consecutive refused offers. */
   #refusals = 0
   /** When to consider moving connected clients; undefined: nothing has changed. */
@@ -57,7 +57,7 @@ export class Balance implements LinkOwner {
   movedCount = 0
 
   constructor(private readonly needs: BalanceNeeds) {
-    this.#expected = new Expected(needs)
+    this.#expected = new ExpectedClients(needs)
     this.#offers = new Offers(
       needs,
       'offer',
@@ -79,15 +79,20 @@ export class Balance implements LinkOwner {
   /** An authenticated client has got a slot, which uses up a reservation if there is one. */
   placed(client: ClientState): void {
     if (!this.#expected.arrived()) return
-    this.#came.add(client)
+    this.#usedReservation.add(client)
     // The client can be offered from now on, although the announced load is unchanged.
     this.#seenVersion = -1
   }
 
   /** @param isResuming the client resumes a session, as redirected clients do */
-  arrived(client: ClientState, { goesOn }: { readonly goesOn: boolean }): void {
-    const wasSent = goesOn && this.#expected.wentOn()
-    if (!this.#came.delete(client) && !wasSent && this.#isActive && client.capabilities.followsRedirects)
+  arrived(client: ClientState, { isResuming }: { readonly isResuming: boolean }): void {
+    const wasSent = isResuming && this.#expected.resumed()
+    if (
+      !this.#usedReservation.delete(client) &&
+      !wasSent &&
+      this.#isActive &&
+      client.capabilities.followsRedirects
+    )
       this.#newClients.add(client)
   }
 

@@ -22,7 +22,7 @@ export interface CapacityNeeds extends SessionParts {
 }
 
 /** An authenticated login that needs a slot. Exactly one callback is called, unless the client leaves first. */
-export interface PlaceRequest {
+export interface SlotRequest {
   readonly client: ClientState
   /** The local connection whose session and slot this one takes over. */
   readonly replaces: ClientState | undefined
@@ -40,7 +40,7 @@ export class Capacity implements SessionListener, LinkOwner {
   /** The admitted clients that have half-closed their connections. */
   readonly #ended = new Set<ClientState>()
   /** The clients that are waiting for a slot, in arrival order. */
-  readonly #waiting = new Map<ClientState, PlaceRequest>()
+  readonly #waiting = new Map<ClientState, SlotRequest>()
 
   constructor(private readonly needs: CapacityNeeds) {
     this.#requests = new Offers(needs, 'capacity-request', (offer, { count }) => this.#redirect(offer, count))
@@ -69,7 +69,7 @@ export class Capacity implements SessionListener, LinkOwner {
     return this.#admitted.size >= (this.limit ?? Infinity)
   }
 
-  ask(request: PlaceRequest): void {
+  ask(request: SlotRequest): void {
     const { client, replaces } = request
     if (replaces !== undefined && this.#admitted.delete(replaces)) {
       this.#ended.delete(replaces)
@@ -134,7 +134,7 @@ export class Capacity implements SessionListener, LinkOwner {
     return this.#requests.nextDeadlineMs()
   }
 
-  #admit(request: PlaceRequest): void {
+  #admit(request: SlotRequest): void {
     this.#take(request.client)
     request.admit()
   }
@@ -170,7 +170,7 @@ export class Capacity implements SessionListener, LinkOwner {
     }
   }
 
-  #wait(request: PlaceRequest): void {
+  #wait(request: SlotRequest): void {
     const { client } = request
     const { decisions, time, options } = this.needs
     const { decideWithinMs } = options.timing
@@ -183,7 +183,7 @@ export class Capacity implements SessionListener, LinkOwner {
     })
   }
 
-  #refuse(request: PlaceRequest, info: string): void {
+  #refuse(request: SlotRequest, info: string): void {
     this.#waiting.delete(request.client)
     request.refuse(info)
   }

@@ -6,7 +6,7 @@ import { Balance } from './balance.js'
 import { Capacity } from './capacity.js'
 import { DrainTargets } from './drain-targets.js'
 import { Draining, type DrainingNeeds } from './draining.js'
-import { IdleEnd } from './idle-end.js'
+import { IdleShutdown } from './idle-shutdown.js'
 import { Loads } from './loads.js'
 import { Movable } from './movable.js'
 import { Provisioning, type GrowthEffect } from './provisioning.js'
@@ -43,6 +43,6 @@ export function createPlacement(
   const provisioning = new Provisioning({ ...needs, startPermits })
   const drainTargets = new DrainTargets(needs)
   const draining = new Draining({ ...needs, movable, drainTargets })
-  const idleEnd = new IdleEnd({ ...needs, provisioning })
+  const idleEnd = new IdleShutdown({ ...needs, provisioning })
   return { serverList, loads, capacity, balance, startPermits, provisioning, drainTargets, draining, idleEnd }
 }

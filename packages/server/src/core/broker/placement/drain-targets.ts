@@ -29,7 +29,7 @@ interface Server {
   readonly limit: number
 }
 
-export class FreePlaces {
+export class FreeSlots {
   readonly #servers: readonly Server[]
 
   constructor(loads: readonly ServerLoad[]) {
@@ -61,7 +61,7 @@ export class DrainTargets implements LinkOwner {
     const { loads, serverList, links, time, timers, options, self, role } = this.needs
     this.end()
     // Assume that only the servers that accepted clients last time will accept again.
-    const takers = this.#asked.filter(({ slots = 0 }) => slots > 0).length
+    const accepting = this.#asked.filter(({ slots = 0 }) => slots > 0).length
     this.#asked.length = 0
     this.#untilMs = undefined
     this.#askedMs = time.nowMs
@@ -71,7 +71,7 @@ export class DrainTargets implements LinkOwner {
       if (known.size < maxAsked && endpointKey(address) !== endpointKey(self.address))
         known.set(endpointKey(address), address)
     if (clients === 0 || known.size === 0) return
-    this.#share = Math.ceil(clients / (takers > 0 ? Math.min(takers, known.size) : known.size))
+    this.#share = Math.ceil(clients / (accepting > 0 ? Math.min(accepting, known.size) : known.size))
     // Only a shutdown is in a hurry. A drain waits for distant servers too.
     const limitMs = role.isLeaving ? options.timing.leaveWaitMs / 2 : Infinity
     this.#untilMs = time.nowMs + Math.min(timers.attachTimeoutMs(), limitMs)
@@ -147,16 +147,16 @@ export class DrainTargets implements LinkOwner {
   /** Returns a function that picks a server for each client, if there is one. Cancels unanswered requests. */
   take(): () => Address | undefined {
     const promised = this.promised()
-    const there = this.#asked.filter((exchange) => exchange.slots !== undefined)
+    const answered = this.#asked.filter((exchange) => exchange.slots !== undefined)
     // Reservations fall short if some servers did not answer. The remaining clients go to a full server only as a last
     // resort.
-    const free = new FreePlaces(
+    const free = new FreeSlots(
       this.needs.loads
         .known()
-        .filter(({ address }) => there.some(({ to }) => endpointKey(to) === endpointKey(address)))
+        .filter(({ address }) => answered.some(({ to }) => endpointKey(to) === endpointKey(address)))
         .map((load) => ({ ...load, clients: load.clients + this.#share })),
     )
     let turn = 0
-    return () => promised.shift() ?? free.take() ?? there[turn++ % Math.max(1, there.length)]?.to
+    return () => promised.shift() ?? free.take() ?? answered[turn++ % Math.max(1, answered.length)]?.to
   }
 }

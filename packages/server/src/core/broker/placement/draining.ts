@@ -15,7 +15,7 @@ import type { Loads } from './loads.js'
 
 export interface DrainingNeeds extends SessionParts {
   readonly copier: Pick<Copier, 'servesUntilMs'>
-  readonly movable: Pick<Movable, 'isIdleVisitor' | 'canMove'>
+  readonly movable: Pick<Movable, 'isIdlePublisher' | 'canMove'>
   readonly drainTargets: DrainTargets
   readonly loads: Pick<Loads, 'totals'>
 }
@@ -202,7 +202,7 @@ export class Draining {
     const members = this.#members()
     this.#noteDone(this.progress.isDone)
     for (const client of members)
-      if (movable.isIdleVisitor(client)) sessions.close(client, { reason: 'server-shutdown' })
+      if (movable.isIdlePublisher(client)) sessions.close(client, { reason: 'server-shutdown' })
     const wanted = this.#ready().length + members.filter(({ id }) => outbox.adapter?.owns(id)).length
     if (wanted > 0) {
       drainTargets.ask(Math.min(wanted, maxPerRound))

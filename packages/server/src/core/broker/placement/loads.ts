@@ -63,7 +63,7 @@ export class Loads implements TreeListener {
   readonly #sent = new Map<LinkId, Announcement>()
   /** When to announce next; undefined: nothing has changed. */
   #dueMs: number | undefined = 0
-  #lookedMs = -Infinity
+  #checkedMs = -Infinity
   /** When non-urgent changes were last sent. */
   #sentAllMs = -Infinity
   #isCaughtUpAt: LogIndex = Infinity
@@ -113,18 +113,18 @@ export class Loads implements TreeListener {
     const { self } = this.needs
     return this.#all()
       .filter(({ address }) => !isSame(address, self.address))
-      .sort(byRoom)
+      .sort(byCapacity)
   }
 
   received(link: LinkId, { servers, clients, least, quotaMemory }: ServerMessageOf<'LOADS'>): void {
-    const heard = {
+    const announcement = {
       servers: Math.min(servers, maxServers),
       clients: Math.min(clients, maxClients),
       least,
       quotaMemory,
     }
-    if (this.needs.role.parentLink === link) this.#above = heard
-    else if (this.needs.children.get(link) !== undefined) this.#below.set(link, heard)
+    if (this.needs.role.parentLink === link) this.#above = announcement
+    else if (this.needs.children.get(link) !== undefined) this.#below.set(link, announcement)
     this.#changed()
   }
 
@@ -141,7 +141,7 @@ export class Loads implements TreeListener {
   parentFound({ answer }: ParentFound): void {
     this.#above = undefined
     this.#isCaughtUpAt = lineageEnd(answer.rootLineage)
-    this.#lookedMs = -Infinity
+    this.#checkedMs = -Infinity
     this.#childrenChanged()
   }
 
@@ -163,7 +163,7 @@ export class Loads implements TreeListener {
     const { own } = this
     if (!this.isReady && this.hasCaughtUp()) {
       this.isReady = true
-      this.#lookedMs = -Infinity
+      this.#checkedMs = -Infinity
       this.#changed()
     }
     const { isDraining } = role
@@ -172,7 +172,7 @@ export class Loads implements TreeListener {
     this.#wasDraining = isDraining
     if (this.#dueMs === undefined || time.nowMs < this.#dueMs) return
     this.#dueMs = undefined
-    this.#lookedMs = time.nowMs
+    this.#checkedMs = time.nowMs
     this.#ownSent = own
     this.#announce()
   }
@@ -183,7 +183,7 @@ export class Loads implements TreeListener {
 
   #changed(): void {
     this.version++
-    this.#dueMs = Math.min(this.#dueMs ?? Infinity, Math.max(this.#lookedMs + this.#everyMs(), 0))
+    this.#dueMs = Math.min(this.#dueMs ?? Infinity, Math.max(this.#checkedMs + this.#everyMs(), 0))
   }
 
   #announce(): void {
@@ -195,14 +195,14 @@ export class Loads implements TreeListener {
     const totals = this.#above ?? subtree
     const all = this.#all()
     let waits = false
-    const tell = (link: LinkId, fresh: Announcement): void => {
+    const announceTo = (link: LinkId, fresh: Announcement): void => {
       if (!this.#send(link, fresh, sendsAll)) waits = true
       else if (sendsAll) this.#sentAllMs = time.nowMs
     }
     if (role.parentLink !== undefined)
-      tell(role.parentLink, { ...subtree, ...asAnnounced(this.#subtreeMemoryBytes) })
+      announceTo(role.parentLink, { ...subtree, ...asAnnounced(this.#subtreeMemoryBytes) })
     for (const { link, id } of children.all())
-      tell(link, {
+      announceTo(link, {
         servers: totals.servers,
         clients: totals.clients,
         least: leastOf(all, id),
@@ -299,7 +299,7 @@ export function isFull({ clients, limit }: ServerLoad): boolean {
 }
 
 /** Servers with capacity first, then by load. */
-function byRoom(a: ServerLoad, b: ServerLoad): number {
+function byCapacity(a: ServerLoad, b: ServerLoad): number {
   return Number(isFull(a)) - Number(isFull(b)) || a.clients - b.clients
 }
 
@@ -310,7 +310,7 @@ function byRoom(a: ServerLoad, b: ServerLoad): number {
 function leastOf(loads: readonly ServerLoad[], receiver: string): ServerLoad[] {
   const hashes = new Map(loads.map((load) => [load, hashOf(`${load.address.name} ${receiver}`)]))
   return [...loads]
-    .sort((a, b) => byRoom(a, b) || hashes.get(a)! - hashes.get(b)!)
+    .sort((a, b) => byCapacity(a, b) || hashes.get(a)! - hashes.get(b)!)
     .slice(0, maxAnnouncedLoads)
 }
 

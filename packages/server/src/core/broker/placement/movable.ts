@@ -26,7 +26,7 @@ export class Movable {
    * A publish-only client whose messages are all logged. It cannot fail over, so closing it earlier would leave their
    * outcome unknown.
    */
-  isIdleVisitor({ capabilities, session }: ClientState): boolean {
+  isIdlePublisher({ capabilities, session }: ClientState): boolean {
     if (capabilities.receivesMessages || session === undefined) return false
     const { publisher, receivedUpTo } = session
     return receivedUpTo > 0 && this.needs.sessions.appliedNumber(publisher) >= receivedUpTo

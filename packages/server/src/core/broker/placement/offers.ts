@@ -208,9 +208,9 @@ export class Offers {
   }
 
   #clientsOf({ address, clients }: ServerLoad): number {
-    const said = this.#answeredLoads.get(endpointKey(address))
-    const isNewer = said?.announced === clients && this.needs.time.nowMs < said.untilMs
-    return isNewer ? said.clients : clients
+    const answered = this.#answeredLoads.get(endpointKey(address))
+    const isNewer = answered?.announced === clients && this.needs.time.nowMs < answered.untilMs
+    return isNewer ? answered.clients : clients
   }
 
   #announcedBy(address: Address): number | undefined {

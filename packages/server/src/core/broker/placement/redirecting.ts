@@ -1,8 +1,7 @@
 /** Redirects a client and closes its connection after the pending output. */
-import type { Address } from '@jwp/protocol'
+import { isLoopbackHost, type Address } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { Cause } from '../common/session-listener.js'
-import { seenByClient } from './seen-by-client.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 export function redirect({ outbox, sessions }: SessionParts, client: ClientState, to: Address): void {
@@ -13,4 +12,9 @@ export function redirect({ outbox, sessions }: SessionParts, client: ClientState
       ? { reason: 'server-shutdown' }
       : { reason: 'moved', info: `it was redirected to ${to.name}` }
   sessions.close(client, { isMoving: true, ...cause })
+}
+
+/** For a remote client, replaces a loopback host with the address at which it reached this server. */
+export function seenByClient({ reachedAt }: Pick<ClientState, 'reachedAt'>, address: Address): Address {
+  return reachedAt !== undefined && isLoopbackHost(address.host) ? { ...address, host: reachedAt } : address
 }

@@ -2,13 +2,13 @@
 import { type Address, type ClientId, type Endpoint, endpointOf, sameEndpoint } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
 import type { SessionListener } from '../common/session-listener.js'
-import { seenByClient } from './seen-by-client.js'
+import { seenByClient } from './redirecting.js'
 import type { DeliveryParts } from '../delivery/parts.js'
 
 const maxServers = 16
 
 export class ServerList implements SessionListener {
-  #told = ''
+  #lastSent = ''
   /** The inputs of the last check. Addresses are immutable, so identity comparison suffices. */
   #seen: readonly Address[] = []
   #nextMs = 0
@@ -56,10 +56,10 @@ export class ServerList implements SessionListener {
     if (known.length === this.#seen.length && known.every((address, k) => address === this.#seen[k])) return
     this.#seen = known
     const text = JSON.stringify(this.addresses().map(endpointOf))
-    if (text === this.#told) return
-    this.#told = text
+    if (text === this.#lastSent) return
+    this.#lastSent = text
     for (const client of sessions.all())
-      if (client.member !== undefined && client.features.wantsServers) this.#tell(client)
+      if (client.member !== undefined && client.features.wantsServers) this.#send(client)
   }
 
   nextDeadlineMs(): number | undefined {
@@ -68,14 +68,14 @@ export class ServerList implements SessionListener {
 
   drained(client: ClientId): void {
     const state = this.#due.has(client) ? this.needs.sessions.get(client) : undefined
-    if (state !== undefined) this.#tell(state)
+    if (state !== undefined) this.#send(state)
   }
 
   clientLeft({ id }: ClientState): void {
     this.#due.delete(id)
   }
 
-  #tell(client: ClientState): void {
+  #send(client: ClientState): void {
     if (this.needs.streams.isBlocked(client.id)) {
       this.#due.add(client.id)
       return

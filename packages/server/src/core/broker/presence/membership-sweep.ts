@@ -10,10 +10,10 @@ import type { Presence } from './presence.js'
 import type { Child, ChildJoined, TreeListener } from '../../replication/services.js'
 import type { CommonParts } from '../common/parts.js'
 
-interface Call {
+interface Sweep {
   readonly number: number
   /** The parent link to answer on, or undefined at the root. */
-  readonly asker: LinkId | undefined
+  readonly requester: LinkId | undefined
   /** Children that have not answered. */
   readonly waiting: Set<LinkId>
   readonly present: Set<PublisherId>
@@ -30,7 +30,7 @@ export interface MembershipSweepNeeds extends CommonParts {
 
 export class MembershipSweep implements TreeListener {
   #number = 0
-  #call: Call | undefined
+  #sweep: Sweep | undefined
   /** At the root: when to sweep next. */
   #dueMs: number | undefined
   /** The loss of a server has yet to be reported to the root. */
@@ -59,18 +59,18 @@ export class MembershipSweep implements TreeListener {
 
   /** A server that attaches during a sweep is asked too, or its users would go offline. */
   childJoined({ child: { link } }: ChildJoined): void {
-    if (this.#call === undefined) return
-    this.#call.waiting.add(link)
-    this.needs.links.send(link, { type: 'ROLL_CALL', number: this.#call.number })
+    if (this.#sweep === undefined) return
+    this.#sweep.waiting.add(link)
+    this.needs.links.send(link, { type: 'ROLL_CALL', number: this.#sweep.number })
   }
 
   childLost({ link }: Child): void {
     this.serverLeft()
-    if (this.#call?.waiting.delete(link) === true) this.#answerIfAll()
+    if (this.#sweep?.waiting.delete(link) === true) this.#answerIfAll()
   }
 
   parentLost(): void {
-    this.#call = undefined
+    this.#sweep = undefined
     this.#dueMs = undefined
     this.#present = new Set()
   }
@@ -82,7 +82,7 @@ export class MembershipSweep implements TreeListener {
   heardOf(server: PublisherId): void {
     const { role, self } = this.needs
     // A running sweep checks for new servers when it completes.
-    if (!role.isRoot || this.#call !== undefined || server === self.publisher) return
+    if (!role.isRoot || this.#sweep !== undefined || server === self.publisher) return
     if (!this.#present.has(server)) this.#isLossUnreported = true
   }
 
@@ -91,9 +91,9 @@ export class MembershipSweep implements TreeListener {
   }
 
   answered(link: LinkId, { number, homes }: ServerMessageOf<'ROLL_ANSWER'>): void {
-    const call = this.#call
-    if (call?.number !== number || !call.waiting.delete(link)) return
-    for (const server of homes) call.present.add(server)
+    const sweep = this.#sweep
+    if (sweep?.number !== number || !sweep.waiting.delete(link)) return
+    for (const server of homes) sweep.present.add(server)
     this.#answerIfAll()
   }
 
@@ -113,12 +113,12 @@ export class MembershipSweep implements TreeListener {
     const { time, role } = this.needs
     // Only the root times out. If a server below did, after a clock jump, the root would wait in vain.
     if (!role.isRoot) return
-    if (this.#call !== undefined && time.nowMs >= this.#call.deadlineMs) {
+    if (this.#sweep !== undefined && time.nowMs >= this.#sweep.deadlineMs) {
       // A server is slow or hostile. Retry rather than guess that it is gone.
-      this.#call = undefined
+      this.#sweep = undefined
       this.serverLeft()
     }
-    if (this.#dueMs === undefined || time.nowMs < this.#dueMs || this.#call !== undefined) return
+    if (this.#dueMs === undefined || time.nowMs < this.#dueMs || this.#sweep !== undefined) return
     this.#dueMs = undefined
     const { presence, self } = this.needs
     const expected = [...presence.ownerServers()].filter((server) => server !== self.publisher)
@@ -126,32 +126,32 @@ export class MembershipSweep implements TreeListener {
   }
 
   nextDeadlineMs(): number | undefined {
-    return this.needs.role.isRoot ? (this.#call?.deadlineMs ?? this.#dueMs) : undefined
+    return this.needs.role.isRoot ? (this.#sweep?.deadlineMs ?? this.#dueMs) : undefined
   }
 
-  #begin(number: number, asker: LinkId | undefined, expected: readonly PublisherId[]): void {
+  #begin(number: number, requester: LinkId | undefined, expected: readonly PublisherId[]): void {
     const { children, links, presence, tracker, self, time, options } = this.needs
     const isOwnerServer = tracker.count > 0 || presence.isOwnerServer(self.publisher)
-    this.#call = {
+    this.#sweep = {
       number,
-      asker,
+      requester,
       waiting: new Set([...children.all()].map(({ link }) => link)),
       present: new Set(isOwnerServer ? [self.publisher] : []),
       expected,
       deadlineMs: time.nowMs + options.timing.decideWithinMs,
     }
-    for (const link of this.#call.waiting) links.send(link, { type: 'ROLL_CALL', number })
+    for (const link of this.#sweep.waiting) links.send(link, { type: 'ROLL_CALL', number })
     this.#answerIfAll()
   }
 
   #answerIfAll(): void {
-    const call = this.#call
-    if (call === undefined || call.waiting.size > 0) return
-    this.#call = undefined
-    const { number, asker, present, expected } = call
+    const sweep = this.#sweep
+    if (sweep === undefined || sweep.waiting.size > 0) return
+    this.#sweep = undefined
+    const { number, requester, present, expected } = sweep
     const { links, presence } = this.needs
-    if (asker !== undefined) {
-      links.send(asker, { type: 'ROLL_ANSWER', number, homes: [...present] })
+    if (requester !== undefined) {
+      links.send(requester, { type: 'ROLL_ANSWER', number, homes: [...present] })
       return
     }
     // A root that steps down releases its children, which are not gone.

@@ -36,7 +36,7 @@ const farBehindEntries = 1_000
 /** The offset interval grows with the cluster, since every server publishes offsets. */
 const confirmPerServerMs = 5
 
-interface Local {
+interface LocalConnection {
   readonly number: number
   /** The user or device. */
   readonly recipient: string
@@ -63,13 +63,13 @@ interface Ending {
 }
 
 export class PresenceTracker implements LogProjection, SessionListener {
-  readonly #locals = new Map<ClientId, Local>()
+  readonly #locals = new Map<ClientId, LocalConnection>()
   /** Connections that the server is closing, oldest first. */
-  readonly #ending = new Map<ClientId, Local>()
+  readonly #ending = new Map<ClientId, LocalConnection>()
   /** Both open and closing connections. */
-  readonly #byNumber = new Map<number, Local>()
+  readonly #byNumber = new Map<number, LocalConnection>()
   /** Connections whose offsets count for their recipient, until their logouts are logged. */
-  readonly #byRecipient = new Map<string, Set<Local>>()
+  readonly #byRecipient = new Map<string, Set<LocalConnection>>()
   #count = 0
   #nextConfirmMs = 0
   /** A message was applied since offsets were last published. */
@@ -109,10 +109,13 @@ export class PresenceTracker implements LogProjection, SessionListener {
     { again, whenLogged }: { again?: true; whenLogged?: (backlog: Backlog) => void } = {},
   ): void {
     const number = ++this.#count
-    const local: Local = { number, recipient, client, logged: false, confirmed: undefined }
+    const local: LocalConnection = { number, recipient, client, logged: false, confirmed: undefined }
     this.#locals.set(client.id, local)
     this.#byNumber.set(number, local)
-    this.#byRecipient.set(recipient, (this.#byRecipient.get(recipient) ?? new Set<Local>()).add(local))
+    this.#byRecipient.set(
+      recipient,
+      (this.#byRecipient.get(recipient) ?? new Set<LocalConnection>()).add(local),
+    )
     const body: LoginBody = { connections: [[number, recipient]], ...(again === true ? { again } : {}) }
     this.needs.ownEntries.publishJson(
       'login',
@@ -281,7 +284,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     this.needs.ownEntries.publishJson('delivered', body)
   }
 
-  #positionOf({ client, confirmed, ending }: Local): LogIndex {
+  #positionOf({ client, confirmed, ending }: LocalConnection): LogIndex {
     const { streams } = this.needs
     if (ending !== undefined) return ending.written
     // Use the confirmed offset if the client can confirm, otherwise what was written.
@@ -290,14 +293,14 @@ export class PresenceTracker implements LogProjection, SessionListener {
   }
 
   /** The offset that is safe even after a reset: a client that cannot confirm may not have read the latest writes. */
-  #certainOf(local: Local): LogIndex {
+  #certainOf(local: LocalConnection): LogIndex {
     const { client, ending } = local
     if (ending !== undefined) return ending.certain
     if (client.features.confirmsDelivery) return this.#positionOf(local)
     return this.needs.streams.settledUpTo(client.id)
   }
 
-  #left(local: Local, isReset: boolean, isMoving: boolean): void {
+  #left(local: LocalConnection, isReset: boolean, isMoving: boolean): void {
     const { number: connection, recipient } = local
     this.#byNumber.delete(connection)
     const had = isReset ? this.#certainOf(local) : this.#positionOf(local)
@@ -317,7 +320,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     })
   }
 
-  #untrack(local: Local): void {
+  #untrack(local: LocalConnection): void {
     const locals = this.#byRecipient.get(local.recipient)
     locals?.delete(local)
     if (locals?.size === 0) this.#byRecipient.delete(local.recipient)
@@ -327,7 +330,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return this.needs.log.lineageUpTo(index).slice(-maxPositionTerms)
   }
 
-  #backlogOf(local: Local, index: LogIndex): Backlog {
+  #backlogOf(local: LocalConnection, index: LogIndex): Backlog {
     const { number, recipient } = local
     const { presence, self, options, durableCursors } = this.needs
     const row = presence.row(recipient)

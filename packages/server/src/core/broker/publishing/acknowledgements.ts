@@ -19,9 +19,9 @@ interface Progress {
   everywhere: number
   /** Logged and waiting for the stable index, as ascending [index, id]. Only at ack level `everywhere`. */
   readonly waiting: (readonly [LogIndex, number])[]
-  told: number
+  acknowledged: number
   /** At ack level `held`: the last id acknowledged as logged. */
-  toldLogged: number
+  acknowledgedLogged: number
   /** A duplicate arrived, so repeat the acknowledgement. */
   repeat: boolean
   /**
@@ -57,8 +57,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
       everywhere: 0,
       // Earlier messages are stable once the current applied index is.
       waiting: logged > 0 ? [[this.needs.commit.applied, logged]] : [],
-      told: 0,
-      toldLogged: logged,
+      acknowledged: 0,
+      acknowledgedLogged: logged,
       repeat: false,
       positions:
         client.features.wantsPositions &&
@@ -170,16 +170,16 @@ export class Acknowledgements implements LogProjection, SessionListener {
       this.#changed.delete(progress)
       const level = progress.client.session?.ackLevel ?? 'logged'
       const id = progress[level]
-      if (id > progress.told || (progress.repeat && id > 0)) {
-        const { client, positions, told, repeat } = progress
+      if (id > progress.acknowledged || (progress.repeat && id > 0)) {
+        const { client, positions, acknowledged, repeat } = progress
         this.needs.outbox.sendToClient(
           client.id,
           positions === undefined
             ? { type: 'acknowledged', id, level }
-            : { type: 'acknowledged', id, level, places: positions.between(repeat ? 0 : told, id) },
+            : { type: 'acknowledged', id, level, places: positions.between(repeat ? 0 : acknowledged, id) },
         )
-        positions?.told(id)
-        progress.told = id
+        positions?.acknowledged(id)
+        progress.acknowledged = id
       }
       progress.repeat = false
       if (level === 'held') this.#acknowledgeLogged(progress)
@@ -191,9 +191,9 @@ export class Acknowledgements implements LogProjection, SessionListener {
    * subscribe to their topic or may miss them in a gap.
    */
   #acknowledgeLogged(progress: Progress): void {
-    const { client, logged, toldLogged } = progress
-    if (logged <= toldLogged || !client.features.confirmsDelivery) return
-    progress.toldLogged = logged
+    const { client, logged, acknowledgedLogged } = progress
+    if (logged <= acknowledgedLogged || !client.features.confirmsDelivery) return
+    progress.acknowledgedLogged = logged
     this.needs.outbox.sendToClient(client.id, { type: 'acknowledged', id: logged, level: 'logged' })
   }
 

@@ -48,7 +48,7 @@ export class MessageNumbers {
    * @throws InvalidCommand
    */
   take(session: NumberedSession, id: number, message: StoredMessage): void {
-    if (id === 1) this.#mustBegin(session)
+    if (id === 1) this.#claimPublisherQuota(session)
     if (id === session.receivedUpTo + 1) this.#publishRun(session, id, message)
     else this.#keepEarly(session, id, message)
   }
@@ -120,7 +120,7 @@ export class MessageNumbers {
    * withdrawing its id also starts the session.
    * @throws InvalidCommand
    */
-  #mustBegin(session: NumberedSession): void {
+  #claimPublisherQuota(session: NumberedSession): void {
     const whyNot = this.needs.quotas.publishers.take(
       session.publisher,
       this.#holderOf(session).member!.username,

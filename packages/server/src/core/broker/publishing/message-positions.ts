@@ -56,7 +56,7 @@ export class MessagePositions {
   }
 
   /** Drops acknowledged ranges, keeping the last for a repeated acknowledgement. */
-  told(upTo: number): void {
+  acknowledged(upTo: number): void {
     this.#ranges = this.#ranges.filter(({ id, count }) => id + count - 1 >= upTo)
   }
 }

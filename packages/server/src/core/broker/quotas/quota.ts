@@ -15,7 +15,7 @@ const claimMs = 10_000
 const warnEveryMs = 60_000
 
 /** How much more a user that holds `own` may take. */
-export const fairRoom = (free: number, own: number, slack = 1): number =>
+export const fairAllowance = (free: number, own: number, slack = 1): number =>
   Math.max(0, Math.min(free, (timesFree * free - own + slack) / (timesFree + 1)))
 
 export interface QuotaDefinition extends Pick<QuotaStatus, 'name' | 'unit'> {
@@ -47,7 +47,7 @@ export class Quota {
 
   /** The most that a single user can hold. */
   get share(): number {
-    return Math.floor(fairRoom(this.limit, 0, this.definition.slack))
+    return Math.floor(fairAllowance(this.limit, 0, this.definition.slack))
   }
 
   get usage(): Usage {
@@ -72,7 +72,7 @@ export class Quota {
     const { heaviest, total } = usage
     const own = usage.of(heaviest)
     const excessBeside = (others: number): number =>
-      own - Math.floor(fairRoom(limit - others, 0, this.definition.slack))
+      own - Math.floor(fairAllowance(limit - others, 0, this.definition.slack))
     if (excessBeside(total - own) <= 0) this.#fair = { heaviest, own, total }
     const fair = this.#fair
     const others = Math.min(total - own, fair.total - (fair.heaviest === heaviest ? fair.own : 0))
@@ -85,7 +85,7 @@ export class Quota {
     const { usage, limit } = this
     if (limit === Infinity) return limit
     const free = limit - usage.total + (2 * usage.total > limit ? this.noteExcess() : 0)
-    return fairRoom(free, usage.of(user), this.definition.slack)
+    return fairAllowance(free, usage.of(user), this.definition.slack)
   }
 
   /**

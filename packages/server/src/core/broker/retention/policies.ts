@@ -100,7 +100,7 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return longerOf(held?.covering(filter), logged.covering(filter))
   }
 
-  /** Sorted by filter. */
+  /** All policies in effect, sorted by filter. */
   all(): readonly RetentionPolicy[] {
     const { logged, held } = this.#current()
     return (held ?? logged).all

@@ -20,8 +20,8 @@ import {
   type Verdict,
 } from '@jwp/protocol'
 import { isSystemTopic } from '@jwp/protocol/internal'
-import { outsideAccount, outsideUser } from '../accounts/outside-user.js'
-import { registrationIn } from '../accounts/registration-in.js'
+import { externalAccountId, externalUser } from '../accounts/external-user.js'
+import { registrationIn } from '../accounts/registration-entry.js'
 import { mayDirectReply } from '../acl/reply-rights.js'
 import { whyNoMember } from '../groups/group-rights.js'
 import type { Groups } from '../groups/groups.js'
@@ -173,7 +173,7 @@ export class EntryRules {
     if (username === anonymous) return true
     const { directory, amendments } = this.needs
     const owner = directory.find(username)
-    if (owner === undefined) return outsideUser(username, amendments).ban === undefined
+    if (owner === undefined) return externalUser(username, amendments).ban === undefined
     const accounts = this.#accounts.get(username)
     return owner.ban === undefined && accounts?.size === 1 && accounts.has(owner.account)
   }
@@ -182,7 +182,7 @@ export class EntryRules {
     const owner = this.needs.directory.find(change.username)
     if (owner !== undefined) return owner.account === change.account && this.#admitsUser(change.username)
     return (
-      change.account !== outsideAccount ||
+      change.account !== externalAccountId ||
       this.needs.amendments.rowOf(change) === undefined ||
       (change.does === 'ban' && change.ban.isBanned)
     )

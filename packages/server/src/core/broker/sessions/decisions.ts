@@ -7,7 +7,7 @@ import type { ReadFlow } from './read-flow.js'
 import type { SessionListener } from '../common/session-listener.js'
 
 /** Queue limit; large enough for the input in flight when reading pauses. */
-const maxWaitingLines = 4_096
+const maxQueuedCommands = 4_096
 
 export interface Decision {
   readonly deadlineMs: number
@@ -22,7 +22,7 @@ export interface DecisionsNeeds {
 
 export class Decisions implements SessionListener {
   readonly #open = new Map<ClientState, Decision>()
-  readonly #waitingLines = new Map<ClientState, (() => void)[]>()
+  readonly #queued = new Map<ClientState, (() => void)[]>()
 
   constructor(private readonly needs: DecisionsNeeds) {}
 
@@ -31,7 +31,7 @@ export class Decisions implements SessionListener {
   }
 
   hasWaitingLines(client: ClientState): boolean {
-    return this.#waitingLines.has(client)
+    return this.#queued.has(client)
   }
 
   /** Pending requests from this address. */
@@ -53,9 +53,9 @@ export class Decisions implements SessionListener {
 
   /** @returns false if the queue is full */
   keepLine(client: ClientState, run: () => void): boolean {
-    const lines = this.#waitingLines.get(client) ?? []
-    if (lines.length >= maxWaitingLines) return false
-    this.#waitingLines.set(client, lines)
+    const lines = this.#queued.get(client) ?? []
+    if (lines.length >= maxQueuedCommands) return false
+    this.#queued.set(client, lines)
     lines.push(run)
     return true
   }
@@ -64,9 +64,9 @@ export class Decisions implements SessionListener {
   nextLines(client: ClientState): void {
     for (;;) {
       if (this.#open.has(client)) return
-      const lines = this.#waitingLines.get(client)
+      const lines = this.#queued.get(client)
       const run = lines?.shift()
-      if (lines?.length === 0) this.#waitingLines.delete(client)
+      if (lines?.length === 0) this.#queued.delete(client)
       if (run === undefined) break
       run()
     }
@@ -75,7 +75,7 @@ export class Decisions implements SessionListener {
 
   clientLeft(client: ClientState): void {
     this.#open.delete(client)
-    this.#waitingLines.delete(client)
+    this.#queued.delete(client)
   }
 
   tick(): void {

@@ -4,7 +4,7 @@ import type { Quotas } from '../quotas/quotas.js'
 import type { ConnectionLog } from './connection-log.js'
 import type { ConnectionUsage } from './connection-usage.js'
 import type { Decisions } from './decisions.js'
-import type { LoginEnds } from './login-ends.js'
+import type { LoginExpiry } from './login-expiry.js'
 import type { ReadFlow } from './read-flow.js'
 import type { SessionCursors } from './session-cursors.js'
 import type { Sessions } from './sessions.js'
@@ -21,5 +21,5 @@ export interface SessionParts extends CommonParts {
   readonly topicReaders: TopicReaders
   readonly cursors: SessionCursors
   readonly takeovers: Takeovers
-  readonly loginEnds: LoginEnds
+  readonly loginEnds: LoginExpiry
 }

@@ -19,7 +19,7 @@ export interface SessionCursorsNeeds extends Pick<CommonParts, 'log' | 'options'
 }
 
 export class SessionCursors {
-  /** In least-recently-used order. */
+  /** The cursors by publisher, least recently used first. */
   readonly #cursors = new Map<PublisherId, Cursor>()
   /** Changes to persist. 0: deleted. */
   #changed = new Map<PublisherId, LogIndex>()

@@ -29,7 +29,7 @@ export interface TakeoversNeeds extends CommonParts {
 }
 
 export class Takeovers implements LogProjection, TreeListener {
-  /** Highest stamp seen. */
+  /** The highest Lamport timestamp seen in any resumption. */
   #highestStamp = 0
   /** The resumptions that have yet to be published in the log. */
   #pending: SessionHolding[] = []

@@ -1,5 +1,11 @@
 /** Counts what an MQTT connection holds besides its session: packets before CONNACK, and topic aliases. */
-import { fairRoom, heapCosts, textBytes, type ClientServices, type Usage } from '../../broker/services.js'
+import {
+  fairAllowance,
+  heapCosts,
+  textBytes,
+  type ClientServices,
+  type Usage,
+} from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
 import { reasons, type ClientPacket } from './packets.js'
 import type { Rejection } from './refusals.js'
@@ -36,7 +42,7 @@ export class ConnectionMemory {
     const { beforeConnack, client } = this
     const address = client.addressGroup ?? ''
     const more = chargedBytes(this.#earlyBytes + bytes) - chargedBytes(this.#earlyBytes)
-    if (more > fairRoom(beforeConnackBytes - beforeConnack.total, beforeConnack.of(address)))
+    if (more > fairAllowance(beforeConnackBytes - beforeConnack.total, beforeConnack.of(address)))
       return { reason: reasons.unavailable, info: 'too much input is waiting for a login, try again' }
     beforeConnack.add(address, more)
     this.#earlyBytes += bytes

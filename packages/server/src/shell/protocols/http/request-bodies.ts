@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http'
 import { maxLineBytes } from '@jwp/protocol'
 import { addressGroup } from '@jwp/transport'
 import { heapCosts } from '../../../core/broker/quotas/heap-costs.js'
-import { fairRoom } from '../../../core/broker/quotas/quota.js'
+import { fairAllowance } from '../../../core/broker/quotas/quota.js'
 import { Usage } from '../../../core/broker/quotas/usage.js'
 
 /** This many bytes of each body, and of its headers, are exempt from the limit. */
@@ -18,7 +18,7 @@ export class RequestBodies {
     const address = addressGroup(request.socket.remoteAddress ?? '') ?? ''
     const usage = this.#usage
     const take = (bytes: number): boolean => {
-      const fits = bytes <= fairRoom(this.limitBytes - usage.total, usage.of(address))
+      const fits = bytes <= fairAllowance(this.limitBytes - usage.total, usage.of(address))
       if (fits) usage.add(address, bytes)
       return fits
     }

@@ -7,24 +7,24 @@ import type { CommonParts } from '../../common/parts.js'
 const graceMs = 5_000
 /** The default of `--history-wait`. */
 const defaultWaitMs = 120_000
-const lookEveryMs = 1_000
+const checkEveryMs = 1_000
 
 export class AbsentServers {
   #graceUntilMs: number | undefined
   /** When each known server was first seen to be absent, by name. */
   #sinceMs = new Map<string, number>()
   #waitUntilMs = 0
-  #nextLookMs = 0
+  #nextCheckMs = 0
 
   constructor(private readonly needs: Pick<CommonParts, 'deadpool' | 'options' | 'time'>) {}
 
-  /** @param isPatient also wait for servers that may restart from their disks */
-  mayReturn(isPatient: boolean): boolean {
+  /** @param awaitsRestarts also wait for servers that may restart from their disks */
+  mayReturn(awaitsRestarts: boolean): boolean {
     const { options, time } = this.needs
     const hasPeers = options.remote !== undefined || options.contacts.length > 0
     this.#graceUntilMs ??= hasPeers ? time.nowMs + graceMs : 0
-    if (isPatient) this.look()
-    return time.nowMs < Math.max(this.#graceUntilMs, isPatient ? this.#waitUntilMs : 0)
+    if (awaitsRestarts) this.look()
+    return time.nowMs < Math.max(this.#graceUntilMs, awaitsRestarts ? this.#waitUntilMs : 0)
   }
 
   /** When `mayReturn` changes next. */
@@ -39,7 +39,7 @@ export class AbsentServers {
   }
 
   treeChanged(): void {
-    this.#nextLookMs = 0
+    this.#nextCheckMs = 0
   }
 
   /**
@@ -48,8 +48,8 @@ export class AbsentServers {
    */
   look(): void {
     const { options, deadpool, time } = this.needs
-    if (options.disk === undefined || time.nowMs < this.#nextLookMs) return
-    this.#nextLookMs = time.nowMs + lookEveryMs
+    if (options.disk === undefined || time.nowMs < this.#nextCheckMs) return
+    this.#nextCheckMs = time.nowMs + checkEveryMs
     this.#sinceMs = new Map(
       deadpool.absent().map(({ name }) => [name, this.#sinceMs.get(name) ?? time.nowMs]),
     )

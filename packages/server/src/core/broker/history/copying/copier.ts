@@ -47,7 +47,7 @@ export class Copier implements TreeListener {
   #nextRequestMs = 0
   /** Writes happen midway between two fetches, so that no live message is delayed by both. */
   #nextWriteMs = 0
-  /** As of the last turn, servers that may have the lacking ranges can still return. */
+  /** Whether, as of the last turn, servers that may have the missing ranges can still return. */
   #isAwaiting = true
   /** Until this index is applied, the policies may be outdated and would expire the copies. */
   #caughtUpAt: LogIndex = 0
@@ -111,14 +111,14 @@ export class Copier implements TreeListener {
     if (!this.#sources.remove(link)) return
     this.needs.absent.neighbourLost()
     this.#isAwaiting = true
-    this.#outdate()
+    this.#invalidate()
   }
 
-  /** @returns whether it is a message about history */
+  /** @returns whether the message belongs to the history protocol */
   handle(link: LinkId, message: ServerMessage): boolean {
     if (message.type !== 'HISTORY_NEWS') return this.#sources.handle(link, message)
     this.#foreign = union(this.#foreign, message.foreign)
-    this.#outdate()
+    this.#invalidate()
     const { ages, ...news } = message
     this.#parentAges ??= ages
     this.#sources.flood(news, link)
@@ -211,7 +211,7 @@ export class Copier implements TreeListener {
     const common = Math.min(speaks, options.newestLevel ?? Infinity)
     if (common < level) return
     this.#sources.add(link, common >= levelOfReads)
-    this.#outdate()
+    this.#invalidate()
     if (log.base > 0 || this.#foreign.length > 0 || ages !== undefined)
       links.send(link, { type: 'HISTORY_NEWS', foreign: this.#foreign, ...(ages && { ages }) })
   }
@@ -222,7 +222,7 @@ export class Copier implements TreeListener {
     this.#receivedBytes = 0
   }
 
-  #outdate(): void {
+  #invalidate(): void {
     this.#surveyed = []
     this.#changes++
     this.needs.absent.treeChanged()
@@ -260,7 +260,7 @@ export class Copier implements TreeListener {
       const pauseMs = Math.ceil(bytes / bytesPerMs[liveTraffic.isRecent ? 'besideLive' : 'alone'])
       this.#nextRequestMs = time.nowMs + (part === undefined ? retryMs : pauseMs)
       this.#nextWriteMs = time.nowMs + Math.floor(pauseMs / 2)
-      if (part === undefined) return this.#outdate()
+      if (part === undefined) return this.#invalidate()
       const chunks = chunksIn(part, range)
       if (chunks === undefined) return this.#giveUp('a server sent invalid data')
       this.#received.push([part, chunks])

@@ -104,7 +104,7 @@ export const encodeExcerpt = ({ slices, ...rest }: Excerpt): EncodedExcerpt => (
   ...(slices.length > 0 && { messages: encodeSlices(slices) }),
 })
 
-/** Undefined unless it is a valid answer to the request. */
+/** Decodes an excerpt, or returns undefined if it is not a valid answer to the request. */
 export function decodeExcerpt(
   { to, lost, lostDurable, isProvisional, messages }: EncodedExcerpt,
   { after, upTo }: ExcerptRequest,

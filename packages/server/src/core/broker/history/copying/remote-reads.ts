@@ -50,14 +50,14 @@ export class RemoteReads {
 
   constructor(private readonly needs: RemoteReadsNeeds) {}
 
-  /** @param isPatient wait for known servers that are absent, and not only for those that reattach */
-  isPossible(isPatient: boolean): boolean {
-    return this.needs.sources.readers().length > 0 || this.needs.absent.mayReturn(isPatient)
+  /** @param awaitsRestarts wait for known servers that are absent, and not only for those that reattach */
+  isPossible(awaitsRestarts: boolean): boolean {
+    return this.needs.sources.readers().length > 0 || this.needs.absent.mayReturn(awaitsRestarts)
   }
 
   /** Whether other servers may still bring what this answer lacks. */
-  isProvisional({ isProvisional }: Excerpt, isPatient: boolean): boolean {
-    return isProvisional || this.needs.absent.mayReturn(isPatient)
+  isProvisional({ isProvisional }: Excerpt, awaitsRestarts: boolean): boolean {
+    return isProvisional || this.needs.absent.mayReturn(awaitsRestarts)
   }
 
   /** The read that continues after this index; a new one if none is cached. */

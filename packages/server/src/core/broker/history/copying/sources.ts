@@ -53,7 +53,7 @@ export class Sources {
     this.#offers.set(link, noOffer)
   }
 
-  /** @returns whether it was a neighbour */
+  /** @returns whether the link led to a known neighbour */
   remove(link: LinkId): boolean {
     if (!this.#offers.delete(link)) return false
     this.#readers.delete(link)
@@ -101,7 +101,7 @@ export class Sources {
     this.#held.push([link, message])
   }
 
-  /** @returns whether it is a request or reply from a neighbour */
+  /** @returns whether the message is a history request or reply from a neighbour */
   handle(link: LinkId, message: ServerMessage): boolean {
     const { archive, links, options, quarantine, time } = this.needs
     if (!this.#offers.has(link)) return false

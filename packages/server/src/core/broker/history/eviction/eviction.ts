@@ -212,12 +212,12 @@ export class Eviction {
       const before = row.bytes
       // Evict a small topic entirely, since its cost is mostly overhead. Shortening every small topic would free
       // little, and give all readers a gap.
-      const goesWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
-      const goes = (chunk: Chunk): boolean | 'skip' => {
-        if (!goesWhole && (row.bytes - newer <= share || isDone())) return false
+      const evictsWhole = topics.filled > freeTopics && bytes === row.bytes && bytes < topicBytes
+      const shouldEvict = (chunk: Chunk): boolean | 'skip' => {
+        if (!evictsWhole && (row.bytes - newer <= share || isDone())) return false
         return newer > 0 && rules.leasedIn(row.topic, this.removals.spanOf(chunk)).length > 0 ? 'skip' : true
       }
-      this.removals.evict(row, rules, goes, cause)
+      this.removals.evict(row, rules, shouldEvict, cause)
       if (row.bytes < before) shrunk.add(row)
     }
     return shrunk

@@ -72,7 +72,7 @@ export class Expiry {
       })
     const countBefore = row.count
     let leasedBytes = 0
-    const goes = (chunk: Chunk): boolean | 'skip' => {
+    const shouldEvict = (chunk: Chunk): boolean | 'skip' => {
       const span = removals.spanOf(chunk)
       const kept = judge(span, chunk.count, sizeOf(chunk))
       if (kept !== 'some') return kept === 'none'
@@ -83,7 +83,7 @@ export class Expiry {
     }
     const oldest = { first: row.oldestIndex, index: row.oldestIndex, timestamp: row.oldestTimestamp }
     const kept = judge(oldest, 1, 0)
-    if (kept !== 'all') removals.evict(row, rules, goes)
+    if (kept !== 'all') removals.evict(row, rules, shouldEvict)
     if (row.count === 0 || removals.isSpent) return
     // Stop here: until the write, the store still lists the evicted chunks that follow a leased one.
     if (leasedBytes > 0 && row.count < countBefore) return

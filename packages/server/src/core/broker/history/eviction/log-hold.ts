@@ -31,7 +31,7 @@ function fitsHistory({ archiver, log, options, presence }: LogHoldNeeds, upTo: L
   const { shareBytes, backlogBytes } = quotasOf(options.limits)
   if (log.bytes > Math.min(backlogBytes, archiver.capacity * releasedShare)) return false
   if (log.bytes <= shareBytes) return true
-  // Only durable filters have the larger quota.
+  // Only durable filters get the larger `backlogBytes` quota, so an offline user's backlog in this range might not fit.
   for (const [, row] of presence.rows())
     for (const [from, to] of row.connections.length > 0 ? [] : backlogRanges(row, options.limits.offline)) {
       const [low, high] = [Math.max(from, log.base), Math.min(to, upTo)]

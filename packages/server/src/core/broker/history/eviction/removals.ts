@@ -24,7 +24,7 @@ interface Amount {
   readonly index: LogIndex
 }
 
-interface Gone {
+interface RemovedCounts {
   readonly count: number
   readonly reliable: Amount
   readonly leased: number
@@ -79,13 +79,18 @@ export class Removals {
    * Removes the topic's oldest chunks while the condition holds. Call at most once per topic and write.
    * @param cause given if the chunks are evicted for lack of space
    */
-  evict(row: TopicRow, rules: Rules, goes: (chunk: Chunk) => boolean | 'skip', cause?: LossCause): void {
+  evict(
+    row: TopicRow,
+    rules: Rules,
+    shouldEvict: (chunk: Chunk) => boolean | 'skip',
+    cause?: LossCause,
+  ): void {
     const { archive } = this.needs
     let isOldest = true
     for (const chunk of archive.store.ofTopic(row.topic, 0)) {
       const span = this.spanOf(chunk)
       if (isOldest) [row.oldestIndex, row.oldestTimestamp] = [span.index, span.timestamp]
-      const verdict = !this.isSpent && goes(chunk)
+      const verdict = !this.isSpent && shouldEvict(chunk)
       if (verdict === false) return
       if (verdict === 'skip') {
         isOldest = false
@@ -151,7 +156,7 @@ export class Removals {
   #record(
     topic: string,
     span: Span,
-    { count, reliable, leased }: Gone,
+    { count, reliable, leased }: RemovedCounts,
     rules: Rules,
     cause?: LossCause,
   ): void {

@@ -75,8 +75,8 @@ export class Rules {
   /** The cursors and leased jobs of each durable filter, computed on demand. */
   readonly #waiting = new Map<string, Waiting>()
   /** The log ranges that users' backlogs may need, for any topic, since their filters are known only at login. */
-  readonly #owed: readonly Interval[]
-  readonly #owedToAbsent: readonly Interval[]
+  readonly #userBacklogs: readonly Interval[]
+  readonly #offlineBacklogs: readonly Interval[]
   /** The backlog ranges of all users. `#windows` caches those that have ended and contain messages, in order. */
   readonly #ranges: readonly Interval[]
   #windows: readonly Interval[] | undefined
@@ -116,10 +116,10 @@ export class Rules {
       subscribers.push({ id: `device ${recipient}`, version: [stored, row.cursor], filters })
     }
     this.#ranges = absent.concat(present)
-    this.#owedToAbsent = united(absent)
-    this.#owed = united([...this.#owedToAbsent, ...present])
+    this.#offlineBacklogs = united(absent)
+    this.#userBacklogs = united([...this.#offlineBacklogs, ...present])
     durable.update(subscribers)
-    this.#oldestCursor = Math.min(this.#owed[0]?.[0] ?? Infinity, durable.oldestCursor)
+    this.#oldestCursor = Math.min(this.#userBacklogs[0]?.[0] ?? Infinity, durable.oldestCursor)
   }
 
   /** The filters of the policy and of the durable subscriptions that would keep a message of this topic. */
@@ -166,7 +166,7 @@ export class Rules {
 
   /** Whether the backlog of an offline user has the first or the last of these messages. */
   isOwedToAbsent({ first, index }: Span): boolean {
-    return overlaps(this.#owedToAbsent, first, first) || overlaps(this.#owedToAbsent, index, index)
+    return overlaps(this.#offlineBacklogs, first, first) || overlaps(this.#offlineBacklogs, index, index)
   }
 
   /**
@@ -186,7 +186,7 @@ export class Rules {
   }
 
   get hasAbsentUsers(): boolean {
-    return this.#owedToAbsent.length > 0
+    return this.#offlineBacklogs.length > 0
   }
 
   /** The messages that an offline MQTT session would get: those above QoS 0 that may wait, and have not expired. */
@@ -229,7 +229,7 @@ export class Rules {
     const isWithinLimit = policy === undefined ? isWithinShare : newer.count < policy.messages
     if (isWithinLimit && !this.isExpired(topic, span)) return 'all'
     if (!this.#mayBePending(span)) return 'none'
-    if (isWithinShare && overlaps(this.#owed, span.first, span.index)) return 'all'
+    if (isWithinShare && overlaps(this.#userBacklogs, span.first, span.index)) return 'all'
     const { all, reliable, leased } = this.cursorsOf(topic)
     if (all < span.index && newer.bytes < this.backlogBytes) return 'all'
     const hasLease = leased < span.index && this.leasedIn(topic, span).length > 0

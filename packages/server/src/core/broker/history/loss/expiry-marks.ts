@@ -25,7 +25,7 @@ export const later = (a: Position, b: Position): Position => ({
 })
 
 /** The position up to which messages are gone, by the filter of a policy or of a backlog. */
-export type ForgottenRows = readonly (readonly [filter: string, Position])[]
+export type ExpiryMarkRows = readonly (readonly [filter: string, Position])[]
 
 /** Losses by ranges of topic names. `unnamed` covers those whose topics are not known. */
 export interface NamedLosses {
@@ -43,7 +43,7 @@ const earlier = (a: Position, b: Position): Position => ({
   timestamp: Math.min(a.timestamp, b.timestamp),
 })
 
-export class Forgotten {
+export class ExpiryMarks {
   readonly #positions = new Map<string, Position>()
   /**
    * Loss positions by durable filter. The policies' positions include these losses too, so an entry can be dropped at
@@ -51,7 +51,7 @@ export class Forgotten {
    */
   readonly #tracked = new Map<string, Position>()
   /** Caches `tracked`, which every write of the history needs. Undefined after a change. */
-  #trackedRows: ForgottenRows | undefined
+  #trackedRows: ExpiryMarkRows | undefined
   readonly #trackedTree = new TopicTree<string>()
   readonly #named = new LostTopics()
   #unnamed = origin
@@ -60,11 +60,11 @@ export class Forgotten {
 
   constructor(private readonly policies: Pick<Policies, 'all' | 'covering' | 'of'>) {}
 
-  get rows(): ForgottenRows {
+  get rows(): ExpiryMarkRows {
     return [...this.#positions]
   }
 
-  get tracked(): ForgottenRows {
+  get tracked(): ExpiryMarkRows {
     return (this.#trackedRows ??= [...this.#tracked])
   }
 
@@ -173,15 +173,15 @@ export class Forgotten {
 
   /** @param upTo positions in the given rows are capped at this one */
   merge(
-    rows: ForgottenRows,
-    tracked: ForgottenRows = [],
+    rows: ExpiryMarkRows,
+    tracked: ExpiryMarkRows = [],
     upTo = everything,
     byName: NamedLosses = {
       ranges: [],
       unnamed: [...rows, ...tracked].map(([, at]) => at).reduce(later, origin),
     },
   ): void {
-    const other = new Forgotten(this.policies)
+    const other = new ExpiryMarks(this.policies)
     other.#unnamed = everything
     this.#prunedFor = undefined
     for (const [policy, position] of rows) other.#positions.set(policy, position)
@@ -198,8 +198,8 @@ export class Forgotten {
     for (const range of byName.ranges) this.#named.add(clipped(range, upTo.index, upTo.timestamp))
   }
 
-  copy(): Forgotten {
-    const copy = new Forgotten(this.policies)
+  copy(): ExpiryMarks {
+    const copy = new ExpiryMarks(this.policies)
     copy.merge(this.rows, this.tracked, everything, this.byName)
     return copy
   }

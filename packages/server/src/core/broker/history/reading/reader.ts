@@ -331,7 +331,7 @@ export class Reader {
     return this.lostIn(after, upTo) + skipped
   }
 
-  /** As `missedIn`, without the messages that never were in this log. */
+  /** Like `missedIn`, but excludes the messages that `skip` entries stand for, which were never in this log. */
   lostIn(after: LogIndex, upTo: LogIndex): number {
     const { lost, lostDurable } = this.#current
     const { away = [], reportedUpTo = 0 } = this.#request
@@ -350,7 +350,7 @@ export class Reader {
     return lost.length === 0 ? 0 : lost[lost.length - 1]![1]
   }
 
-  /** As `lostUpTo`, for the losses that count for this reader. */
+  /** The end of the last lost range that still affects this reader, or 0. */
   get missedUpTo(): LogIndex {
     return (
       this.#current.lost.findLast(([from, to]) => this.lostIn(Math.max(from, this.position), to) > 0)?.[1] ??
@@ -380,7 +380,7 @@ export class Reader {
     return this.needs.losses.goneUpTo(this.#current.selection)
   }
 
-  /** As `goneUpTo`, for stored messages from the request's `since` on that the default age hides. */
+  /** The timestamp of the newest stored message, from the request's `since` on, that the default age limit hides. */
   get expiredUpTo(): Timestamp {
     const { since = 0 } = this.#request
     return this.needs.history.newestExpired(this.#current.selection, since, (topic) =>
@@ -411,7 +411,7 @@ export class Reader {
     let { reportedUpTo = 0 } = this.#request
     const selection = this.#select()
     const lostUpTo = losses.after(isShort ? 0 : this.position - 1, selection).at(-1)?.[1] ?? 0
-    // Absent messages are no loss, unless their policy should have kept them.
+    // Removed messages count as lost only if their policy should have kept them.
     if (!losses.isIncomplete(selection, 0, Infinity)) reportedUpTo = Math.max(reportedUpTo, lostUpTo)
     else if (isShort) reportedUpTo = 0
     this.#close()
@@ -583,8 +583,10 @@ export class Reader {
 
   #stateOf({ excerpt }: RemoteRead, hasLosses: boolean): RemoteState['state'] {
     if (excerpt === undefined) return 'asked'
-    const isPatient = this.#request.asks === 'known'
-    return hasLosses && this.needs.remoteReads.isProvisional(excerpt, isPatient) ? 'provisional' : 'final'
+    const awaitsRestarts = this.#request.asks === 'known'
+    return hasLosses && this.needs.remoteReads.isProvisional(excerpt, awaitsRestarts)
+      ? 'provisional'
+      : 'final'
   }
 
   #isOutdated(remote: RemoteState | undefined): boolean {

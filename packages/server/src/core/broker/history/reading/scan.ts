@@ -1,7 +1,7 @@
 /** Lazy, ordered scans. They report progress between results, so that a reader can stop at any step and resume later. */
 import type { LogIndex, Timestamp } from '@jwp/protocol'
 import { cut, type Slice } from '../storage/chunks.js'
-import { sketchKeysOf, type LevelSketch } from '../storage/topic-bloom-filter.js'
+import { bloomKeysOf, type TopicBloomFilter } from '../storage/topic-bloom-filter.js'
 import { mayReadIn, type LostRange } from '../loss/lost-topics.js'
 import type { ReadBounds } from '../../acl/access-rules.js'
 import { TopicTree } from '../../common/topic-tree.js'
@@ -45,8 +45,8 @@ export class Selection {
   }
 
   /** False if the selection certainly matches none of these topics. */
-  mayMatch(topics: LevelSketch): boolean {
-    this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(sketchKeysOf)
+  mayMatch(topics: TopicBloomFilter): boolean {
+    this.#sketchKeys ??= [...this.filters, ...(this.broadcasts ? [''] : [])].map(bloomKeysOf)
     return this.#sketchKeys.some((keys) => topics.mayMatch(keys))
   }
 

@@ -3,7 +3,7 @@ import type { LogIndex, LossStatus, Timestamp } from '@jwp/protocol'
 import type { LogView } from '../../../replication/services.js'
 import { decodeSlices, type LooseChunk, type Slice } from './chunks.js'
 import { Damage, type DamageRow } from '../loss/damage.js'
-import { Forgotten, type ForgottenRows, type NamedLosses } from '../loss/expiry-marks.js'
+import { ExpiryMarks, type ExpiryMarkRows, type NamedLosses } from '../loss/expiry-marks.js'
 import { MessageAges, type AgeMark } from './message-ages.js'
 import { union, within, without, type Range } from './ranges.js'
 import { RecentBatches } from '../reading/recent-batches.js'
@@ -15,9 +15,9 @@ import { TopicRows } from './topic-rows.js'
 export interface ArchiveState {
   readonly coverage: readonly Range[]
   readonly skips: readonly Skip[]
-  readonly forgotten: ForgottenRows
-  /** Absent in what older releases wrote. */
-  readonly tracked?: ForgottenRows
+  readonly forgotten: ExpiryMarkRows
+  /** Loss positions by durable filter. Absent in state that older releases wrote. */
+  readonly tracked?: ExpiryMarkRows
   readonly skipOrigins?: readonly SkipOrigin[]
   readonly byName?: NamedLosses
   readonly damage?: readonly DamageRow[]
@@ -32,7 +32,7 @@ export class DamagedChunk extends Error {}
 
 export class Archive {
   readonly topics: TopicRows
-  readonly forgotten: Forgotten
+  readonly forgotten: ExpiryMarks
   readonly ages = new MessageAges()
   readonly damage = new Damage()
   readonly skips = new Skips()
@@ -67,7 +67,7 @@ export class Archive {
     private readonly onDamaged: (range: Range) => void = () => undefined,
   ) {
     this.topics = new TopicRows(store.topics())
-    this.forgotten = new Forgotten(policies)
+    this.forgotten = new ExpiryMarks(policies)
     const state = store.state() as ArchiveState | undefined
     if (state === undefined) return
     this.#coverage = state.coverage

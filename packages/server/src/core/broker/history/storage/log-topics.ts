@@ -6,7 +6,7 @@ import { heapCosts } from '../../quotas/heap-costs.js'
 import type { TopicMatch } from '../../sessions/topic-readers.js'
 import { cut, type Slice } from './chunks.js'
 import { firstWhere } from '../../common/first-where.js'
-import { LevelSketch } from './topic-bloom-filter.js'
+import { TopicBloomFilter } from './topic-bloom-filter.js'
 import { clip, type Found, type Query } from '../reading/scan.js'
 
 export interface TopicTotals {
@@ -43,7 +43,7 @@ class Page {
   readonly sizes = new Uint32Array(pageRuns)
   /** The page's distinct topics and their Bloom filter, both built on demand. */
   distinct: readonly TopicTotals[] | undefined
-  sketch: LevelSketch | undefined
+  sketch: TopicBloomFilter | undefined
 
   /** The index of the page's last message. */
   get last(): LogIndex {
@@ -58,11 +58,11 @@ class Page {
   mayMatch(filters: Pick<Query['selection'], 'mayMatch'>): boolean {
     // A page that is still growing would need a new Bloom filter for each scan.
     if (this.topics.length < pageRuns || this.#distinct.length <= fewTopics) return true
-    return filters.mayMatch((this.sketch ??= new LevelSketch(this.#distinct, this.#distinct.length)))
+    return filters.mayMatch((this.sketch ??= new TopicBloomFilter(this.#distinct, this.#distinct.length)))
   }
 
   /** The last run that begins at or before this index, or else the first. */
-  placeOf(index: LogIndex): number {
+  slotOf(index: LogIndex): number {
     let [low, high] = [this.start, this.topics.length - 1]
     while (low < high) {
       const middle = (low + high + 1) >>> 1
@@ -114,7 +114,7 @@ export class LogTopics implements LogProjection {
     if (page === undefined || k < page.start || k >= page.topics.length || page.indexes[k] !== index) {
       page = this.#pages[(this.#nearPage = this.#pageOf(index))]
       if (page === undefined) return undefined
-      k = page.placeOf(index)
+      k = page.slotOf(index)
     }
     return page.topics[(this.#near = k)]
   }
@@ -135,7 +135,7 @@ export class LogTopics implements LogProjection {
       const { topics, indexes, counts, start } = page
       if (indexes[start]! > end) break
       if (!page.mayMatch(filters)) continue
-      for (let k = page.placeOf(after + 1); k < topics.length && indexes[k]! <= end; k++)
+      for (let k = page.slotOf(after + 1); k < topics.length && indexes[k]! <= end; k++)
         if (indexes[k]! + counts[k]! - 1 > after && takes(topics[k]!)) return Math.max(after, indexes[k]! - 1)
     }
     return end
@@ -155,7 +155,7 @@ export class LogTopics implements LogProjection {
       const page = this.#pages[p]
       if (page === undefined) return
       const { topics, indexes, timestamps, counts, sizes } = page
-      for (let k = page.placeOf(position + 1); k < topics.length; k++) {
+      for (let k = page.slotOf(position + 1); k < topics.length; k++) {
         const visit = visitorOf(topics[k]!)
         if (visit === undefined) continue
         const skipped = Math.max(0, position + 1 - indexes[k]!)
@@ -171,7 +171,7 @@ export class LogTopics implements LogProjection {
   newestOf({ last }: LoggedTopic): Timestamp {
     const page = this.#pages[this.#pageOf(last)]
     if (page === undefined) return 0
-    const k = page.placeOf(last)
+    const k = page.slotOf(last)
     return page.timestamps[k]! + Math.min(page.counts[k]! - 1, last - page.indexes[k]!)
   }
 

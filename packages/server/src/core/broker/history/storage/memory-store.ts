@@ -65,8 +65,8 @@ export class MemoryHistoryStore implements HistoryStore {
     // Copy content that is a view of a larger buffer, or a fetched chunk would keep its whole network frame in memory.
     this.#contents.set(chunk, content.length < content.buffer.byteLength ? new Uint8Array(content) : content)
     const chunks = listIn(this.#byTopic, chunk.topic)
-    const place = firstWhere(chunks, ({ lastTimestamp }) => lastTimestamp > chunk.lastTimestamp)
-    chunks.splice(place, 0, chunk)
+    const position = firstWhere(chunks, ({ lastTimestamp }) => lastTimestamp > chunk.lastTimestamp)
+    chunks.splice(position, 0, chunk)
     const batches = listIn(this.#byEpoch, epoch)
     const at = firstWhere(batches, (batch) => batch.to >= to)
     if (batches[at]?.to !== to) batches.splice(at, 0, { to, chunks: new Set() })

@@ -13,14 +13,14 @@ function hashOf(position: number, name: string, from = 0, to = name.length): num
  * The Bloom filter keys of a topic or topic filter: one per literal level, and one for the number of levels unless it
  * ends in `#`.
  */
-export function sketchKeysOf(name: string): number[] {
+export function bloomKeysOf(name: string): number[] {
   const levels = name.split('/')
   const keys = levels.at(-1) === '#' ? [] : [hashOf(levels.length, '/')]
   for (const [k, level] of levels.entries()) if (level !== '+' && level !== '#') keys.push(hashOf(k, level))
   return keys
 }
 
-export class LevelSketch {
+export class TopicBloomFilter {
   /** How many more topics fit before false positives become too frequent. */
   room: number
   readonly #words: Int32Array
@@ -33,7 +33,7 @@ export class LevelSketch {
 
   add(topic: string): void {
     this.room--
-    // Sets the same keys as `sketchKeysOf`, without allocating arrays.
+    // Sets the same keys as `bloomKeysOf`, without allocating arrays.
     let levels = 0
     for (let from = 0; from <= topic.length; levels++) {
       const slash = topic.indexOf('/', from)

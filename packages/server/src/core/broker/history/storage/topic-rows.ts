@@ -5,7 +5,7 @@ import { TopicTree } from '../../common/topic-tree.js'
 import { sizeOf, type Reliability } from './chunks.js'
 import { between, coarsened, inPairs, type Interval } from './intervals.js'
 import { intervalsOf, type Loss } from '../loss/lost-topics.js'
-import { LevelSketch, sketchKeysOf } from './topic-bloom-filter.js'
+import { TopicBloomFilter, bloomKeysOf } from './topic-bloom-filter.js'
 import type { Selection } from '../reading/scan.js'
 import type { Chunk, HistoryWrite, TopicRecord } from './store.js'
 
@@ -76,7 +76,7 @@ export class TopicRows {
   heapBytes = 0
   readonly #tree = new TopicTree<TopicRow>()
   /** A Bloom filter of the topics, built on demand. Removed topics stay in it until it is full. */
-  #sketch: LevelSketch | undefined
+  #sketch: TopicBloomFilter | undefined
   readonly #changed = new Set<TopicRow>()
 
   constructor(records: Iterable<readonly [string, TopicRecord]>) {
@@ -122,8 +122,9 @@ export class TopicRows {
   /** Checks the Bloom filter first, since the tree would visit every topic below a `+` even if none matches. */
   #mayMatch(filter: string): boolean {
     if (!filter.includes('+')) return true
-    if ((this.#sketch?.room ?? -1) < 0) this.#sketch = new LevelSketch(this.all.values(), 2 * this.all.size)
-    return this.#sketch!.mayMatch(sketchKeysOf(filter))
+    if ((this.#sketch?.room ?? -1) < 0)
+      this.#sketch = new TopicBloomFilter(this.all.values(), 2 * this.all.size)
+    return this.#sketch!.mayMatch(bloomKeysOf(filter))
   }
 
   /** False for an evicted chunk, which a disk still has until its next write ends. */

@@ -13,14 +13,14 @@ import {
   type SessionRule,
 } from '@jwp/protocol'
 import type { ClientIdentity, SubscriptionReport } from '@jwp/protocol/internal'
-import { hasOutsideUsers } from '../../accounts/outside-user.js'
+import { hasExternalUsers } from '../../accounts/external-user.js'
 import type { Subject } from '../../acl/rule.js'
 import type { ClientState } from '../../common/client-state.js'
 import { mqttSubscriptionOf, type ClientView, type FilterRange } from '../../common/client-view.js'
 import { backlogAfter } from '../../durable/backlog.js'
 import { deviceNameOf, deviceRowOf, durableCursors } from '../../durable/rows.js'
 import type { Interval } from '../../history/storage/intervals.js'
-import { isShared, singledOut, type SessionRow } from '../../mqtt-sessions/rows.js'
+import { isShared, inFlightIndexes, type SessionRow } from '../../mqtt-sessions/rows.js'
 import type { QueryParts } from '../parts.js'
 
 export interface KnownClient {
@@ -110,7 +110,7 @@ export function storedRecipient(needs: QueryParts, recipient: string, row: Prese
 export const offlineSubject = ({ options }: QueryParts, username: string, clientId?: string): Subject => ({
   username,
   clientId,
-  rules: hasOutsideUsers(options) && username !== anonymous ? unknownRules : undefined,
+  rules: hasExternalUsers(options) && username !== anonymous ? unknownRules : undefined,
 })
 
 /** The delivery state of a client that reads its stream directly, without an adapter's send queue. */
@@ -172,7 +172,7 @@ function viewOfRows({ persistent, commit }: QueryParts, key: string, row: Sessio
     subscriptions: subscriptions.map(([name, options]) =>
       mqttSubscriptionOf(name, options, row.expiryMs > 0),
     ),
-    queued: singledOut(progress).length + retained.length - done.length,
+    queued: inFlightIndexes(progress).length + retained.length - done.length,
     unsent: [...current, ...persistent.formerOf(key)]
       .filter(({ filter, qos }) => qos > 0 && !isShared(filter))
       .map(({ filter, after, until }) => ({

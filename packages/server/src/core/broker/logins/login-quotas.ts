@@ -5,7 +5,7 @@ import { heapCosts } from '../quotas/heap-costs.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** Why this device cannot be added; undefined: it can, or it exists. */
-export function whyNoRoomForDevice(
+export function whyDeviceOverQuota(
   { quotas, presence }: TableParts,
   { username, device }: Member,
 ): Refusal | undefined {
@@ -19,7 +19,7 @@ export function whyNoRoomForDevice(
  * Counts the connection against its user if it fits, with the filters that it begins with.
  * @returns a temporary refusal otherwise, since another server may have room
  */
-export function takeConnection(
+export function claimConnectionQuota(
   { quotas, connectionUsage, presence }: TableParts,
   { id, heldBytes = 0 }: ClientState,
   member: Member,

@@ -12,13 +12,13 @@ export function registrationIn(
   { body }: Pick<LogEntry, 'body'>,
   platform: Pick<Platform, 'decodeUtf8'>,
 ): RegisterBody | undefined {
-  let said: Partial<Record<keyof RegisterBody, unknown>> | null
+  let fields: Partial<Record<keyof RegisterBody, unknown>> | null
   try {
-    said = JSON.parse(platform.decodeUtf8(body)) as typeof said
+    fields = JSON.parse(platform.decodeUtf8(body)) as typeof fields
   } catch {
     return undefined
   }
-  const { username, salt, verifier, account, after } = said ?? {}
+  const { username, salt, verifier, account, after } = fields ?? {}
   // The registration must also pass validation when it is part of a snapshot.
   if (typeof username !== 'string' || username === '' || username.length > maxUsernameBytes) return undefined
   if (!isShortText(salt) || !isShortText(verifier)) return undefined

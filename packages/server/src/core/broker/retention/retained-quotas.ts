@@ -4,7 +4,7 @@ import { retainedBytesFor, type Retained } from './retained.js'
 import { heapCosts } from '../quotas/heap-costs.js'
 import { takeAll, type Quota } from '../quotas/quota.js'
 
-export interface RetainedRoomNeeds {
+export interface RetainedQuotaNeeds {
   readonly retained: Pick<Retained, 'of' | 'ownerOf'>
   readonly quotas: Readonly<Record<'retainedBytes' | 'retainedTopics', Quota>>
 }
@@ -15,7 +15,7 @@ export interface RetainedRoomNeeds {
  * @returns the refusal text, or undefined if the message fits, in which case its quota is claimed
  */
 export function whyNotRetained(
-  { retained, quotas: { retainedBytes, retainedTopics } }: RetainedRoomNeeds,
+  { retained, quotas: { retainedBytes, retainedTopics } }: RetainedQuotaNeeds,
   user: string,
   { topic = '', body }: StoredMessage,
 ): string | undefined {

@@ -8,12 +8,12 @@ import type { Provisioning } from './provisioning.js'
 import { earliest } from '../../base/earliest.js'
 import type { CommonParts } from '../common/parts.js'
 
-export interface IdleEndNeeds extends CommonParts {
+export interface IdleShutdownNeeds extends CommonParts {
   readonly capacity: Pick<Capacity, 'count' | 'waitingCount'>
   readonly loads: Pick<Loads, 'known' | 'totals'>
   readonly provisioning: Pick<Provisioning, 'isStarting'>
 }
-export class IdleEnd {
+export class IdleShutdown {
   /**
    * The idle timeout, jittered by a factor of 1 to 1.5, so that idle servers do not all leave at once, each relying on
    * the others.
@@ -27,7 +27,7 @@ export class IdleEnd {
   /** Whether this server started empty and has never had a client or neighbour. Undefined before the first turn. */
   #hasNothing: boolean | undefined
 
-  constructor(private readonly needs: IdleEndNeeds) {
+  constructor(private readonly needs: IdleShutdownNeeds) {
     const { endWhenIdleMs = Infinity } = needs.options.growth ?? {}
     this.#limitMs = Math.ceil(endWhenIdleMs * needs.random.between(1, 1.5))
   }
@@ -99,10 +99,10 @@ export class IdleEnd {
     const strict = this.needs.strict?.status
     if (strict && (strict.trouble !== undefined || this.needs.loads.totals.servers <= strict.minInSync))
       return true
-    return provisioning.isStarting || capacity.waitingCount > 0 || capacity.count > this.#roomElsewhere()
+    return provisioning.isStarting || capacity.waitingCount > 0 || capacity.count > this.#capacityElsewhere()
   }
 
-  #roomElsewhere(): number {
+  #capacityElsewhere(): number {
     let room = 0
     for (const { limit, clients } of this.needs.loads.known())
       room += Math.max(0, (limit ?? Infinity) - clients - 1)

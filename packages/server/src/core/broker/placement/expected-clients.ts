@@ -8,15 +8,15 @@
 import { earliest } from '../../base/earliest.js'
 import type { CommonParts } from '../common/parts.js'
 
-type ExpectedNeeds = Pick<CommonParts, 'time'>
+type ExpectedClientsNeeds = Pick<CommonParts, 'time'>
 /** Time for a redirected client to connect and log in, including password hashing. */
 const expectedForMs = 2_000
 
-export class Expected {
+export class ExpectedClients {
   readonly #slots = new Reservations()
   readonly #sessions = new Reservations()
 
-  constructor(private readonly needs: ExpectedNeeds) {}
+  constructor(private readonly needs: ExpectedClientsNeeds) {}
 
   get count(): number {
     return this.#slots.count
@@ -40,7 +40,7 @@ export class Expected {
    * Call when a session resumes.
    * @returns whether one was expected, even if another client took its slot
    */
-  wentOn(): boolean {
+  resumed(): boolean {
     return this.#sessions.take()
   }
 
@@ -57,7 +57,7 @@ export class Expected {
 
 /** A queue of expiring reservations, one per client. */
 class Reservations {
-  /** Oldest first. */
+  /** The reservations, grouped by expiry time, oldest first. */
   readonly #groups: { count: number; readonly untilMs: number }[] = []
   count = 0
 

@@ -5,7 +5,7 @@ import { DeliveryTimes } from './delivery-times.js'
 import type { Stream } from './stream.js'
 import { settledAfterMs } from '../common/stream-event.js'
 
-export class TimesBefore {
+export class EarlierWriteTimes {
   readonly #byClient = new Map<ClientId, { readonly untilMs: number; readonly times: DeliveryTimes }>()
 
   constructor(private readonly time: TurnTime) {}

@@ -8,14 +8,14 @@ import type { SessionListener } from '../common/session-listener.js'
 import type { Sessions } from './sessions.js'
 import type { CommonParts } from '../common/parts.js'
 
-export interface LoginEndsNeeds extends Pick<CommonParts, 'outbox' | 'time'> {
+export interface LoginExpiryNeeds extends Pick<CommonParts, 'outbox' | 'time'> {
   readonly sessions: Pick<Sessions, 'close'>
 }
 
-export class LoginEnds implements SessionListener {
+export class LoginExpiry implements SessionListener {
   readonly #ends = new DeadlineQueue<ClientState>()
 
-  constructor(private readonly needs: LoginEndsNeeds) {}
+  constructor(private readonly needs: LoginExpiryNeeds) {}
 
   begin(client: ClientState): void {
     this.#ends.set(client, client.member?.untilMs ?? Infinity)
