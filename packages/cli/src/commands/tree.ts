@@ -9,7 +9,7 @@ import { tlsOptions } from '../options/tls-options.js'
 export default defineCommand({
   summary: "Show the cluster topology and each server's status.",
   description:
-    "Queries one server and discovers the rest from it. Without an address, it finds local servers in the keyring. For a remote\nserver, pass its secret (-ms) with -s; the other servers' secrets are discovered automatically.\n\nExit codes: 0 done; 2 usage; 4 wrong secret; 5 no server found.",
+    "Queries one server and discovers the rest from it. Without an address, it finds local servers in the runtime folder.\nFor a remote server, pass its secret (-ms) with -s; the other servers' secrets are discovered automatically.\n\nExit codes: 0 done; 2 usage; 4 wrong secret; 5 no server found.",
   usage: 'tree [<host:port> | [-rh <host>] -rp <port>] [-s <secret>] [--watch] [--json]',
   examples: {
     'Show the local cluster': 'jwp tree',

@@ -11,7 +11,7 @@ export const operatorOptions = defineOptions({
     flag: remoteOptions.port.flag,
     singleDash: true,
     kind: remoteOptions.port.kind,
-    otherwise: 'the first local server in the keyring',
+    otherwise: 'the first local server in the runtime folder',
     help: 'Port of any server; changes apply cluster-wide',
   },
   host: { ...remoteOptions.host, help: 'Host of that server' },
@@ -20,7 +20,7 @@ export const operatorOptions = defineOptions({
     kind: secretText('<token>'),
     env: 'JWP_OPERATOR_TOKEN',
     file: 'operator-token-file',
-    otherwise: 'from the local keyring',
+    otherwise: 'from the runtime folder',
     help: 'Operator token of the server',
   },
   as: {

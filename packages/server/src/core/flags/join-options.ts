@@ -26,7 +26,7 @@ export const remoteOptions = defineOptions({
     flag: 's',
     singleDash: true,
     kind: secretText('<secret>'),
-    otherwise: 'from the local keyring',
+    otherwise: 'from the runtime folder',
     env: 'JWP_PARENT_SECRET',
     file: 'parent-secret-file',
     group: groups.secrets,
