@@ -29,8 +29,6 @@ interface End {
   /** The byte limit and epoch of the search. While they are unchanged, `upTo` only moves forwards. */
   readonly basis: string
   readonly revision: string
-  /** A copy from another server adds older messages, which changes only the archive's coverage. */
-  readonly coverage: ArchiveParts['archive']['coverage']
   readonly upTo: Timestamp
   readonly untilMs: number
 }
@@ -57,15 +55,13 @@ export class PolicyEnds {
     if (policy.bytes === Infinity) return 0
     const { archive, commit, time } = this.needs
     const last = this.#last(policy)
-    const revision = `${commit.applied} ${archive.revision}`
-    const { coverage } = archive
-    const isCurrent = last?.revision === revision && last.coverage === coverage
-    if (last !== undefined && (isCurrent || time.nowMs < last.untilMs)) return last.upTo
+    const revision = `${commit.applied} ${archive.revision} ${archive.imports}`
+    if (last !== undefined && (last.revision === revision || time.nowMs < last.untilMs)) return last.upTo
     this.#steps = 0
     const found = policy.bytes <= maxExactBytes ? this.#exactly(policy) : this.#byChunks(policy)
     const upTo = Math.max(last?.upTo ?? 0, found)
     const untilMs = time.nowMs + ((this.#steps - freeSteps) * this.#limited) / stepsPerMs
-    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, coverage, upTo, untilMs })
+    this.#ends.set(policy.filter, { basis: this.#basisOf(policy), revision, upTo, untilMs })
     return upTo
   }
 
