@@ -96,7 +96,7 @@ function healAndCheck(world: World, judge: Judge): RunResult {
   const inFlightMs = inFlightShare * plan.healWithinMs
   world.heal()
   judge.harmIsOver()
-  world.say('the harm is over')
+  world.say('faults have ended')
   let introduced = introduce(world)
   const healsFromMs = world.elapsedMs
   const isDone = (): boolean => judge.violations.length > 0 || whyNotConverged(world) === undefined

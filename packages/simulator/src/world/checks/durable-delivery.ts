@@ -112,6 +112,12 @@ export class DurableDelivery extends Checker implements Observer {
     if (command.command === 'LOGIN') {
       const promised = device.spans.filter(({ told }) => told !== undefined)
       this.#promised.set(client, command.resume === undefined ? promised : [])
+      // Without cursors, a filter that a resumed login names applies from the client's position.
+      if (command.resume !== undefined && command.features?.includes('cursors') !== true)
+        for (const filter of command.subscribe ?? []) {
+          const span = openOf(device, filter)
+          if (span !== undefined && here.index < span.asked.index) span.asked = here
+        }
     } else if (command.command === 'DELIVERED') {
       device.confirmedUpTo = Math.max(device.confirmedUpTo, command.index)
     } else if (command.command === 'SUBSCRIBE') {

@@ -18,6 +18,7 @@ export function purgedUpTo(entries: Entries, topic: string): number {
 /** The strictest limits of the topic from this index on. */
 export function limitsFrom(entries: Entries, index: number, topic: string, retentionMs: number) {
   const policies = new Map<string, PolicyBody['limits']>()
+  const lastSetBy = new Map<string, Entries[number]>()
   let [ageMs, messages] = [Infinity, Infinity]
   const tighten = (): void => {
     if (policies.size === 0) ageMs = Math.min(ageMs, retentionMs)
@@ -26,13 +27,18 @@ export function limitsFrom(entries: Entries, index: number, topic: string, reten
       messages = Math.min(messages, limits.messages ?? Infinity)
     }
   }
-  for (const [k, { kind, body }] of entries.entries()) {
-    if (kind !== 'policy') continue
-    const { filter, limits } = jsonOf(body) as PolicyBody
+  for (const [k, entry] of entries.entries()) {
+    if (entry.kind !== 'policy') continue
+    const { filter, limits, knows } = jsonOf(entry.body) as PolicyBody
     if (!matchesTopic(filter, topic)) continue
     if (k >= index) tighten()
-    if (Object.keys(limits).length === 0) policies.delete(filter)
-    else policies.set(filter, limits)
+    const last = lastSetBy.get(filter)
+    // A removal loses against a concurrent policy, that is, one which its server had not yet applied.
+    const followsLast = knows.some(([publisher, n]) => publisher === last?.publisher && n >= last.n)
+    if (Object.keys(limits).length > 0) {
+      policies.set(filter, limits)
+      lastSetBy.set(filter, entry)
+    } else if (followsLast) policies.delete(filter)
   }
   tighten()
   return { ageMs, messages }
