@@ -9,7 +9,7 @@ test("a server's connect timeout doubles after each timed-out attempt, up to the
   const connectLimits = new ConnectLimits(limits)
   const waits = [1, 2, 3, 4].map(() => {
     const limitMs = connectLimits.of(serverAt(1))
-    connectLimits.ranOut(serverAt(1))
+    connectLimits.timedOut(serverAt(1))
     return limitMs
   })
   t.deepEqual(waits, [1_000, 2_000, 4_000, 4_000])
@@ -20,16 +20,16 @@ test("a server's response time sets its next connect timeout", (t) => {
   const connectLimits = new ConnectLimits(limits)
   connectLimits.answered(serverAt(1), 900)
   t.is(connectLimits.of(serverAt(1)), 1_800)
-  connectLimits.ranOut(serverAt(1))
+  connectLimits.timedOut(serverAt(1))
   connectLimits.answered(serverAt(1), 5)
   t.is(connectLimits.of(serverAt(1)), 1_000)
 })
 
 test('connect timeouts are remembered for 256 servers, and cleared beyond that', (t) => {
   const connectLimits = new ConnectLimits(limits)
-  for (let port = 1; port <= 256; port++) connectLimits.ranOut(serverAt(port))
+  for (let port = 1; port <= 256; port++) connectLimits.timedOut(serverAt(port))
   t.is(connectLimits.of(serverAt(1)), 2_000)
-  connectLimits.ranOut(serverAt(257))
+  connectLimits.timedOut(serverAt(257))
   t.deepEqual(
     [1, 256, 257].map((port) => connectLimits.of(serverAt(port))),
     [1_000, 1_000, 2_000],

@@ -112,7 +112,7 @@ test('a placeholder value with wildcards, slashes or $ widens no allow rule and 
         false,
       )
       t.false(topics.some((topic) => allowing.allows(subject, 'subscribe', topic)))
-      t.true(allowing.shuts(subject, '#'))
+      t.true(allowing.deniesWholeFilter(subject, '#'))
       const denying = new AccessRules([rowOf('deny', `dev/${placeholder}/x`)], true)
       const denied = ['dev/a/x', ...(value === 'a/b' ? ['dev/a/b/x'] : [])]
       t.false(denied.some((topic) => denying.allows(subject, 'subscribe', topic)))
@@ -154,7 +154,9 @@ test("placeholder rules act like their substituted filters, and a filter's verdi
         filterMatches(each.replaceAll('{user}', 'a').replaceAll('{client}', 'b'), topic),
       )
       const expected = about.every(([verdict]) => verdict === 'allow') && (isOpen || about.length > 0)
-      const isContradicted = expected ? rules.shuts(subject, filter) : rules.opens(subject, filter)
+      const isContradicted = expected
+        ? rules.deniesWholeFilter(subject, filter)
+        : rules.opens(subject, filter)
       return (
         rules.allows(subject, 'subscribe', topic) === expected &&
         new AccessRules([], isOpen).allows({ ...subject, rules: own }, 'subscribe', topic) === expected &&

@@ -75,7 +75,7 @@ test("a clock's timeout doubles after each expiry, up to a limit, until the cloc
   const choice = new ClockChoice({ host: 'a', port: 1 })
   const limits = Array.from({ length: 8 }, () => {
     const limitMs = choice.timeoutMs(100)
-    choice.ranOut()
+    choice.timedOut()
     return limitMs
   })
   t.deepEqual(limits, [100, 200, 400, 800, 1_600, 3_200, 4_000, 4_000])

@@ -45,7 +45,9 @@ test('a stream skips up to its next message or an ACL change, also after drops a
           (each, k) => k > after && (each === ':access' || filterMatches(filter, each)),
         )
         t.is(
-          logTopics.lastUntaken([after, upTo], sketched(filter), ({ topic }) => filterMatches(filter, topic)),
+          logTopics.lastUnmatched([after, upTo], sketched(filter), ({ topic }) =>
+            filterMatches(filter, topic),
+          ),
           next === -1 ? upTo : Math.min(upTo, next - 1),
         )
         for (const index of [after + 1, upTo])
@@ -62,7 +64,7 @@ test('skipping unmatched messages inspects only a few pages of the topic index',
     logTopics.applyActivities(runOf(`dev/${index}`, 1, index), index)
   let looked = 0
   const takes = ({ topic }: { topic: string }): boolean => ++looked > 0 && topic === 'dev/100000'
-  t.is(logTopics.lastUntaken([0, 102_400], sketched('dev/100000'), takes), 99_999)
+  t.is(logTopics.lastUnmatched([0, 102_400], sketched('dev/100000'), takes), 99_999)
   t.true(looked < 10_000, String(looked))
 })
 

@@ -158,7 +158,7 @@ class Fixture extends ComponentFixture {
           this.caughtUp = go
         },
       },
-      registration: { enterAgain: ({ username }) => this.calls.push(`enter ${username} again`) },
+      registration: { republish: ({ username }) => this.calls.push(`enter ${username} again`) },
       directory: this.directory,
       memberRights: new MemberRights({
         directory: this.directory,

@@ -237,7 +237,7 @@ test('in strict mode, an overestimated latency does not keep an heir from its ne
 test('a join request may take as long as the poll of a near server with a distant root did', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['near', 'root'], [], { near: silent })
-  fixture.retry.ranOut(address('near'))
+  fixture.retry.timedOut(address('near'))
   const peer = fixture.links.get(fixture.linkTo('near')!)!
   fixture.pass(700)
   fixture.retry.answered(address('near'))
@@ -426,7 +426,7 @@ test('a connection that has not opened when the poll ends is kept for the next o
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['parent', 'root'], [], { parent: gone, root: dialling })
   // After a timeout, the next connection attempt may outlast a poll.
-  fixture.retry.ranOut(address('root'))
+  fixture.retry.timedOut(address('root'))
   fixture.pass(500)
   t.true(fixture.dialled.filter((name) => name === 'parent').length > 1, 'polls have ended meanwhile')
   t.is(fixture.dialled.filter((name) => name === 'root').length, 1)
@@ -435,7 +435,7 @@ test('a connection that has not opened when the poll ends is kept for the next o
 test('an answer that arrives after its poll has ended counts in the next poll', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['parent', 'root'], [], { parent: gone, root: silent })
-  fixture.retry.ranOut(address('root'))
+  fixture.retry.timedOut(address('root'))
   fixture.pass(400)
   fixture.replies.set('root', accepts)
   fixture.search.message(fixture.links.get(fixture.linkTo('root')!)!, { type: 'REFUSE', why: 'rooted' })

@@ -97,7 +97,7 @@ test('a deny rule wins, and a closed cluster permits only allowed topics', (t) =
   t.false(now.allows('beth', 'publish', 'team/red'))
   t.false(now.allows('beth', 'subscribe', undefined))
   t.deepEqual(
-    ['#', 'team/red', 'other/#', 'team/+'].map((filter) => now.shuts('aaron', filter)),
+    ['#', 'team/red', 'other/#', 'team/+'].map((filter) => now.deniesWholeFilter('aaron', filter)),
     [false, true, true, false],
   )
 })
@@ -134,7 +134,11 @@ test('rules that are changed one by one decide as rules that are built anew, at 
           rules.allows(username, may, name),
           rules.restricts(may),
         ]),
-        ...[rules.shuts(username, name), rules.allowsGroup({ username }, name), rules.opensEvents],
+        ...[
+          rules.deniesWholeFilter(username, name),
+          rules.allowsGroup({ username }, name),
+          rules.opensEvents,
+        ],
         rules.allows(username, 'subscribe', name) && rules.readerNamesOf(name)?.includes(username) !== false,
       ]),
     )

@@ -52,7 +52,7 @@ class Fixture extends ComponentFixture {
           },
         },
         receipts: this.receipts,
-        levelGuard: { letsUp: () => true },
+        levelGuard: { parentCanRead: () => true },
       }),
     )
     this.onChildLost = (child) => this.receipts.childLost(child)

@@ -23,7 +23,7 @@ export class ConnectLimits {
   }
 
   /** Records that a connection attempt timed out. */
-  ranOut(endpoint: Endpoint): void {
+  timedOut(endpoint: Endpoint): void {
     this.#set(endpoint, 2 * this.of(endpoint))
   }
 

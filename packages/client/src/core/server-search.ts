@@ -97,7 +97,7 @@ export class ServerSearch {
     if (phase.is === 'pausing' && nowMs >= phase.untilMs) this.#tryNext()
     else if ((phase.is === 'dialling' || phase.is === 'logging-in') && nowMs >= phase.deadlineMs) {
       if (phase.is === 'dialling') {
-        this.#connectLimits.ranOut(phase.endpoint)
+        this.#connectLimits.timedOut(phase.endpoint)
         this.#route.timedOut(phase.endpoint)
       } else this.#loginTimeouts++
       this.leave('no answer')

@@ -108,7 +108,7 @@ export interface TreeServices {
   readonly lostServers: Pick<LostServers, 'isLost'>
   readonly links: Pick<LinkTable, 'close' | 'dial' | 'get' | 'send'>
   readonly timers: Pick<Timers, 'attachTimeoutMs' | 'graceMs'>
-  readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'ranOut'>
+  readonly retry: Pick<RetryBudget, 'longestAnswerMs' | 'longestOpeningMs' | 'timedOut'>
   readonly membership: Pick<Membership, 'changed'>
   readonly aloneCheck: Pick<AloneCheck, 'uncertainSinceMs'>
   readonly merging: Pick<Merging, 'silent'>

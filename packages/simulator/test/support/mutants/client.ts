@@ -5,7 +5,7 @@ export const clientMutants: readonly Mutant[] = [
   {
     title: 'a client does not extend its connect timeout after a server failed to answer',
     file: 'client/dist/core/server-search.js',
-    from: 'this.#connectLimits.ranOut(phase.endpoint);',
+    from: 'this.#connectLimits.timedOut(phase.endpoint);',
     to: '',
     in: 'a-client-connects-over-a-link-with-a-one-second-round-trip.json',
   },

@@ -47,7 +47,7 @@ export const deliveryMutants: readonly Mutant[] = [
   {
     title: 'a client gets more messages than its receive window allows',
     file: 'server/dist/core/broker/delivery/streams.js',
-    from: 'return this.needs.clientWindows.roomOf(only);',
+    from: 'return this.needs.clientWindows.creditOf(only);',
     to: 'return Infinity;',
     in: 'processes',
   },

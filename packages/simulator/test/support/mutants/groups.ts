@@ -27,7 +27,7 @@ export const groupsMutants: readonly Mutant[] = [
     title: 'permission for a part of the filter is enough to join a group',
     file: 'server/dist/core/broker/groups/group-rights.js',
     from: 'rules.opens(subject, each)',
-    to: '!rules.shuts(subject, each)',
+    to: '!rules.deniesWholeFilter(subject, each)',
     in: 'groups',
   },
   {

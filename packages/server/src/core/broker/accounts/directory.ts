@@ -212,7 +212,7 @@ export class Directory implements TableProjection {
     return () => {
       const { amendments } = this.needs
       const missing = before.filter((user) => !this.#users.has(user.username) && !amendments.isDeleted(user))
-      for (const account of missing) registration.enterAgain(account)
+      for (const account of missing) registration.republish(account)
     }
   }
 

@@ -164,7 +164,7 @@ export class AccessRules {
   }
 
   /** Whether every topic that matches this filter is denied. */
-  shuts(who: SubjectOrName, asked: string): boolean {
+  deniesWholeFilter(who: SubjectOrName, asked: string): boolean {
     const [subject, filter] = [subjectOf(who), roomOf(asked)]
     if (!this.#needsRules('subscribe', subject, filter)) return filter === eventsTopic
     const { allowed, denied } = this.#filtersFor(subject, 'subscribe')

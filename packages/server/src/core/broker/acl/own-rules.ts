@@ -24,7 +24,7 @@ export class OwnRules implements SessionListener {
   }
 
   /** The clients that have one of these names, or per-login rules. */
-  namedOrOwning(names: readonly string[]): ReadonlySet<ClientId>[] {
+  withNameOrOwnRules(names: readonly string[]): ReadonlySet<ClientId>[] {
     return [this.#clients, ...names.flatMap((name) => this.#byName.get(name) ?? [])]
   }
 

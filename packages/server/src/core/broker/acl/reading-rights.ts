@@ -16,7 +16,7 @@ import type { Readers } from '../sessions/topic-readers.js'
 export interface ReadingRightsNeeds {
   readonly permissions: Pick<Permissions, 'forMessageAt' | 'mayForbidReading' | 'now'>
   readonly directory: Pick<Directory, 'heldSince'>
-  readonly ownRules: Pick<OwnRules, 'exist' | 'listeners' | 'namedOrOwning'>
+  readonly ownRules: Pick<OwnRules, 'exist' | 'listeners' | 'withNameOrOwnRules'>
   readonly sessions: Pick<Sessions, 'get'>
 }
 
@@ -107,7 +107,8 @@ export class ReadingRights {
   mayUseFilter({ member, session }: ClientState, filter: string): boolean {
     const subject = member ?? notLoggedIn
     return (
-      isOwnInbox(filter, subject.username, session?.id) && !this.needs.permissions.now.shuts(subject, filter)
+      isOwnInbox(filter, subject.username, session?.id) &&
+      !this.needs.permissions.now.deniesWholeFilter(subject, filter)
     )
   }
 
@@ -143,7 +144,7 @@ export class ReadingRights {
     const names =
       subscribers.size > fewSubscribers && topic !== undefined ? rules.readerNamesOf(topic) : undefined
     if (names === undefined) return [subscribers]
-    const named = this.needs.ownRules.namedOrOwning(names)
+    const named = this.needs.ownRules.withNameOrOwnRules(names)
     return named.reduce((sum, { size }) => sum + size, 0) < subscribers.size ? named : [subscribers]
   }
 

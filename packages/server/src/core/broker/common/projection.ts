@@ -38,7 +38,7 @@ export interface DroppedEntries {
 
 /** The components through which merge rules publish. */
 export interface Republish {
-  readonly registration: { enterAgain(account: RegisterBody): void }
+  readonly registration: { republish(account: RegisterBody): void }
   readonly accountChanges: { republish(change: AccountBody): void }
   readonly accessChanges: { keep(before: readonly AccessRow[]): void }
   readonly retainedMerge: { keep(table: UnmergedChanges): void }

@@ -34,7 +34,7 @@ export class ClientWindows implements SessionListener {
   }
 
   /** Remaining credit, in lines. */
-  roomOf(client: ClientId): number {
+  creditOf(client: ClientId): number {
     const window = this.#windows.get(client)
     return window === undefined ? Infinity : window.lines - window.open
   }

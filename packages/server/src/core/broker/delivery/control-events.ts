@@ -59,7 +59,7 @@ export class ControlEvents {
   schedulePosition(stream: Stream): void {
     if (stream.format !== 'positioned' || stream.taken === 'broadcasts') return
     stream.positionDueMs ??= this.#nextSliceMs(stream)
-    stream.positionOwedFrom = stream.positionSlice
+    stream.positionPendingFrom = stream.positionSlice
   }
 
   /** Keeps the clients' resume position within the retained log. */
@@ -67,7 +67,7 @@ export class ControlEvents {
     const { cursor: index } = stream
     const slices = slicesOf(stream)
     const slice = stream.positionSlice++ % slices
-    const hasMoreSlices = stream.positionSlice < stream.positionOwedFrom + slices
+    const hasMoreSlices = stream.positionSlice < stream.positionPendingFrom + slices
     stream.positionDueMs = hasMoreSlices ? this.#nextSliceMs(stream) : undefined
     const epoch = this.needs.log.epochAt(index)
     const clients: ClientId[] = []

@@ -38,8 +38,8 @@ export class FanOut {
     // Replays first, so that a stream can continue with live messages in the same turn.
     replays.flush()
     this.#hasMore = (replays.nextStepMs ?? Infinity) <= time.nowMs
-    streams.partThoseBehind(log.base)
-    streams.partThoseWithLittleRoom(commit.applied)
+    streams.splitOffLagging(log.base)
+    streams.splitOffSmallWindows(commit.applied)
     for (const stream of [...streams.all]) {
       if (streams.isStuck(stream)) continue
       if (stream.isListDue) control.sendOnline(stream)

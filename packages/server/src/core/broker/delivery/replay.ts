@@ -98,7 +98,7 @@ export class Replay {
 
   /** Free slots in the client's window. */
   get #lines(): number {
-    return this.needs.clientWindows.roomOf(this.client) - this.#unsentLines
+    return this.needs.clientWindows.creditOf(this.client) - this.#unsentLines
   }
 
   /** Scans back over the last N matches. */

@@ -128,7 +128,7 @@ export class Replays implements LogProjection, SessionListener {
 
   #canAdvance(client: ClientId, replays: readonly Replay[]): boolean {
     if (replays[0]?.isStarted !== true) return false
-    return !this.needs.streams.isBlocked(client) && this.needs.clientWindows.roomOf(client) > 0
+    return !this.needs.streams.isBlocked(client) && this.needs.clientWindows.creditOf(client) > 0
   }
 
   #advance(client: ClientId, replays: Replay[], budget: Budget): void {

@@ -88,7 +88,7 @@ export class StreamReader implements LogProjection {
     let run: LogRun | undefined
     let before = 0
     while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
-      const room = streams.roomIn(stream) - buffer.activities
+      const room = streams.creditOf(stream) - buffer.activities
       if (room === 0) break
       const hole = stream.skippedRanges[0]
       if (hole !== undefined && stream.cursor >= hole[0]) {
@@ -179,7 +179,7 @@ export class StreamReader implements LogProjection {
       keys ??= [...own, ...(taken === 'topics' ? [] : [''])].map(bloomKeysOf)
       return keys.some((each) => sketch.mayMatch(each))
     }
-    stream.cursor = logTopics.lastUntaken(
+    stream.cursor = logTopics.lastUnmatched(
       [cursor, Math.min(to, cursor + maxSkipped)],
       { mayMatch },
       (logged) => this.#subscribersOf(logged.topic || undefined, stream, logged).length > 0,
@@ -232,7 +232,7 @@ export class StreamReader implements LogProjection {
     const maxBytes = Math.min(archiveBytes, takeStep(stream))
     const budget = { bytes: 0 }
     while (bytes < maxBytes) {
-      const room = streams.roomIn(stream) - buffer.activities
+      const room = streams.creditOf(stream) - buffer.activities
       if (room === 0) break
       budget.bytes = searchBytes
       const run = backlog.peek(budget)?.run

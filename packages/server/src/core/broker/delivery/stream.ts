@@ -31,7 +31,7 @@ export interface Stream {
   /** A large stream's clients get the position in slices. This counts the slices that were sent. */
   positionSlice: number
   /** The first slice after the last filtered entry. */
-  positionOwedFrom: number
+  positionPendingFrom: number
   /**
    * Presence is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.
    */
@@ -73,7 +73,7 @@ export function streamOf(
     ...{ format, taken, isWindowed, presenceAfter, skippedRanges, durableBacklog },
     positionDueMs: undefined,
     positionSlice: 0,
-    positionOwedFrom: 0,
+    positionPendingFrom: 0,
     isListDue: false,
     cursor: after,
     before: after,

@@ -13,7 +13,7 @@ import { EarlierWriteTimes } from './earlier-write-times.js'
 
 export interface StreamsNeeds {
   readonly time: TurnTime
-  readonly clientWindows: Pick<ClientWindows, 'has' | 'roomOf'>
+  readonly clientWindows: Pick<ClientWindows, 'has' | 'creditOf'>
 }
 
 const rewoundStepBytes = 2_048
@@ -211,29 +211,30 @@ export class Streams implements SessionListener {
   }
 
   #isFull(stream: Stream): boolean {
-    return stream.blocked || (stream.isWindowed && this.roomIn(stream) === 0)
+    return stream.blocked || (stream.isWindowed && this.creditOf(stream) === 0)
   }
 
   /** Free slots in the flow-control window. Clients share a stream only if their windows fit all applied entries. */
-  roomIn({ isWindowed, clients }: Stream): number {
+  creditOf({ isWindowed, clients }: Stream): number {
     if (!isWindowed || clients.size !== 1) return Infinity
     const [only] = clients
-    return this.needs.clientWindows.roomOf(only!)
+    return this.needs.clientWindows.creditOf(only!)
   }
 
   /** Splits off the clients whose windows may be too small for all entries up to `applied`. */
-  partThoseWithLittleRoom(applied: LogIndex): void {
+  splitOffSmallWindows(applied: LogIndex): void {
     for (const stream of [...this.#all]) {
       if (!stream.isWindowed || stream.cursor >= applied) continue
       for (const client of [...stream.clients]) {
         if (stream.clients.size === 1) break
-        if (this.needs.clientWindows.roomOf(client) < applied - stream.cursor) this.#splitOff(client, stream)
+        if (this.needs.clientWindows.creditOf(client) < applied - stream.cursor)
+          this.#splitOff(client, stream)
       }
     }
   }
 
   /** Gives each client behind `base` its own stream, since the history is searched per client. */
-  partThoseBehind(base: LogIndex): void {
+  splitOffLagging(base: LogIndex): void {
     for (const stream of this.#all)
       if (stream.cursor < base)
         for (const client of [...stream.clients].slice(1)) this.#splitOff(client, stream)
@@ -276,7 +277,7 @@ export class Streams implements SessionListener {
 
   #moveAll(from: Stream, to: Stream): void {
     to.positionDueMs = earliest(to.positionDueMs, from.positionDueMs)
-    if (from.positionDueMs !== undefined) to.positionOwedFrom = to.positionSlice
+    if (from.positionDueMs !== undefined) to.positionPendingFrom = to.positionSlice
     for (const client of from.clients) {
       if (from.format === 'plain') this.#earlierWriteTimes.keep(client, from)
       to.clients.add(client)

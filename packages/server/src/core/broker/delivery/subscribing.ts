@@ -73,7 +73,7 @@ export class Subscribing implements SessionListener {
       if (client === undefined) continue
       const who = client.member ?? anonymous
       const lost = [...topicReaders.filtersOf(id)].filter(
-        (filter) => now.shuts(who, filter) && !before.shuts(who, filter),
+        (filter) => now.deniesWholeFilter(who, filter) && !before.deniesWholeFilter(who, filter),
       )
       if (lost.length > 0) this.#withdraw(client, lost, index)
     }
@@ -85,7 +85,8 @@ export class Subscribing implements SessionListener {
     const { now } = permissions
     const member = client.member!
     const lost = [...topicReaders.filtersOf(client.id)].filter(
-      (filter) => now.shuts(member, filter) && !now.shuts({ ...member, rules: before }, filter),
+      (filter) =>
+        now.deniesWholeFilter(member, filter) && !now.deniesWholeFilter({ ...member, rules: before }, filter),
     )
     if (lost.length > 0) this.#withdraw(client, lost, streams.position(client.id) ?? 0)
   }
@@ -169,7 +170,7 @@ export class Subscribing implements SessionListener {
     for (const filter of filters) if (!known.has(filter)) bytes += heapCosts.filter(filter)
     return (
       quotas.connectionMemory.whyNot(client.member?.username ?? anonymous, bytes) ??
-      (isDurable ? durableSubscriptions.whyNoRoom(client, filters) : undefined)
+      (isDurable ? durableSubscriptions.whyOverQuota(client, filters) : undefined)
     )
   }
 
@@ -308,7 +309,7 @@ export class Subscribing implements SessionListener {
     return filters.filter(
       (filter) =>
         !isOwnInbox(filter, username, session?.id) ||
-        (now.shuts(who, filter) && before?.shuts(who, filter) !== false),
+        (now.deniesWholeFilter(who, filter) && before?.deniesWholeFilter(who, filter) !== false),
     )
   }
 

@@ -44,7 +44,7 @@ export class DurableSubscriptions implements SessionListener {
   }
 
   /** Why these filters do not fit the user's quota. */
-  whyNoRoom(client: ClientState, filters: readonly string[]): string | undefined {
+  whyOverQuota(client: ClientState, filters: readonly string[]): string | undefined {
     if (this.whyNot(client) !== undefined) return undefined
     return this.needs.quotas.devices.whyNot(client.member!.username, this.#bytesOfNew(client, filters))
   }

@@ -206,7 +206,7 @@ export class Dispatcher {
 
   /** How many more jobs fit the quota of the group's owner. Further jobs wait in the backlog. */
   #jobQuotaOf({ owner, leaseBytes }: Group): number {
-    const room = this.needs.quotas.groupMemory.roomOf(owner)
+    const room = this.needs.quotas.groupMemory.capacityFor(owner)
     return Math.floor(Math.max(room / leasedJobBytes, minLeasedJobs - leaseBytes / leasedJobBytes, 0))
   }
 

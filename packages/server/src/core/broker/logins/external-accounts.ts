@@ -12,7 +12,7 @@ import type { Registration } from './registration.js'
 import type { LoginParts } from './parts.js'
 
 interface ExternalAccountsNeeds extends LoginParts {
-  readonly registration: Pick<Registration, 'enterAgain'>
+  readonly registration: Pick<Registration, 'republish'>
 }
 
 export interface Applicant {
@@ -69,7 +69,7 @@ export class ExternalAccounts {
     const { directory, registration } = this.needs
     const { username } = member
     if (!directory.isFree(username)) return asked.right(member)
-    registration.enterAgain({ username, salt: externalAccountId, verifier: externalAccountId }, () => {
+    registration.republish({ username, salt: externalAccountId, verifier: externalAccountId }, () => {
       if (!asked.isAlive()) return
       if (directory.isFree(username)) asked.undecided(`the account ${username} has just changed`)
       else asked.right(member)

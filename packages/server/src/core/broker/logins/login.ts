@@ -62,7 +62,7 @@ interface LoginNeeds extends LoginParts {
   readonly outsideAccounts: Pick<ExternalAccounts, 'admit' | 'check' | 'decide'>
   readonly numbered: Pick<NumberedSessions, 'isOwn' | 'holderOf' | 'renamed' | 'takeOver' | 'whyNotRestore'>
   readonly catchingUp: Pick<CatchingUp, 'wait'>
-  readonly registration: Pick<Registration, 'enterAgain'>
+  readonly registration: Pick<Registration, 'republish'>
   readonly welcome: Pick<Welcome, 'say' | 'startOf' | 'startOfUser'>
 }
 
@@ -295,7 +295,7 @@ class LoginAttempt {
     const cached = provisional.find(username)
     const isProvisional = cached !== undefined && cached.verifier === verifier
     if (isProvisional && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
-      registration.enterAgain(cached)
+      registration.republish(cached)
     this.#enter(member, welcome.startOfUser(this.#request, backlog))
   }
 

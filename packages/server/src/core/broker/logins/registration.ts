@@ -86,7 +86,7 @@ export class Registration implements LogProjection {
    * Publishes a registration. Also used to restore an account that the log lacks, after server failures or a partition
    * longer than the retention.
    */
-  enterAgain(account: RegisterBody, whenApplied?: (index: number) => void): void {
+  republish(account: RegisterBody, whenApplied?: (index: number) => void): void {
     const { ownEntries, amendments } = this.needs
     const after = amendments.deletedOf(account.username)
     const body: RegisterBody = { ...account, ...(after.length === 0 ? {} : { after }) }
@@ -99,7 +99,7 @@ export class Registration implements LogProjection {
     // Registrations are not backpressured like publishers, so they are rejected while the queue is full.
     if (queue.size >= queueLimitEntries)
       return this.#fail(client, username, notRegistered(username, 'unavailable', overloaded))
-    this.enterAgain(account, () => {
+    this.republish(account, () => {
       if (decisions.of(client) === undefined) return
       const owner = directory.find(username)
       // The entry was dropped with a diverged history, and the name is still free.

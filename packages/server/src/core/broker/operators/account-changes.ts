@@ -74,7 +74,7 @@ export class AccountChanges {
       const { salt, verifier } = result
       // A registration does not name its operator, so a barrier records that for the audit log.
       ownEntries.publishJson('barrier', { by, says: `add ${username}` } satisfies OperatorAction)
-      registration.enterAgain({ username, salt, verifier }, (index) => {
+      registration.republish({ username, salt, verifier }, (index) => {
         if (directory.find(username)?.verifier === verifier)
           outbox.push({ type: 'answer-operator', request, index })
         else this.#refuse(request, taken)

@@ -165,7 +165,7 @@ export class Offers {
     const { time, links } = this.needs
     for (const exchange of [...this.#exchanges.values()]) {
       if (exchange.untilMs > time.nowMs) continue
-      if (exchange.offer !== undefined) this.needs.retry.ranOut(exchange.to)
+      if (exchange.offer !== undefined) this.needs.retry.timedOut(exchange.to)
       links.close(exchange.link)
       this.lost(exchange.link)
     }

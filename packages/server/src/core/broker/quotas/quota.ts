@@ -81,7 +81,7 @@ export class Quota {
   }
 
   /** How much more this user may take. */
-  roomOf(user: string): number {
+  capacityFor(user: string): number {
     const { usage, limit } = this
     if (limit === Infinity) return limit
     const free = limit - usage.total + (2 * usage.total > limit ? this.noteExcess() : 0)
@@ -94,7 +94,7 @@ export class Quota {
    */
   whyNot(user: string, wanted: number, key?: string): string | undefined {
     const amount = key === undefined ? wanted : wanted - this.usage.claimed(key)
-    if (amount <= 0 || amount <= this.roomOf(user)) return undefined
+    if (amount <= 0 || amount <= this.capacityFor(user)) return undefined
     const { name, what } = this.definition
     const { time, outbox } = this.needs
     const { usage, limit } = this

@@ -27,7 +27,7 @@ import type { CommonParts } from '../common/parts.js'
 
 export interface PublisherOwnersNeeds extends CommonParts {
   readonly sessions: Pick<Sessions, 'appliedNumber' | 'publisherCount'>
-  readonly quota: () => Pick<Quota, 'limit' | 'roomOf'>
+  readonly quota: () => Pick<Quota, 'limit' | 'capacityFor'>
 }
 
 const userShape = text(8 * maxUsernameBytes)
@@ -81,7 +81,7 @@ export class PublisherOwners extends KeyedTable<string> {
         return (
           isSessionPublisher(publisher) &&
           this.usage.of(user) > quota().limit / 16 &&
-          quota().roomOf(user) < quota().limit / 8
+          quota().capacityFor(user) < quota().limit / 8
         )
       },
     }

@@ -195,7 +195,7 @@ export class Queueing {
 
   /** The bytes left of the user's queue quota, rounded down. */
   get #quotaLeft(): number {
-    return Math.floor(this.needs.quotas.mqttQueues.roomOf(this.client.member!.username))
+    return Math.floor(this.needs.quotas.mqttQueues.capacityFor(this.client.member!.username))
   }
 
   #queue(message: Stored, match: Match, request?: RetainedRequest, id = 0): void {

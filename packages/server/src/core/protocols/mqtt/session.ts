@@ -378,7 +378,7 @@ export class Session implements SendingNeeds {
   /** Whether the user's quotas allow no more messages in flight, which are logged when the connection ends. */
   get isOverQuota(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
-    return [mqttQueues, mqttPacketIds].some((each) => each.roomOf(this.client.member!.username) < 1)
+    return [mqttQueues, mqttPacketIds].some((each) => each.capacityFor(this.client.member!.username) < 1)
   }
 
   #retainedFor(filter: string, options: SubscriptionOptions | undefined): RetainedRow[] {

@@ -61,7 +61,7 @@ export class ClockChoice {
   }
 
   /** The current clock timed out: its timeout doubles until it answers. */
-  ranOut(): void {
+  timedOut(): void {
     this.#latency.timeouts++
   }
 

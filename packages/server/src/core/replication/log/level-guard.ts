@@ -29,7 +29,7 @@ export class LevelGuard implements TreeListener {
   }
 
   /** @returns whether the parent can read these runs; if not, we detach from it */
-  letsUp(runs: readonly EntryRun[]): boolean {
+  parentCanRead(runs: readonly EntryRun[]): boolean {
     const { clusterLevel, leaveParent, platform } = this.needs
     const { name, speaks } = this.#parent
     if (speaks >= newestLevel) return true

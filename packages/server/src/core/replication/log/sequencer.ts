@@ -236,7 +236,7 @@ export class Sequencer implements TreeListener {
     const { limitMs, isBackoff } = this.#request
     if (!isBackoff) {
       this.#noteRefusal(undefined)
-      clocks.ranOut()
+      clocks.timedOut()
       // This clock is hung or distant: try another, if any.
       clocks.pass()
     }

@@ -27,7 +27,7 @@ interface SentBatch {
 export interface UplinkNeeds extends TreeParts {
   readonly receipts: Pick<BatchReceipts, 'received' | 'flush'>
   readonly sequencer: Pick<Sequencer, 'arrived'>
-  readonly levelGuard: Pick<LevelGuard, 'letsUp'>
+  readonly levelGuard: Pick<LevelGuard, 'parentCanRead'>
   readonly quarantine: { readonly isOn: boolean }
 }
 
@@ -155,7 +155,7 @@ export class Uplink implements TreeListener {
     if (parent === undefined || this.#fresh.length === 0 || this.needs.quarantine.isOn) return
     // Leave them in the queue, which is bounded; the socket buffer would hold a second, unbounded copy.
     if (links.get(parent)?.blockedSinceMs !== undefined) return
-    if (!levelGuard.letsUp(this.#fresh)) return
+    if (!levelGuard.parentCanRead(this.#fresh)) return
     const prompt = demand.takePending()
     const confirm = this.#isHeldAwaited
     this.#isHeldAwaited = false

@@ -139,7 +139,7 @@ export class Arbiter {
   tick(): void {
     const request = this.#request
     if (request === undefined || this.needs.time.nowMs < request.deadlineMs) return
-    this.#clocks.ranOut()
+    this.#clocks.timedOut()
     this.#failed(`no answer within ${Math.round(request.deadlineMs - request.askedMs)} ms`)
   }
 

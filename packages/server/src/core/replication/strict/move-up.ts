@@ -61,7 +61,7 @@ export class MoveUp implements LinkOwner {
     const { time, deadpool, links, retry } = this.needs
     if (time.nowMs < (this.nextDeadlineMs() ?? Infinity)) return
     if (this.#poll !== undefined) {
-      retry.ranOut(this.#poll.root)
+      retry.timedOut(this.#poll.root)
       return this.lost()
     }
     const { id, address: root } = deadpool.path.at(-1)!

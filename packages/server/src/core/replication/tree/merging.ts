@@ -284,12 +284,12 @@ export class Merging implements TreeListener, LinkOwner {
     const { time, role, retry } = this.needs
     if (!role.isRoot) return
     if (this.#request !== undefined && time.nowMs >= this.#request.deadlineMs) {
-      retry.ranOut(this.#request.address)
+      retry.timedOut(this.#request.address)
       this.#giveUp(this.#request.link)
     }
     for (const [link, { address, deadlineMs }] of this.#probes) {
       if (time.nowMs < deadlineMs) continue
-      retry.ranOut(address)
+      retry.timedOut(address)
       this.#giveUp(link)
     }
     if (this.#defector !== undefined && time.nowMs >= this.#defector.askAtMs) {

@@ -84,7 +84,7 @@ export class NamedParent {
    * @param sinceMs when the search began
    * @param windowEndsMs until when its answer can be expected
    */
-  mayTakeUs({ address, answer }: Candidate, sinceMs: number, windowEndsMs: number): boolean {
+  mayAcceptUs({ address, answer }: Candidate, sinceMs: number, windowEndsMs: number): boolean {
     const { time } = this.needs
     if (answer.is === 'dialling' || answer.is === 'silent')
       return time.nowMs < this.waitsUntilMs(sinceMs, windowEndsMs)

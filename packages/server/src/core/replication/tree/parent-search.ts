@@ -220,7 +220,7 @@ export class ParentSearch implements LinkOwner {
     const { time, retry, links } = this.needs
     if (search.attempt !== undefined) {
       if (time.nowMs < search.attempt.deadlineMs) return
-      retry.ranOut(search.attempt.address)
+      retry.timedOut(search.attempt.address)
       links.close(search.attempt.link)
       this.#attemptFailed(search, 'no answer')
     } else if (search.poll !== undefined) this.#evaluate(search, search.poll)
@@ -364,7 +364,7 @@ export class ParentSearch implements LinkOwner {
     if (preferred?.answer.is === 'rooted') return preferred
     if (preferred !== undefined && rooted.length > 0) {
       const windowEndsMs = windows.candidateEndsMs(poll, preferred)
-      if (named.mayTakeUs(preferred, search.sinceMs, windowEndsMs)) return undefined
+      if (named.mayAcceptUs(preferred, search.sinceMs, windowEndsMs)) return undefined
     }
     // An heir joins the first server that has a root: waiting widens the window in which a second crash can make logs
     // diverge.
@@ -521,7 +521,7 @@ export class ParentSearch implements LinkOwner {
       const untilMs = open.has(candidate) ? windows.givenUpAtMs(candidate) : undefined
       if (untilMs !== undefined) {
         if (time.nowMs < untilMs) continue
-        retry.ranOut(candidate.address)
+        retry.timedOut(candidate.address)
       }
       open.delete(candidate)
       links.close(candidate.link)

@@ -89,7 +89,7 @@ export class RetryBudget {
   }
 
   /** Records a timeout, which doubles the next one. */
-  ranOut(address: Address): void {
+  timedOut(address: Address): void {
     this.#of(address).timeouts++
   }
 

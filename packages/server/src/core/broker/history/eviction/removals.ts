@@ -164,7 +164,7 @@ export class Removals {
     const { lossLedger } = this.needs
     const cursors = rules.cursorsOf(topic)
     const pending =
-      topic === '' && rules.isOwedToAbsent(span)
+      topic === '' && rules.isInOfflineBacklog(span)
         ? count
         : Math.max(
             leased,

@@ -165,7 +165,7 @@ export class Rules {
   }
 
   /** Whether the backlog of an offline user has the first or the last of these messages. */
-  isOwedToAbsent({ first, index }: Span): boolean {
+  isInOfflineBacklog({ first, index }: Span): boolean {
     return overlaps(this.#offlineBacklogs, first, first) || overlaps(this.#offlineBacklogs, index, index)
   }
 

@@ -103,7 +103,7 @@ export class Losses {
     for (const { topic, removedIndex: index, removedTimestamp: timestamp, ...row } of topics.withRemovals) {
       if (rules.isPurged(topic, { index, timestamp })) continue
       const { all, reliable, leased } = rules.cursorsOf(topic)
-      const isInBacklog = topic === '' && rules.isOwedToAbsent({ first: index, index, timestamp })
+      const isInBacklog = topic === '' && rules.isInOfflineBacklog({ first: index, index, timestamp })
       add(topic || broadcastFilter, index, isInBacklog ? 0 : Math.min(all, leased))
       add(topic, row.removedReliableIndex, reliable)
     }

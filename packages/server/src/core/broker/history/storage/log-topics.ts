@@ -124,7 +124,7 @@ export class LogTopics implements LogProjection {
    * all streams.
    * @param filters must match every topic that the stream subscribes to
    */
-  lastUntaken(
+  lastUnmatched(
     [after, upTo]: readonly [LogIndex, LogIndex],
     filters: Pick<Query['selection'], 'mayMatch'>,
     takes: (topic: LoggedTopic) => boolean,

@@ -149,7 +149,7 @@ function viewOfStream(needs: QueryParts, client: ClientState): ClientView {
     inFlight: memberships.reduce((sum, { jobs }) => sum + jobs.size, 0),
     unconfirmed: rangesIn(confirmed ?? cursor, cursor),
     window: clientWindows.sizeOf(client.id),
-    isWindowFull: clientWindows.roomOf(client.id) === 0,
+    isWindowFull: clientWindows.creditOf(client.id) === 0,
   }
 }
 
