@@ -82,7 +82,9 @@ export class ChangedAccounts extends Checker implements Observer {
     const username = server.usernameOf(client)
     const member = this.world.members.find((each) => each.username === username)
     if (member?.trying === undefined) return
-    const { secret, sinceMs } = member.trying
+    const { secret, sinceMs, endpoint } = member.trying
+    // A denial from another server answers an abandoned attempt, which may have used another password.
+    if (endpoint !== undefined && this.world.serverAt(endpoint) !== server) return
     const { platform } = this.world
     for (const other of this.run.witnesses.attached(server)) {
       const known = this.#known.get(other)
