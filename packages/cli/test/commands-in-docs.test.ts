@@ -99,6 +99,7 @@ for (const [name, { examples }] of Object.entries(COMMANDS))
     const script = examples
       .map((example) => (typeof example === 'string' ? example : example.command))
       .join('\n')
+    t.is(script.split('\n').length, examples.length, 'oclif joins the lines of an example into one command')
     t.true(commandsIn(script).some(([first]) => first === name))
     t.deepEqual(await errorsIn(block('sh', script)), [])
   })

@@ -31,7 +31,7 @@ test('without a runtime folder, servers warn once, and still run, join and stop 
     }
     const tree = await jwp.run('tree', environment)
     t.is(tree.exitCode, 5)
-    t.regex(tree.stderr, /^error: the local keyring cannot be read: .*\ntry: jwp tree <host:port> -s/)
+    t.regex(tree.stderr, /^error: the runtime folder cannot be read: .*\ntry: jwp tree <host:port> -s/)
   }
 })
 

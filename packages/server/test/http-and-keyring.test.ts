@@ -1,4 +1,4 @@
-/** The HTTP status endpoints, the local keyring and start-up errors. */
+/** The HTTP status endpoints, the runtime folder and start-up errors. */
 import test, { type ExecutionContext } from 'ava'
 import { get } from 'node:http'
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'

@@ -1,3 +1,4 @@
+import { newestLevel } from '@jwp/protocol'
 import { toggle } from '@jwp/protocol/options'
 import { argument } from '../flags/argument.js'
 import { operatorCommand } from '../flags/operator-command.js'
@@ -13,7 +14,7 @@ export default operatorCommand({
   usage: 'level [<number>] [-rh <host>] [-rp <port>] [flags]',
   examples: {
     'Show the level and any outdated servers': 'jwp level',
-    'Finish an upgrade': 'jwp level 2',
+    'Finish an upgrade from an earlier level': `jwp level ${newestLevel}`,
   },
   args: { level: argument({ description: 'The feature level to raise the cluster to' }) },
   options: {

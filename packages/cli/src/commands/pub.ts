@@ -15,7 +15,7 @@ export default defineCommand({
     'Publish a JSON message': `jwp pub team/red '{"text":"hi"}'`,
     'Publish text': 'jwp pub team/red hello',
     'Retain a value for future subscribers': 'jwp pub lamp/kitchen on --retain',
-    'Create a value that expires, unless the topic has one':
+    'In strict mode, create a value that expires, unless the topic has one':
       'jwp pub locks/report ann --retain --if-last none --expiry 30s',
     'Send exactly ON to an MQTT device': 'jwp pub lamp/kitchen/set ON --raw',
     'Publish a file of JSON lines': 'jwp pub team/red - <lines.json',

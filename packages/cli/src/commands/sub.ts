@@ -16,8 +16,8 @@ export default defineCommand({
     'Subscribe to all team topics': `jwp sub 'team/#'`,
     'Subscribe to two topics': 'jwp sub team/red lobby',
     'Replay the last ten minutes, then follow': `jwp sub 'team/#' --from 10min`,
-    'Resume a durable subscription, then delete it': `jwp sub 'team/#' -u ann --device laptop
-jwp sub 'team/#' -u ann --device laptop --forget`,
+    'Resume a durable subscription': `jwp sub 'team/#' -u ann --device laptop`,
+    'Delete that subscription': `jwp sub 'team/#' -u ann --device laptop --forget`,
     'Share the messages with other members of a group': `jwp sub 'jobs/#' --group mailer`,
     'Print the next message as JSON and exit': `jwp sub 'team/+/chat' --json --count 1`,
   },

@@ -1,4 +1,4 @@
-/** Servers to ask first: the one that the user named, or those that the local keyring knows. */
+/** Servers to ask first: the one that the user named, or those that the runtime folder knows. */
 import { isLoopbackHost } from '@jwp/protocol'
 import {
   describeTrouble,
@@ -66,7 +66,7 @@ function localServers(): LocalServer[] {
     return listLocalServers()
   } catch (error) {
     throw CliFailure.unreachable(
-      `the local keyring cannot be read: ${describeTrouble(error)}`,
+      `the runtime folder cannot be read: ${describeTrouble(error)}`,
       'jwp tree <host:port> -s <secret>, or set JWP_RUNTIME_DIR to a directory you own',
     )
   }

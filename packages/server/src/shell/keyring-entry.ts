@@ -1,5 +1,5 @@
 /**
- * Keeps this server's entry in the local keyring while it runs. The entry is rewritten if it disappears, as when a
+ * Keeps this server's entry in the runtime folder while it runs. The entry is rewritten if it disappears, as when a
  * login session ends or an operator cleans up.
  */
 import { access } from 'node:fs/promises'

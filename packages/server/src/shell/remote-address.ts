@@ -21,7 +21,7 @@ export function addressOfRemote(
   if (known === undefined) {
     const hint = isLoopbackHost(host)
       ? `no local server of this user is running on port ${port} (or it is still starting)`
-      : 'the secret of a remote server is not in the local keyring'
+      : 'the secret of a remote server is not in the runtime folder'
     throw new CannotStart(
       'secret-missing',
       `cannot join ${host}:${port}: ${hint}; start it first, or give its secret (-s)`,

@@ -65,7 +65,7 @@ export interface AutoscaleOptions extends GivenOptions<typeof autoscaleOptions> 
 export interface RemoteServer {
   readonly host: string
   readonly port: number
-  /** That server's `-ms`. On this machine it is found in the local keyring; across machines it must be given. */
+  /** That server's `-ms`. On this machine it is found in the runtime folder; across machines it must be given. */
   readonly secret?: string | undefined
 }
 
