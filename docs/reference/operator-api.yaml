@@ -699,7 +699,8 @@ components:
       description: |
         From `/tree/pass`, for a code with the scope `operator`. A pass is valid only at the server that issued it,
         until that restarts or its operator token changes.
-    statusPass: { type: http, scheme: bearer, description: 'The same, for a code with the scope `status`.' }
+    statusPass:
+      { type: http, scheme: bearer, description: 'From `/tree/pass`, for a code with the scope `status`.' }
     httpToken:
       type: http
       scheme: bearer
@@ -805,7 +806,7 @@ components:
       properties:
         id:
           type: string
-          description: 'Names it in requests. Its client id, or else its connection, or else its user.'
+          description: 'Identifies the client in requests: its client id, or else its connection or user.'
         clientId:
           type: string
           description: 'The MQTT client id or device name, truncated to 256 characters.'
@@ -975,7 +976,7 @@ components:
         last: { $ref: '#/components/schemas/Message' }
         retained: { $ref: '#/components/schemas/Message' }
         policy: { $ref: '#/components/schemas/Policy' }
-        subscribers: { type: integer, description: 'Connected, apart from group members.' }
+        subscribers: { type: integer, description: 'Connected subscribers, without group members.' }
         offlineSubscribers: { type: integer }
         groups: { type: array, items: { type: string } }
     TopicPage:
@@ -1028,7 +1029,7 @@ components:
       type: object
       required: [more, sessions]
       properties:
-        more: { type: integer, description: How many are left out. }
+        more: { type: integer, description: How many sessions are left out. }
         sessions:
           type: array
           items:
