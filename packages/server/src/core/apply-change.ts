@@ -82,7 +82,7 @@ function queueAfter(queue: readonly EntryRun[], { queued = [], unqueued = [] }: 
   return table.all()
 }
 
-/** A change to 0 removes the publisher. */
+/** Applies changes to the publishers' sequence numbers. A new number of 0 removes the publisher. */
 function numbersAfter(numbers: readonly PublisherMark[], changes: readonly PublisherMark[]): PublisherMark[] {
   const after = new Map(numbers)
   for (const [publisher, n] of changes) {

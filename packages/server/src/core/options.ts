@@ -47,7 +47,7 @@ export const defaultTiming: Timing = {
   leaveWaitMs: 2_000,
   confirmEveryMs: 1_000,
   rollCallAfterMs: 500,
-  // Equal to the login timeout.
+  // A redirected client gets as long to reconnect as a login may take (`decideWithinMs`).
   movedWithinMs: 10_000,
   decideWithinMs: 10_000,
   startWithinMs: 30_000,
@@ -59,6 +59,6 @@ export const defaultLimits: Limits = {
   ...coreSection(serverOptions, 'limits', {}),
   batchEntries: maxBatchEntries,
   snapshotRows: maxSnapshotRows,
-  // Half of the password hashing queue.
+  // One address may fill at most half of the password hashing queue.
   decidingPerAddress: 128,
 }

@@ -326,7 +326,7 @@ export class ServerCore implements Machine<ServerInput, ServerEffect> {
   }
 }
 
-/** The minimum classification of an input; components may raise it. */
+/** Records how much end-of-turn work this input needs at least. The components that handle it may ask for more. */
 function noteInput(turnChanges: TurnChanges, input: ServerInput): void {
   switch (input.type) {
     case 'tick':

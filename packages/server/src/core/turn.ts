@@ -38,7 +38,7 @@ export class Turn {
   #housekeepingDueMs = Infinity
   /** The earliest deadline in `timedByTraffic`, as of the last non-idle turn. */
   #trafficDueMs = Infinity
-  /** As of the last full turn, traffic alone needs no housekeeping. */
+  /** Whether turns that only carry messages may skip housekeeping, as determined when it last ran. */
   #isAtRest = false
 
   constructor(private readonly needs: TurnNeeds) {
@@ -90,7 +90,8 @@ export class Turn {
   end(): void {
     const { time, turnChanges, timed, timedByTraffic, retention, housekeeping, catchingUp } = this.needs
     const { membership, acknowledgements, persistence, leaving } = this.needs
-    // A session's shared subscription must follow its membership in the log.
+    // Log group operations first: a session's shared subscription must come after the entry in which it joins the
+    // group.
     this.needs.groupOperations.flush()
     this.needs.sessionOperations.flush()
     let isFull = turnChanges.has
@@ -122,7 +123,7 @@ export class Turn {
     // Persists the changes from the steps above in this turn rather than the next.
     persistence.collect()
     if (isFull) {
-      // Last, so that a shutdown completes only when everything is safe.
+      // Advance a shutdown last, so that it completes only when this turn's entries are safe.
       leaving.advance()
       this.#isAtRest = housekeeping.areAtRest && !catchingUp.isWaiting
       this.#housekeepingDueMs = earliestOf(this.#timedByHousekeeping)
@@ -139,15 +140,15 @@ export class Turn {
     uplink.takePublished()
     // A root sequences all input before any output leaves, so one clock request covers it all.
     sequencer.order()
-    // Before HELD and ACK, which wait for this turn's change to be on the disk.
+    // Start the disk write before sending the receipts HELD and ACK, which wait for it.
     persistence.collect()
     uplink.flush()
     intake.acknowledge()
-    // After this turn's ACKs have been handled and its new entries appended.
+    // Advance the commit index only after this turn's ACKs have been handled and its new entries appended.
     commit.advance()
     this.needs.strict?.review()
     const hasAppliedControl = this.#applyCommitted()
-    // Carries this turn's commit index, so that children deliver as early as we do.
+    // Send the log to the children with this turn's commit index, so that they deliver as early as this server.
     downlink.flush()
     // Clients get deliveries first, then the acknowledgements of their own messages.
     fanOut.flush()

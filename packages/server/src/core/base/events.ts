@@ -47,11 +47,14 @@ export type ServerEvent =
       readonly port: number
       readonly info: string
     }
-  /** The contacts stored by the previous run are polled too, because the configured parent is gone or there is none. */
+  /**
+   * This server also polls the server addresses that it saved before its restart, because its configured parent is gone
+   * or it has none.
+   */
   | { readonly event: 'asking-remembered'; readonly count: number; readonly named: string | undefined }
   /**
-   * The previous run was in a cluster with `count` other servers. No parent is configured, so this server founds its
-   * own tree.
+   * Before its restart, this server was in a cluster with `count` others. No parent is configured, so it founds its own
+   * tree.
    */
   | { readonly event: 'remembered-left-alone'; readonly count: number }
   /** The configured parent accepts connections, but has sent no JWP response for `forMs`. */

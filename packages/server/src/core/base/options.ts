@@ -1,4 +1,4 @@
-/** The startup options, as the layers see them. */
+/** The startup options that the replication and broker layers read. */
 import type { Address, ClockAddresses, ServerId, ServerStatus } from '@jwp/protocol'
 import type { CoreSection } from '@jwp/protocol/options'
 import type { ServerOptionValues } from '../flags/server-options.js'
@@ -17,11 +17,11 @@ export interface CoreOptions {
   /** The options that must match on all servers, to compare with neighbours. */
   readonly settings?: ServerStatus['settings']
   /**
-   * Contacts from the previous run, newest first. With `disk` they belong to the same cluster; without it, they are
-   * polled only when `remote` is gone.
+   * Addresses of other servers, saved before the last restart, newest first. With `disk` they belong to the same
+   * cluster; without it, they are polled only when `remote` is gone.
    */
   readonly contacts: readonly Address[]
-  /** Undefined: no persistence. Without `history`, the history stays in memory. */
+  /** Storage on disk, or undefined to persist nothing. Without `history`, the message history stays in memory. */
   readonly disk?: { readonly history?: object } | undefined
   /** The clock addresses to use as root. A child learns them from its root. */
   readonly clock: ClockAddresses
@@ -75,7 +75,9 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
    * default.
    */
   readonly attachTimeoutMs: number
-  /** An orphaned heir waits at least this long for contacts whose connection does not open. */
+  /**
+   * After losing the root, a potential successor waits at least this long for its connections to other servers to open.
+   */
   readonly pollMinMs: number
   /**
    * How long to wait for a nearer, connected ancestor after the first `rooted` answer. Its check takes more hops than
@@ -107,7 +109,9 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
   readonly clockTimeoutMs: number
   /** Minimum batching interval for membership reports and stable index updates; grows with the size of the tree. */
   readonly reportEveryMs: number
-  /** An in-sync child whose ACK lags longer leaves the heirs until it has caught up. */
+  /**
+   * A child of the root whose ACKs lag longer than this is removed from the root's successors until it has caught up.
+   */
   readonly coreLagLimitMs: number
   /** How long a graceful shutdown waits at most for its entries to be replicated. */
   readonly leaveWaitMs: number
@@ -117,8 +121,8 @@ export interface Timing extends Omit<CoreSection<ServerOptionValues, 'timing'>, 
    */
   readonly confirmEveryMs: number
   /**
-   * Delay between the loss of a server and the root's membership sweep. Raise: servers that only change their parent
-   * are not declared gone. Lower: a dead server's users go offline sooner.
+   * Delay between the loss of a server and the root's check of which servers are still in the tree. Raise: servers that
+   * only change their parent are not declared gone. Lower: a dead server's users go offline sooner.
    */
   readonly rollCallAfterMs: number
   /**

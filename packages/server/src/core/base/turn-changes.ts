@@ -9,7 +9,10 @@ export class TurnChanges {
   #has = true
   #hasTraffic = false
 
-  /** Records that state has changed beyond the input's own link. A needless call costs only time. */
+  /**
+   * Records that this event-loop turn has changed more than the state of one link, so all end-of-turn work must run. A
+   * needless call costs only time.
+   */
   note(): void {
     this.#has = true
   }

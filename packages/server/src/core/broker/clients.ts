@@ -71,7 +71,10 @@ export class Clients {
       this.#invalid(client, 'too many messages sent before the first was answered')
   }
 
-  /** Fast path. False: the adapter must pass these messages to `receive` one by one. */
+  /**
+   * The fast path for publishing several messages. If it returns false, the adapter must pass them to `receive` one by
+   * one.
+   */
   publishBatch(id: ClientId, lines: ActivityLines): boolean {
     const { sessions, silence, decisions, publishing } = this.needs
     const client = sessions.get(id)
@@ -208,7 +211,7 @@ export class Clients {
         publishing.receive(client, command)
         decisions.nextLines(client)
       },
-      // A plain client does not resend this message after a redirect.
+      // Publish before redirecting, since a client without JWP's protocol extensions would not resend the message.
       sendOn: () => {
         client.member = member
         publishing.receive(client, command)

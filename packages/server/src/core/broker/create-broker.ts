@@ -62,7 +62,7 @@ const sessionListenersOf = (broker: BrokerComponents): readonly SessionListener[
   broker.presenceRights,
   broker.ownRules,
   broker.loginEnds,
-  // Delivery can close connections too, which requires a full turn.
+  // Delivering messages can close connections too, and any disconnect requires all of the end-of-turn work.
   { clientLeft: () => broker.turnChanges.note() },
 ]
 

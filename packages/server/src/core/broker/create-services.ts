@@ -47,7 +47,7 @@ type ClientServices = Messaging & Placement & Logins
 /** @returns the state together with its services */
 export function createServices(state: BrokerState) {
   const messaging = { ...state, ...createMessaging(state) }
-  // Moving a group member would repeat its jobs.
+  // Load balancing leaves consumer group members where they are, since moving one would redeliver its jobs.
   const placement: Placement = createPlacement(state, ({ id }) => messaging.members.has(id))
   const logins = createLogins({ ...messaging, ...placement })
   const clientServices = { ...messaging, ...placement, ...logins }

@@ -1,4 +1,4 @@
-/** What the broker asks of the shell. */
+/** The side effects that the broker's pure core asks the I/O layer to perform. */
 import type { ClientEffect } from './common/client-outbox.js'
 import type { HistoryEffect } from './history/storage/store.js'
 import type { JobEffect } from './logins/jobs.js'

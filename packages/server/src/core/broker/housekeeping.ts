@@ -23,10 +23,14 @@ export interface HousekeepingNeeds extends DeliveryParts, Placement {
 export class Housekeeping {
   constructor(private readonly needs: HousekeepingNeeds) {}
 
-  /** Steps that may publish, so that their entries leave in this turn. */
+  /**
+   * The end-of-turn steps that may publish log entries. They run early, so that those entries are sent in the same
+   * turn.
+   */
   beforeTraffic(): void {
     const { provisioning, capacity, takeovers, eventsTopic } = this.needs
-    // First, since a new server may provide slots and an admitted client may publish at once.
+    // Autoscaling and admission run first, since a new server may provide client slots and an admitted client may
+    // publish at once.
     provisioning.advance()
     capacity.advance()
     takeovers.flush()

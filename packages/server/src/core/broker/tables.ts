@@ -26,7 +26,9 @@ import { recentLeavesTable } from './rooms/recent-leaves.js'
 import { expiredPublishersTable } from './sessions/expired-publishers.js'
 import { publisherOwnersTable } from './sessions/publisher-owners.js'
 
-/** Each projection, by its name in the broker, with its storage. Merge rules run in this order. */
+/**
+ * Each replicated table, by its name in the broker, with its storage. Their `beforeSnapshot` hooks run in this order.
+ */
 const projections = [
   ['directory', usersTable],
   ['amendments', accountsTable],

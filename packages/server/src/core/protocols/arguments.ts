@@ -37,7 +37,7 @@ export function usernameOf(fields: Fields): string {
 export const secretOf = ({ secret }: Fields): string | undefined =>
   optionalString(secret, 'secret', maxSecretBytes)
 
-/** An alternative to a secret. @throws InvalidCommand */
+/** Reads the login token, which a client may send instead of a password. @throws InvalidCommand */
 export const tokenOf = ({ token }: Fields): string | undefined =>
   optionalString(token, 'token', maxTokenBytes)
 

@@ -34,7 +34,10 @@ export type ReplicationEffect =
        */
       readonly anew?: true
     }
-  /** Reads or writes the cluster's record, on a connection of its own. Answered by `record-answered`, if at all. */
+  /**
+   * Reads or writes the strict-mode record (term, root and members) at the clock, on a connection of its own. Answered
+   * by `record-answered`, if at all.
+   */
   | {
       readonly type: 'ask-record'
       readonly clock: ClockAddress

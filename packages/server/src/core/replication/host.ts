@@ -29,7 +29,7 @@ export interface OldEntries {
 export interface EntryScreen {
   /** @returns the entry's own body, a body to replace it, or undefined to reject the entry */
   admit(entry: PendingEntry): Uint8Array | undefined
-  /** All entries have been screened. */
+  /** Called after every queued entry has been passed to `admit`. */
   end(): void
 }
 
@@ -82,7 +82,10 @@ export interface ReplicationHost {
          * entries.
          */
         nextOf(run: EntryRun, firstTimestamp: number): EntryRun
-        /** What to requeue for the runs that a promotion has truncated. */
+        /**
+         * Returns the entries to queue again in place of those truncated because an operator promoted another server to
+         * root.
+         */
         afterPromotion(runs: readonly LogRun[], isAnyCommitted: boolean): LogRun[]
       }
     | undefined
@@ -97,17 +100,20 @@ export interface ReplicationHost {
     /** As of the applied index: the number that this publisher had when it expired; 0 if it may begin at 1. */
     duplicatesUpTo(publisher: PublisherId): number
   }
-  /** Checks what was accepted under an unrelated log (`log/quarantine.ts`). */
+  /**
+   * Checks the writes that this server accepted before it joined a cluster with an unrelated log, against that
+   * cluster's accounts and ACLs (`log/quarantine.ts`).
+   */
   readonly screening: {
     /** The log has accounts or ACLs. */
     hasRules(): boolean
-    /** A quarantine begins; the unrelated log is still in place. */
+    /** Called when this server joins a cluster with an unrelated log, before its own log is replaced. */
     begin(): void
     /** While true, `screen` must not be called. */
     readonly isBusy: boolean
     /**
-     * The cluster's log already has the run `by` in place of these queued entries: another server may have screened
-     * them.
+     * The cluster's log already has the entries `by` under the sequence numbers of these queued ones. Another server
+     * may have checked and rejected them.
      */
     overtaken(queued: readonly EntryRun[], by: EntryRun): void
     /** @param rules how much of the cluster's log has been applied; `later`: none, and everything passes for now */
@@ -128,7 +134,7 @@ export interface ReplicationHost {
     truncateTo(end: LogIndex): void
     forget(publisher: PublisherId): void
   }
-  /** A counter that parents pass on to their children. */
+  /** The Lamport timestamp of session resumptions, which parents pass on to their children. */
   readonly stamps: {
     stampForChildren(): { readonly resumedStamp?: number }
     sawStamp(stamp: number | undefined): void

@@ -109,7 +109,7 @@ export class Amendments implements TableProjection {
   }
 
   changesFor({ upTo }: DroppedEntries, { accounts = [] }: Partial<TableChanges>): Partial<TableChanges> {
-    // Only a truncation removes a row.
+    // The cast is safe: no change deletes a row. Only truncating the log does.
     const changes = this.#table.changesUpTo(upTo) as Map<string, AccountRow>
     return { accounts: unlessEmpty([...accounts, ...changes.values()]) }
   }

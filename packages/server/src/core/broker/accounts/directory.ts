@@ -135,7 +135,7 @@ export class Directory implements TableProjection {
     const body = entry.kind === 'register' ? registrationIn(entry, platform) : undefined
     if (body === undefined) return
     this.#freeIfDeleted(body.username, index)
-    // The publisher may not have known of the deletion yet.
+    // The server that published this registration may not have known yet that the account was deleted.
     const isDeleted = amendments.isDeleted(body)
     if (!isDeleted) this.#freeIfExternal(body, index)
     const owner = this.#users.get(body.username)

@@ -24,7 +24,7 @@ export class MemberRights {
     if (owner?.account !== account) {
       if (amendments.rowOf({ username, account })?.isDeleted === true)
         return refusal('account-deleted', `${username} was deleted`)
-      // No owner: the registration has not reached this server yet.
+      // If the name has no account here, its registration has not reached this server yet.
       return owner === undefined ? ifBanned : nameTaken(username)
     }
     if (ifBanned !== undefined) return ifBanned

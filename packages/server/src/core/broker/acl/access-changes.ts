@@ -61,7 +61,7 @@ export class AccessChanges {
     if (whyNot !== undefined) return outbox.push({ type: 'answer-operator', request, info: whyNot })
     this.#publish({ ...key, verdict, knows: permissions.rowOf(key)?.knows ?? [], by }, (index) => {
       const holds = this.#verdictOf(key)
-      // The operator may not know of the concurrent change.
+      // A stricter change that was made concurrently can override this one, so the answer must say so.
       const info = `a concurrent, stricter change ("${holds}") won: repeat the command to override it`
       outbox.push({ type: 'answer-operator', request, ...(holds === verdict ? { index } : { info }) })
       this.#forgetOldResets()

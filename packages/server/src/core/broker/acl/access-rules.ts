@@ -237,7 +237,7 @@ function matches(filter: string, topic: string): boolean {
   return filter.length === topic.length
 }
 
-/** `a` and `a/+/#` together cover `a/#`. */
+/** Whether `filters` together match every topic that `filter` does. For example, `a` and `a/+/#` cover `a/#`. */
 function coverTogether(filters: readonly string[], filter: string): boolean {
   if (filters.some((each) => filterCovers(each, filter))) return true
   if (filter === '#') return coverTogether(filters, '+/#')

@@ -10,7 +10,7 @@ import { verdictOf, verdicts, type AccessRow, type LogIndex } from '@jwp/protoco
  */
 const maxEarlierVerdicts = 1_024
 
-/** Adds the history to a row that replaces `before` at this index. */
+/** Adds the rule's earlier verdicts to `row`, which replaces `before` at this log index. */
 export function withEarlierVerdicts(
   row: AccessRow,
   before: AccessRow | undefined,

@@ -89,7 +89,10 @@ export class Permissions implements TableProjection {
     return [...this.#table.values()].filter(isReset)
   }
 
-  /** For each server, its last change that is known to be superseded by a reset that has since been forgotten. */
+  /**
+   * The merged version vector of the reset rules whose tombstones were deleted: each server's last change that those
+   * resets superseded.
+   */
   get forgottenUpTo(): readonly PublisherMark[] {
     return this.rowOf(forgottenKey)?.knows ?? []
   }
@@ -117,7 +120,7 @@ export class Permissions implements TableProjection {
     let rules = this.#recent.at(before - length) ?? this.#past.get(before)
     if (rules !== undefined) return rules
     rules = new AccessRules(this.#tableAfter(before).values(), this.needs.isOpen)
-    // Enough for a few lagging subscribers; the rest is rebuilt on demand.
+    // Four cached rule sets serve a few lagging subscribers. Others are rebuilt on demand.
     if (this.#past.size >= 4) this.#past.clear()
     this.#past.set(before, rules)
     return rules
@@ -150,7 +153,10 @@ export class Permissions implements TableProjection {
     } else if (forget !== undefined) this.#add({ index, ...afterForgetting(this.#table, forget) })
   }
 
-  /** An "allow" that builds on a forgotten rule may not have known of its reset, so the reset wins. */
+  /**
+   * Returns the rule's row after a change. If the rule was reset and its tombstone deleted, an "allow" based on the old
+   * rule may not have seen the reset, so the reset wins.
+   */
   #changedBy(change: AccessBody, mark: PublisherMark): AccessRow {
     const row = this.rowOf(change)
     const isStale = row === undefined && change.knows.some((known) => isKnown(known, this.forgottenUpTo))
@@ -169,7 +175,7 @@ export class Permissions implements TableProjection {
     applyStep(this.#table, step)
     const before = this.#now
     this.#recent = before === undefined ? [] : [...this.#recent.slice(1 - maxVersions), before]
-    // Forgotten rows are all resets, which are not in the rule index, so only `row` matters.
+    // The rows that this step deletes are tombstones, which are not in the rule index, so only `row` needs indexing.
     this.#now = before !== undefined && before.version < maxVersions ? before.with(row) : undefined
   }
 

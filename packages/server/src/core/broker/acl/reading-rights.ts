@@ -80,7 +80,9 @@ export class ReadingRights {
     return found
   }
 
-  /** The current ACLs decide, whatever was allowed when the message was published. */
+  /**
+   * Whether the client may read a past message. The current ACLs decide, whatever was allowed when it was published.
+   */
   mayReadPast(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
     const { permissions, sessions, directory } = this.needs
     const username = sessions.get(client)?.member?.username ?? anonymous
@@ -89,7 +91,7 @@ export class ReadingRights {
     return !isToFormerOwner && this.#mayRead(client, topic, permissions.now)
   }
 
-  /** Like `among`, for one client that is reading its backlog. */
+  /** Whether the client may read a message of its backlog. Both the current ACLs and those at `index` must allow it. */
   mayReadBacklog(client: ClientId, topic: string | undefined, index: LogIndex): boolean {
     const { permissions } = this.needs
     return [permissions.now, permissions.forMessageAt(index)].every((rules) =>

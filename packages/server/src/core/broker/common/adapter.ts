@@ -14,7 +14,9 @@ export interface DefaultAdapter<Effect> extends SessionListener {
 
 export interface Reliable {
   readonly filters: readonly string[]
-  /** Different filters may apply to messages after this index, so no gap may span it. */
+  /**
+   * The last log index to which `filters` apply. Later messages may have other filters, so no reported gap may span it.
+   */
   readonly upTo: LogIndex
   /** The only messages up to `upTo` that the client still needs, in ascending order. Undefined if it needs all. */
   readonly awaited?: readonly LogIndex[]

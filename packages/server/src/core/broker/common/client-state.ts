@@ -18,7 +18,10 @@ export interface Member {
    * The password as the client gave it, for comparison with credentials repeated in messages. Undefined for anonymous.
    */
   readonly secret: string | undefined
-  /** The account's verifier at login. A different one means that the name was lost in a merge. */
+  /**
+   * The account's password verifier at login. It no longer matches if another account won the name when a partition
+   * healed.
+   */
   readonly verifier: string | undefined
   /** The account id (`accountOf`), which distinguishes successive owners of a name. Absent for anonymous. */
   readonly account?: string | undefined
@@ -34,7 +37,7 @@ export interface Member {
   readonly graceMs?: number
 }
 
-/** The hash of a ticket, as the log carries it. */
+/** The hash of a login ticket, as stored in the log. */
 export type TicketRow = readonly [username: string, hash: string]
 
 /** The certificate that a client has presented, as the shell has verified it. */
@@ -158,7 +161,7 @@ export interface ClientState {
   member: Member | undefined
   /** The user that has registered on this connection but has not logged in yet. */
   registered: Member | undefined
-  /** The member with its requested password, until the change commits. */
+  /** The user's identity with the new password, while a password change waits to be committed. */
   renewed?: Member | undefined
   /** The login ticket that the client would present to another server. */
   ticket?: TicketRow | undefined

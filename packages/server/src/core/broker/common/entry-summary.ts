@@ -37,7 +37,7 @@ const operatorKinds: ReadonlySet<LogEntry['kind']> = new Set([
   'purge',
 ])
 
-/** Stands for the operator in changes that were republished after a merge. */
+/** Shown instead of an operator's name for changes that were republished after a partition healed. */
 const afterMerge = 'a server that was cut off'
 
 type EntryContent = Pick<LogEntry, 'kind' | 'body'>
@@ -48,7 +48,8 @@ export function operatorActionIn(
   platform: Pick<Platform, 'decodeUtf8'>,
 ): OperatorAction | undefined {
   const { kind, body } = entry
-  // A barrier describes a change that the following entries carry out. Older servers ignore its body.
+  // A `barrier` entry with a body describes an operator's change that the following entries carry out. Older servers
+  // ignore the body.
   if (kind === 'barrier' ? body.length === 0 : !operatorKinds.has(kind)) return undefined
   try {
     const value: unknown = JSON.parse(platform.decodeUtf8(body))

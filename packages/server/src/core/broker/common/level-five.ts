@@ -1,2 +1,2 @@
-/** This feature level has no entry kind of its own: it adds operations and fields to existing ones. */
+/** Cluster feature level 5. It introduces no kind of log entry, only operations and fields in the existing kinds. */
 export const levelFive = 5

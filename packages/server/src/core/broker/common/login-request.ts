@@ -33,7 +33,10 @@ export interface LoginRequest extends LoginCredentials {
   readonly resume: Resume | undefined
   /** Identifies the client instance that holds the session. Empty if not given. */
   readonly holder: string
-  /** The client knows the log positions of its messages up to this id; undefined: it needs no earlier ones. */
+  /**
+   * The client already knows the log positions of its messages up to this sequence number. Undefined if it needs none
+   * for earlier messages.
+   */
   readonly placedUpTo: number | undefined
   /** The initial subscriptions, or undefined for a client without `usesTopics`. */
   readonly choice: TopicChoice | undefined

@@ -17,7 +17,7 @@ export type LossCause =
 export interface Loss {
   readonly kind: LossKind
   readonly cause: LossCause
-  /** An upper bound, where the messages can no longer be counted. */
+  /** The number of lost messages, or an upper bound if they can no longer be counted. */
   readonly count: number
   /** The topic, or for jobs the group. */
   readonly name?: string | undefined
@@ -59,7 +59,7 @@ export class LossLedger {
     }))
   }
 
-  /** Restores the counts from the `status` of the previous run, which ended `elapsedMs` ago. */
+  /** Restores the counts from the `status` of the previous server process, which ended `elapsedMs` ago. */
   resume(losses: readonly LossStatus[], elapsedMs: number): void {
     for (const { kind, cause, count, agoMs } of losses) {
       const row = this.#rowOf({ kind, cause, count } as Loss)

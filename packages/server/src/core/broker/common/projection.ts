@@ -1,4 +1,7 @@
-/** What a projection declares, beside applying and undoing entries, so that its table outlives the retained log. */
+/**
+ * The interface of a table that is derived from the log. Besides applying and undoing entries, it supports snapshots
+ * and storage, so that it outlives log compaction.
+ */
 import type {
   AccessRow,
   AccountBody,
@@ -23,8 +26,8 @@ export interface TableProjection extends Omit<LogProjection, keyof RequiredHooks
    */
   changesFor(dropped: DroppedEntries, unstored: Partial<TableChanges>): Partial<TableChanges>
   /**
-   * The merge rule. Called before a snapshot replaces the table; the result is called afterwards and republishes what
-   * must not be lost. Absent: the snapshot wins.
+   * Called before another server's snapshot replaces the table. The returned function is called afterwards, and
+   * republishes the local changes that must not be lost. Without this method, the snapshot wins.
    */
   beforeSnapshot?(republish: Republish): () => void
 }
@@ -36,7 +39,7 @@ export interface DroppedEntries {
   has(...kinds: readonly LogRun['kind'][]): boolean
 }
 
-/** The components through which merge rules publish. */
+/** The components through which `beforeSnapshot` republishes local changes that a snapshot has overwritten. */
 export interface Republish {
   readonly registration: { republish(account: RegisterBody): void }
   readonly accountChanges: { republish(change: AccountBody): void }

@@ -7,7 +7,7 @@ export type StreamItem = MessageBatch | { readonly run?: undefined }
 /** `positioned`: each message carries its log position (`confirmsDelivery`). */
 export type StreamFormat = 'plain' | 'positioned'
 
-/** Age at which a write counts as delivered. */
+/** Data counts as delivered once its connection has survived the socket write by this long. */
 export const settledAfterMs = 1_000
 
 /** Consecutive messages with the publisher, topic and retain mark of `run`. `MessageCodec` reads their bodies. */

@@ -54,8 +54,8 @@ export function lacksAny(
 }
 
 /**
- * Moves the start of the backlog to the first message that is kept. A plain client's start moves past all losses,
- * since it cannot be told of a gap later without being disconnected.
+ * Moves the start of a backlog to the first message that is still stored. For a client without JWP's protocol
+ * extensions, it moves past all lost ranges, since a later gap would disconnect that client.
  */
 export function clipToKept(
   needs: ArchivedBacklogNeeds,
@@ -79,7 +79,7 @@ export function clipToKept(
   const first = archived.position
   if (!features.confirmsDelivery) archived.skipTo(archived.missedUpTo)
   const start = archived.position
-  // A plain client also misses the stored messages that lie between the skipped losses.
+  // If the start moved past several lost ranges, the stored messages between them count as missed too.
   const passed = countBacklog({ ...backlog, after: first }, start, (from, to) =>
     needs.log.activitiesBetween(from, to),
   )

@@ -62,7 +62,7 @@ export class ControlEvents {
     stream.positionPendingFrom = stream.positionSlice
   }
 
-  /** Keeps the clients' resume position within the retained log. */
+  /** Sends the stream's log position to its clients, so that their resume position stays within the retained log. */
   sendPosition(stream: Stream): void {
     const { cursor: index } = stream
     const slices = slicesOf(stream)

@@ -87,7 +87,10 @@ export class EventBuffer {
 
 /** Clients that match the same filters in this turn: the filters of the group `before`, plus one more. */
 class Group {
-  /** All subscribers of one filter are visited before those of the next, so only the latest branch is asked for again. */
+  /**
+   * The last result of `with`. Caching one is enough, since all subscribers of one filter are visited before those of
+   * the next.
+   */
   #latest: Group | undefined
 
   constructor(

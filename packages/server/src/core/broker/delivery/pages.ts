@@ -26,7 +26,7 @@ interface Request {
   readonly isBackward: boolean
   /** The timestamp at which the scan starts. Both `start` and `position` are exclusive. */
   readonly start: Timestamp
-  /** Removals up to here do not make the request's cursor stale. */
+  /** The client already knows of removed messages up to this timestamp, so those do not make its cursor stale. */
   readonly knownGoneUpTo: Timestamp
   /** Until this time, the request may wait for a lagging log or for history to be copied from another server. */
   readonly deadlineMs: number

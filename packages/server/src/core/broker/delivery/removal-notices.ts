@@ -12,7 +12,8 @@ const isListening = (sessions: DeliveryParts['sessions'], client: ClientId): boo
   sessions.get(client)?.features.readsRetained === true
 
 /**
- * This notice names no topics, because there may be any number of them, and some may be confidential.
+ * Notifies clients that their retained values may be stale. The notice names no topics, because there may be any number
+ * of them, and some may be confidential.
  * @returns the cost in bytes
  */
 export function addStaleNotice(

@@ -54,7 +54,7 @@ export class RetainedReader {
       return this.#ifMatching(this.#members.pop()!)
     if (row === undefined) return undefined
     this.#ahead = undefined
-    // Already returned before the table was reordered, or replaced since the lookup.
+    // Skip a row that was already returned before the table was reordered, or that was replaced since the lookup.
     if (row.index <= this.#last || this.table.of(row.topic) !== row || isMemberTopic(row.topic))
       return 'other'
     if (this.#ifMatching(row) === 'other') return 'other'

@@ -1,6 +1,7 @@
 /**
- * Reads of retained messages. This server's table may lag, so a read waits until a barrier that was published after it
- * has come back through the log. It then sees every write that any server had committed before the read began.
+ * Linearizable reads of retained messages. This server's table may lag, so a read publishes a no-op log entry (a
+ * barrier) and waits until that is applied. It then sees every write that any server had committed before the read
+ * began.
  */
 import { LogRun, refusal, type Refusal, type Timestamp } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'
@@ -29,7 +30,10 @@ const pollMs = 20
 const maxPolls = 1_500
 
 export class RetainedReads {
-  /** Counts of barriers. At most one is in flight, and all reads that arrive meanwhile share the next. */
+  /**
+   * How many no-op barrier entries were requested, published and applied. At most one is in flight, and all reads that
+   * arrive meanwhile share the next.
+   */
   #wanted = 0
   #published = 0
   #applied = 0
@@ -99,7 +103,8 @@ export class RetainedReads {
       return this.#refuse(read, refusal('forbidden', 'no permission to read this topic'))
     const absent: string[] = []
     for (const topic of readable) {
-      // A check counts an expired row as present, because its removal is still to be announced with the reason.
+      // An existence check counts an expired message as present, because subscribers will still get a removal notice
+      // with the reason.
       const row = command.isCheck ? retained.of(topic) : retained.unexpiredOf(topic, now)
       if (row === undefined || !readingRights.mayReadPast(client.id, topic, row.index)) absent.push(topic)
       else if (!command.isCheck) {

@@ -48,7 +48,10 @@ const archiveBytes = 65_536
 
 export class StreamReader implements LogProjection {
   #backlogs = new WeakMap<Stream, Reader>()
-  /** The backlog section at the cursor; undefined: the current filters apply. */
+  /**
+   * The filters for the range of the backlog that contains the cursor, or undefined if the client's current filters
+   * apply.
+   */
   #section: BacklogSection | undefined
 
   constructor(private readonly needs: StreamReaderNeeds) {}
@@ -69,7 +72,8 @@ export class StreamReader implements LogProjection {
     const { log, logTopics, streams, writer, control, gaps, readingRights } = this.needs
     stream.before = stream.cursor
     this.#section = undefined
-    // The history keeps no removals, and may lack messages that have changed a retained value.
+    // A stream that reads from before the start of the log can miss changes to retained messages: the archive stores no
+    // removals, and may lack some updates.
     let hasSkippedRetained = stream.cursor < log.base
     if (stream.cursor < log.base) {
       const canContinue = this.#readArchive(stream)
@@ -84,7 +88,9 @@ export class StreamReader implements LogProjection {
     const maxBytes = takeStep(stream)
     const skipsExpired = isBehind && !this.#belongsToAdapter(stream)
     let maySkip = isBehind
-    /** The run at the cursor, which may be mixed, and the index before it. */
+    /**
+     * The batch of log entries at the cursor, whose topics and publishers may differ, and the log index just before it.
+     */
     let run: LogRun | undefined
     let before = 0
     while (stream.cursor < applied && bytes < maxBytes && stream.clients.size > 0) {
@@ -146,7 +152,8 @@ export class StreamReader implements LogProjection {
             : addRemovalNotice(this.needs, buffer, stream.clients, stream.cursor)
         maySkip = isBehind
       } else if (run.kind !== 'marker' && stream.presenceAfter === undefined) {
-        // Skip the whole run at once: after a failover, each of thousands of streams passes thousands of logins.
+        // Skip the whole batch of entries at once: after a failover, each of thousands of streams passes thousands of
+        // logins.
         stream.cursor += end - k
         maySkip = isBehind
       } else {
@@ -195,13 +202,17 @@ export class StreamReader implements LogProjection {
     return run.count - (retained.isCurrent(run, first + run.count - 1) ? 1 : 0)
   }
 
-  /** Reads what has left the log, for a stream with one client. @returns false if it must wait */
+  /**
+   * Reads archived messages from before the start of the log, for a stream with one client. @returns false if it must
+   * wait
+   */
   #readArchive(stream: Stream): boolean {
     const { log, streams, writer, gaps, topicReaders } = this.needs
     const { clients, taken, durableBacklog } = stream
     const [only] = clients
     const reliable = this.needs.outbox.adapter?.reliableAfter(only!, stream.cursor)
-    // Acknowledged messages around those in flight may be gone, which is no reason to wait for other servers.
+    // If the client needs only its in-flight messages and all are stored here, do not wait for other servers to supply
+    // the acknowledged messages between them.
     const hasAwaited =
       reliable?.awaited !== undefined &&
       lacksAny(this.needs, { client: only!, filters: reliable.filters }, reliable.awaited, 'none') === false
@@ -270,7 +281,10 @@ export class StreamReader implements LogProjection {
     return clients.size === 1 && this.needs.outbox.adapter?.owns(only!) === true
   }
 
-  /** Enters the backlog section at the cursor. @returns its last index */
+  /**
+   * Selects the filters for the range of the backlog that contains the cursor. @returns the last log index of that
+   * range
+   */
   #sectionEnd({ durableBacklog, cursor, clients }: Stream): LogIndex {
     if (durableBacklog !== undefined && cursor >= (this.#section?.upTo ?? 0)) {
       const [only] = clients
@@ -315,7 +329,7 @@ export class StreamReader implements LogProjection {
     return part.byteLength
   }
 
-  /** Moves the stream past a run that none of its clients gets. @returns its cost in bytes */
+  /** Moves the stream past `count` messages that none of its clients receives. @returns the cost in bytes */
   #pass(stream: Stream, count: number): number {
     stream.cursor += count
     this.needs.control.schedulePosition(stream)

@@ -28,9 +28,12 @@ export interface Stream {
   readonly isWindowed: boolean
   /** When to send the position because entries were filtered out; undefined: not due. */
   positionDueMs: number | undefined
-  /** A large stream's clients get the position in slices. This counts the slices that were sent. */
+  /** A large stream sends its position to one slice of its clients at a time. This counts the slices served so far. */
   positionSlice: number
-  /** The first slice after the last filtered entry. */
+  /**
+   * The value of `positionSlice` when an entry was last filtered out. From there, every slice of clients needs a
+   * position notice.
+   */
   positionPendingFrom: number
   /**
    * Presence is sent for changes after this position, at which the whole list was sent; undefined: it is not sent.

@@ -27,7 +27,7 @@ export class Streams implements SessionListener {
     this.#earlierWriteTimes = new EarlierWriteTimes(needs.time)
   }
 
-  /** Copy before iterating if clients may join, leave or be split off meanwhile. */
+  /** All streams. Copy the array before iterating if clients may join, leave or change streams meanwhile. */
   get all(): readonly Stream[] {
     return this.#all
   }
@@ -170,7 +170,7 @@ export class Streams implements SessionListener {
     return Math.min(settled, this.writtenUpTo(client))
   }
 
-  /** Starts presence with the whole list, or stops it. */
+  /** Turns presence notices on or off for the client. When turned on, they begin with the full list of online users. */
   setPresence(client: ClientId, isOn: boolean): void {
     const stream = this.#byClient.get(client)
     if (stream === undefined) return

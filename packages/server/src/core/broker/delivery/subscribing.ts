@@ -52,7 +52,8 @@ export class Subscribing implements SessionListener {
     const { topicReaders, permissions } = this.needs
     topicReaders.forget(client.id)
     const durable = this.#durableOf(client)
-    // Filters that were allowed at `wholeAfter` stay until delivery reaches the ACL change.
+    // Filters that the ACLs allowed at the log index `wholeAfter` stay subscribed until delivery reaches the change
+    // that denies them.
     const denied = this.#deniedOf(client, [...new Set([...filters, ...durable])], permissions.at(wholeAfter))
     topicReaders.add(
       client.id,
@@ -247,7 +248,8 @@ export class Subscribing implements SessionListener {
       const startsAfter = Math.min(at, streams.startOfNewDurable(client.id))
       this.#answer(client, 'subscribed', {
         ...{ filters: held, durable: true },
-        // Clients adopt `index` as their position, so raising that instead would skip the held filter's backlog.
+        // Report the start in its own field. Clients adopt `index` as their position, so raising `index` would skip the
+        // backlog of another filter that is still catching up.
         ...(startsAfter > (streams.position(client.id) ?? 0) && { startsAfter }),
         ...(cursors.length > 0 && client.features.tracksCursors && { cursors }),
         ...listed([...denied, ...tooMany]),
@@ -313,7 +315,7 @@ export class Subscribing implements SessionListener {
     )
   }
 
-  /** Durable filters stay, but deliver nothing until permission is restored. */
+  /** Ends subscriptions that the ACLs deny. Durable ones stay, but deliver nothing until permission is restored. */
   #withdraw(client: ClientState, filters: readonly string[], index: LogIndex): void {
     const { topicReaders, durableSubscriptions, outbox } = this.needs
     const durable = durableSubscriptions.expectedOf(client)

@@ -29,7 +29,7 @@ interface Absence {
 export class AbsentDevices {
   /** The offline devices, longest offline first. */
   readonly #away = new Map<string, Absence>()
-  /** Timeout of the entry in flight. */
+  /** When to stop waiting for the pending log entry that expires devices. */
   #busyUntilMs = 0
 
   constructor(private readonly needs: AbsentDevicesNeeds) {}
@@ -81,7 +81,8 @@ export class AbsentDevices {
       const row = presence.row(device)
       if (row?.durable === undefined) continue
       droppedBacklogs.expire(durableCursors(row))
-      // `ForgottenDevices` needs level 5. If the level cannot be raised, no record of the device is kept.
+      // Recording an expired device in `ForgottenDevices` needs feature level 5. If the level cannot be raised, no
+      // record is kept.
       this.needs.levelGate.open(levelFive)
     }
     this.#busyUntilMs = time.nowMs + options.timing.decideWithinMs

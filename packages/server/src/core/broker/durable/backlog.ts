@@ -8,9 +8,12 @@ export interface Backlog {
   readonly after: LogIndex
   /** Messages that match the device's durable filters are delivered from the skipped ranges too. */
   readonly isDurable?: boolean
-  /** Where each durable filter begins. Set only if some filters are held at their own cursors. */
+  /**
+   * Where each durable filter begins. Set only if some filters have their own cursors instead of following the
+   * device's.
+   */
   readonly cursors?: readonly DurableFilter[]
-  /** The device's cursor, set only if some filters are held at their own cursors. Delivery may begin before it. */
+  /** The device's cursor, set only if some filters have cursors of their own. Delivery may begin before it. */
   readonly confirmedUpTo?: LogIndex
   readonly skippedRanges: readonly (readonly [from: LogIndex, to: LogIndex])[]
 }

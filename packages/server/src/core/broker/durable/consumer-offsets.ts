@@ -50,7 +50,8 @@ export function applyDelivered(
   if (!state.isOwnerServer(server)) return
   setServerRow(server, {
     covers: Math.max(upTo, state.serverRow(server)?.covers ?? 0),
-    // Not the highest offset ever logged: newly covered connections may not have got that far.
+    // Store the reported offset even if it is lower than before: connections that it covers for the first time may not
+    // have got further.
     delivered: resolve(at),
     behind: behind.map(([number, position]) => [number, resolve(position)] as const),
   })
@@ -72,7 +73,7 @@ export function closed({ windows }: PresenceRow, index: LogIndex): Windows {
   return windows.map(([after, upTo]) => [after, upTo === openEnd ? index : upTo] as const)
 }
 
-/** The windows after a login. `again`: the user only seemed offline, so the last window reopens. */
+/** The user's online periods after a login. With `again`, the user only seemed offline, so the last period reopens. */
 export function opened({ windows, cursor }: PresenceRow, again: boolean, index: LogIndex): Windows {
   const last = windows.at(-1)
   if (again) return [...windows.slice(0, -1), [last?.[0] ?? cursor, openEnd]]

@@ -129,7 +129,10 @@ export class DurableCursors {
     return Math.min(this.#hold(client, index, listed), this.#firstUnserved(client))
   }
 
-  /** Below feature level 3, a filter that another connection has created is not held, so the device waits for it. */
+  /**
+   * The lowest cursor among the device's durable filters that this connection does not receive. Below feature level 3,
+   * filters have no cursors of their own, so the device's cursor must not pass it.
+   */
   #firstUnserved(client: ClientState): LogIndex {
     const row = this.#rowOf(client)
     const served = this.#served.get(client)
@@ -154,8 +157,8 @@ export class DurableCursors {
       else if (served.get(filter) === 'implied' && !positions.has(filter)) positions.set(filter, index)
     if (positions.size === 0) return index
     const known = this.#known(client)
-    // The table ignores the release of a held filter that is behind the device's cursor, and later confirmations would
-    // not repeat the release.
+    // A filter keeps its own cursor while that is behind the device's. The table would ignore a request to follow the
+    // device again, and later confirmations would not repeat it.
     const staysHeld = (filter: string, after: LogIndex): boolean =>
       row?.held?.includes(filter) === true && after < row.cursor
     const changes = [...positions]
@@ -170,7 +173,8 @@ export class DurableCursors {
         if (before === undefined) return isHeld
         if (isHeld !== before.isHeld) return true
         if (!isHeld) return after > Math.max(before.after, index)
-        // Move a held cursor only past messages. Otherwise each cursor entry would trigger another, endlessly.
+        // Advance a filter's own cursor only if it passes a message. Otherwise each cursor entry in the log would
+        // trigger another, endlessly.
         return after > before.after && this.needs.log.activitiesBetween(before.after, after) > 0
       })
     if (changes.length === 0) return index
@@ -228,9 +232,9 @@ export class DurableCursors {
 const isShared = (row: PresenceRow | undefined): boolean => (row?.connections.length ?? 0) > 1
 
 /**
- * The index up to which other instances of the device have handled this filter. An instance that disconnected while
- * this one was online has handled every unheld filter up to the device's cursor, so holding the filter must not move it
- * back.
+ * The index up to which other instances of the device have handled this filter. One that disconnected while this one
+ * was online has handled every filter without its own cursor up to the device's cursor. Giving the filter its own
+ * cursor must not move it back.
  */
 function handledByOthers(row: PresenceRow | undefined, filter: string): LogIndex {
   if (row === undefined || row.held?.includes(filter) === true) return 0

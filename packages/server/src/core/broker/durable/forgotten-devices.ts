@@ -49,7 +49,7 @@ export class ForgottenDevices extends KeyedTable<LogIndex> {
     if (entry.kind === 'gone' && clusterLevel.inLog >= levelFive)
       this.#forget(bodyOf(entry, goneBodyShape, platform)?.devices ?? [], index)
     if (this.rows.size === 0) return
-    // Both kinds of entry follow a login, at which the device was notified of its loss.
+    // A `durable` or `logout` entry shows that the device has logged in again, and so was notified of its loss.
     const told =
       entry.kind === 'durable'
         ? bodyOf(entry, durableBodyShape, platform)?.device

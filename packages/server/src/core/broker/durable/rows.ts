@@ -73,7 +73,7 @@ function rowWithoutDurable(row: PresenceRow, filters: readonly string[]): Presen
 
 /**
  * Applies a `cursor` entry. A cursor never moves back.
- * A held filter follows the device again only once it has reached the device's cursor.
+ * A filter with its own cursor follows the device's cursor again only once it has caught up with it.
  * @param delivered the device's cursor
  */
 export function rowAfterCursors(
@@ -128,7 +128,9 @@ export function durableStart({
     : Math.min(Math.max(cursor, durable[0]![1]), heldStart({ durable, held }))
 }
 
-/** The lowest cursor of a held filter; Infinity: none is held. */
+/**
+ * The lowest cursor among the filters that have their own instead of following the device's, or Infinity if none has.
+ */
 export function heldStart({ durable, held }: Pick<PresenceRow, 'durable' | 'held'>): LogIndex {
   return (held && durable?.find(([filter]) => held.includes(filter))?.[1]) ?? Infinity
 }

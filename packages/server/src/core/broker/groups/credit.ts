@@ -25,8 +25,8 @@ export interface Job extends Pick<LeaseRow, 'attempt' | 'isSuspect' | 'lackedBy'
 }
 
 /**
- * The attempt from which suspect jobs are isolated. Earlier ones are unrestricted, since most members are lost for
- * reasons unrelated to their jobs.
+ * The attempt from which jobs that may have crashed a worker are kept apart. Earlier attempts are unrestricted, since
+ * most members are lost for reasons unrelated to their jobs.
  */
 const firstSuspectAttempt = 3
 
@@ -56,7 +56,10 @@ export class Credit {
     this.#candidates.sort((a, b) => a.load / a.row.capacity - b.load / b.row.capacity)
   }
 
-  /** A suspect job's last attempt runs alone, so that a message that crashes workers cannot make other jobs fail. */
+  /**
+   * Whether the job needs a member to itself: it is suspected of crashing workers, and this is its last attempt. It
+   * then cannot make other jobs fail.
+   */
   runsAlone(job: Job): boolean {
     return job.isSuspect === true && this.#isLast(job)
   }
@@ -116,8 +119,9 @@ export class Credit {
   }
 
   /**
-   * How many suspect jobs, including this one, may share a member: half its capacity, halved again with each attempt,
-   * down to one on the second-last attempt. Other jobs use the remaining capacity. Infinity if the job is unrestricted.
+   * How many jobs suspected of crashing workers, including this one, may share a member: half its capacity, halved
+   * again with each attempt, down to one on the second-last attempt. Other jobs use the remaining capacity. Infinity if
+   * the job is unrestricted.
    */
   #maxSuspects({ capacity }: MemberRow, { isSuspect, attempt }: Job): number {
     const { maxAttempts } = this.group.row

@@ -51,7 +51,10 @@ export class Dispatcher {
   #absentMs = new WeakMap<MemberRow, number>()
   /** Each group's count of missed jobs that are already in the loss ledger. */
   #recorded = new WeakMap<Group, number>()
-  /** Groups in which a suspect job has just run alone on a member. Their other jobs go first next time. */
+  /**
+   * Groups in which a job suspected of crashing workers has just had a member to itself. Their other jobs go first next
+   * time.
+   */
   readonly #justRanSuspect = new WeakSet<Group>()
   #dueMs = Infinity
   #lossesMs = 0
@@ -89,7 +92,8 @@ export class Dispatcher {
     }
     this.#term = log.lastEpoch
     this.#rules = permissions.now
-    // A group that waits for a remote read has a timer.
+    // When another server answers a history read, revisit the groups that have timers, which include all that wait for
+    // such a read.
     const { revision } = this.needs.remoteReads
     if (this.#remoteRevision !== revision) for (const id of this.#timers.keys()) this.#changed.add(id)
     this.#remoteRevision = revision

@@ -53,7 +53,8 @@ export class GroupChanges {
 
   #withGroups(request: number, name: string, done: string, change: (named: readonly Group[]) => void): void {
     const { groups, ownEntries, outbox } = this.needs
-    // The barrier brings the table up to date. If it has a group, the feature level allows the entry.
+    // Wait for a no-op entry to be applied, so that the groups table is current. If a group exists, the cluster's
+    // feature level already allows `group` entries.
     ownEntries.publish('barrier', new Uint8Array(0), () => {
       const named = [...groups.all.values()].filter(({ row }) => row.name === name)
       if (named.length > 0) return change(named)

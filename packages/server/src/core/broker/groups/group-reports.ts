@@ -62,7 +62,8 @@ export class GroupReports {
   /** The number of lost jobs ahead of the cursor. They are added to `missed` only when the cursor passes them. */
   #missedAhead(group: Group): number {
     const { remoteReads, log } = this.needs
-    // The root's count is an upper bound, which it corrects only once a second.
+    // No job is lost if the log still reaches back to the cursor. Ignore the root's count, an upper bound that it
+    // corrects only once a second.
     if (group.row.cursor >= log.base) return 0
     // A report cannot wait for other servers, so use the count of the root, which has asked them.
     const lost = remoteReads.isPossible(true) ? group.row.missedAhead : lossesAhead(this.needs, group.row)

@@ -233,7 +233,7 @@ export class Groups extends GroupRows {
     const { group: id, name, filter, username, rules, capacity, consumer, generation } = join
     const old = this.all.get(id)
     const [previous, held] = old?.holderOf(consumer) ?? []
-    // Ignore a stale join, which a partition merge has appended again.
+    // Ignore an outdated join that was appended to the log again when a partition healed.
     if ((held?.generation ?? 0) > (generation ?? 0)) return
     if (old?.row.lifetime === 'shared' && this.isUnused(old)) this.#delete(old, index)
     if (this.whyNotJoin(join) !== undefined) return

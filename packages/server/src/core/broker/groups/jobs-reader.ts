@@ -39,7 +39,8 @@ export function nextJobs(needs: HistoryParts, row: GroupRow, limit: number, isRe
   const budget = { bytes: searchBytes }
   const jobs: NextJobs['jobs'][number][] = []
   const skipped: LogIndex[] = []
-  // Older servers cannot apply a skipped job. Below level 5, its member's server skips it.
+  // Below feature level 5, older servers could not apply the root's decision to skip an expired job, so the member's
+  // server skips it instead.
   const mayExpire = needs.clusterLevel.now >= levelFive
   for (let slice; (slice = reader.next(budget, limit - jobs.length));) {
     const { run, index } = slice
@@ -82,7 +83,8 @@ export function readJobs(
     // A worker needs permission for the original, not for its dead letter.
     return reader.pick(indexes, isRevived ? undefined : client)
   }
-  // The finished jobs around a lease may be gone, which is no reason to wait for other servers.
+  // Try the local history first. Finished jobs between the leased ones may be gone here, which is no reason to wait for
+  // other servers.
   const local = pick('none')
   const found = local !== undefined && [...local.missing.values()].includes('lacked') ? pick('known') : local
   if (found === undefined || !isRevived) return found
@@ -140,7 +142,10 @@ export const openJobs = (
 const originalTopicOf = ({ codec }: HistoryParts, run: LogRun, k: number): string =>
   codec.deadLetterOf(run.bodyAt(k))?.topic ?? originOfDeadLetter(run.topic!)
 
-/** A dead letter of an earlier release has only the original's topic and user. */
+/**
+ * Rebuilds the original message from a dead letter. Dead letters from earlier releases preserve only its topic and
+ * user.
+ */
 function originalOf(needs: HistoryParts, run: LogRun): LogRun {
   const entry = run.entryAt(0)
   const { publisher, n, timestamp } = needs.codec.deadLetterOf(entry.body) ?? entry

@@ -258,13 +258,14 @@ export class Members implements SessionListener {
   /** @returns whether the member has left the group */
   #advanceRetiring(membership: Membership, group: Group): boolean {
     const { handed, jobs, worker } = membership
-    // A retiring member must not keep a shared subscription collecting messages once all members have unsubscribed.
+    // A draining member leaves when it has no jobs left, or at once if all members have unsubscribed, so that the
+    // shared subscription stops collecting messages.
     if (jobs.size === 0 || this.needs.groups.isUnsubscribed(group)) {
       this.leave(membership, { isLost: false })
       worker.retired?.()
       return true
     }
-    // Return the jobs that the root assigned before it knew of the retirement.
+    // Return the jobs that the root assigned before it knew that this member accepts no more.
     for (const [lease, { indexes }] of group.leasesOf(this.#keyOf(membership))) {
       if (!handed.has(lease)) for (const index of indexes) membership.report(lease, index, 'returned')
       handed.add(lease)

@@ -34,7 +34,7 @@ export class Membership {
   readonly handed = new Set<string>()
   lastJob = 0
   capacity: number
-  /** The log entry of the member's last `join`, or of a later retirement or reinstatement. */
+  /** The log entry of the member's last `join`, or of a later call to `Members.retire` or `Members.reinstate`. */
   pending = noWait
   /** The login's ACLs at the member's last `join`. */
   rules: readonly SessionRule[] | undefined

@@ -126,7 +126,7 @@ export interface Leaving {
   /** If true, the member's jobs count as failed. Otherwise they are returned without using an attempt. */
   readonly isLost: boolean
   readonly isExpired?: boolean | undefined
-  /** A member that can resume keeps its jobs for now. */
+  /** Why the member is disconnected. Set if it can resume, in which case it keeps its jobs for a grace period. */
   readonly away?: Absence | undefined
 }
 
@@ -135,7 +135,10 @@ export type Operation = { readonly group: string } & (
   | ({
       readonly does: 'join'
       readonly member: number
-      /** A new group begins after this position, so that a merge cannot put its first jobs before it. */
+      /**
+       * A new group starts after this log position, so that it keeps its first jobs even if a healing partition
+       * reorders them before this entry.
+       */
       readonly at: LogPosition
       readonly maxAttempts?: number | undefined
       readonly backoffMs?: number | undefined

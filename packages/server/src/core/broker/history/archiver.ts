@@ -56,7 +56,10 @@ export class Archiver implements LogProjection {
   #pausedUntilMs = 0
   #nextAgesMs = 0
   #storedAge = 0
-  /** The ledger's revision in the last write. Undefined until the stored losses are read. */
+  /**
+   * The revision of the loss counts that was last written to the store. Undefined until the stored counts have been
+   * read.
+   */
   #storedLosses: number | undefined
   /** The policy versions of the last complete round of expiry, and of the current round. */
   #enforced = -1
@@ -247,7 +250,8 @@ export class Archiver implements LogProjection {
     const { cutoffFloors, policyEnds } = this.needs.history
     archive.forgotten.addPolicies()
     const end = archive.coverage.reduce((last, { to }) => Math.max(last, to), upTo)
-    // While archiving, reuse the last byte-limit search: a new one would count the staged messages twice.
+    // While archiving, reuse the cached timestamp at which each policy's byte limit ends. Recomputing it would count
+    // the messages being archived twice.
     const endOf = (policy: RetentionPolicy): Timestamp =>
       old === undefined ? policyEnds.of(policy) : policyEnds.known(policy)
     this.#sessions.update(end)
@@ -334,7 +338,8 @@ export class Archiver implements LogProjection {
     const span: Span = { first, index, timestamp: last.run.lastTimestamp, parts }
     const all = amountOf(slices)
     const keeps = rules.keeps(topic, span, newer)
-    // Counting the reliable messages reads each one, so skip it if they are all dropped and no MQTT session is waiting.
+    // Counting the messages above QoS 0 reads each one, so skip it if all messages are dropped and no MQTT session is
+    // waiting.
     const some =
       keeps === 'none' && rules.cursorsOf(topic).reliable === Infinity
         ? { count: all.count, index: rules.lastReliableOf(slices) }

@@ -69,7 +69,7 @@ export class Authentication {
     else this.#inquire(asked)
   }
 
-  /** @param isLast this is the retry after a barrier */
+  /** @param isLast this is the final check, made after catching up with the log */
   #checkRegistered(asked: Credentials, user: User, isLast = false): void {
     const { username, isAlive, right, refused, undecided } = asked
     const isProven = this.isProven(asked)
@@ -95,7 +95,7 @@ export class Authentication {
     return this.needs.levelGate.mayOccur('account')
   }
 
-  /** The password may have just been changed on another server. */
+  /** Catches up with the log before rejecting a password, which may have just been changed on another server. */
   #askLog(asked: Credentials, before: User): void {
     const { barrier, directory } = this.needs
     const passed = (): void => {
@@ -107,7 +107,10 @@ export class Authentication {
     barrier.ask({ isAlive: asked.isAlive, passed })
   }
 
-  /** A provisional account can admit a user, but never rejects one. */
+  /**
+   * Checks the password against an account that another server reported and the local log lacks. A match admits the
+   * user, but a mismatch is not final.
+   */
   #checkProvisional(asked: Credentials, cached: RegisterBody): void {
     const { directory, provisional } = this.needs
     const { username } = cached
@@ -129,7 +132,7 @@ export class Authentication {
   #found(asked: Credentials, finding: Finding): void {
     const { username, right, failed, refused, undecided } = asked
     const user = this.needs.directory.find(username)
-    // The log takes precedence.
+    // An account in the local log takes precedence over what other servers have reported.
     if (user !== undefined) return this.#checkRegistered(asked, user)
     switch (finding.found) {
       case 'account':

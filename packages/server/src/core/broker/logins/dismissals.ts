@@ -20,7 +20,10 @@ import { bodyOf } from '../common/keyed-table.js'
 import type { LogProjection } from '../../replication/services.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
-/** The body of a barrier entry that tells a connection's server to close it. Older servers ignore it. */
+/**
+ * The body of a `barrier` log entry that tells a connection's server to close it. Older servers treat the entry as a
+ * no-op.
+ */
 export interface KickBody {
   readonly kick: string
   readonly why?: string | undefined
@@ -67,7 +70,7 @@ export class Dismissals implements LogProjection {
       [...sessions.all()],
       unavailable('this server is rejoining its cluster, log in again'),
     )
-    // Users dismissed by truncated entries may log in again.
+    // Users whose bans or deletions were truncated may log in again, so record the current clients for a later recheck.
     this.#recordClients()
   }
 

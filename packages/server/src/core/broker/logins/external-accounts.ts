@@ -45,7 +45,8 @@ export class ExternalAccounts {
       )
     const question = {
       username: username === '' ? undefined : username,
-      // Wrong tokens do not count against a name, so a password guess must not be sent with one.
+      // Drop the password if there is a token. Failed token logins are not throttled per user name, so they would allow
+      // password guessing.
       secret: token === undefined ? secret : undefined,
       token,
       address: client.addressGroup,

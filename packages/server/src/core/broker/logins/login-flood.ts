@@ -18,7 +18,7 @@ import type { TableParts } from '../mqtt-sessions/parts.js'
 
 /** Open lookups per server, about 500 bytes each. Further ones are denied as busy. */
 const maxOpen = 1_024
-/** Keeps one branch from starving the others. */
+/** The most open lookups from one neighbour, so that it cannot starve the others. */
 const maxOpenPerLink = 256
 
 /** Without `salt` and `verifier`, asks only whether the name exists. */
@@ -92,7 +92,7 @@ export class LoginFlood {
     const account = registrationOf(message)
     const { username } = account
     const { directory, provisional, amendments } = this.needs
-    // The sender has not seen the deletion yet.
+    // The account is deleted, but the answering server has not seen that yet, so treat its answer as a denial.
     if (amendments.isDeleted(account))
       return this.denied(link, { type: 'LOGIN_DENIED', nonce: message.nonce, salts: [], busy: false })
     this.#close(flood)
@@ -178,12 +178,13 @@ export class LoginFlood {
     // The requester will soon see the ban, and must not admit the user before that.
     if (user?.ban !== undefined) return { ...unknownUser, busy: true }
     if (isAbout(question, known)) return { ...unknownUser, account: registrationOf(known) }
-    // A provisional account never rejects a user.
+    // An account that is only cached from another server, and not in the log yet, is no reason to reject the login.
     return user === undefined ? undefined : { ...unknownUser, salts: [salt] }
   }
 
   #settle(flood: OpenFlood): void {
-    // One salt is enough in the first round; the second returns any others.
+    // A lookup that asks only for the user's salt can end at the first one. The follow-up lookup, with the password
+    // hash, returns any others.
     const isEnough = flood.verifier === undefined && flood.salts.size > 0
     if (flood.unanswered.size > 0 && !isEnough) return
     this.#close(flood)

@@ -1,9 +1,9 @@
 /**
- * Looks up a user who is not in the local log, through a barrier and a flood of the tree in parallel. Either can admit
- * the client; "not registered" needs both.
+ * Looks up a user who is not in the local log, by catching up with the log and asking all other servers in parallel.
+ * Either can admit the client; "not registered" needs both.
  *
- * The flood has two rounds: the first fetches the user's random salt, the second checks the resulting hash. So neither
- * the password nor an unsalted hash is sent.
+ * The servers are asked in two rounds: the first fetches the user's random salt, the second checks the resulting hash.
+ * So neither the password nor an unsalted hash is sent.
  */
 import { maxOfferedSalts, type RegisterBody } from '@jwp/protocol'
 import type { Directory } from '../accounts/directory.js'
@@ -36,7 +36,7 @@ export class LoginInquiry {
   /** The login ticket from the last password hash. */
   #ticket: string | undefined
   #hasPassed = false
-  /** The result of the flood, once complete. */
+  /** The result of asking all other servers, once they have answered. */
   #floodResult: Exclude<Finding, { found: 'account' | 'in-log' }> | undefined
   #isDecided = false
 
@@ -71,7 +71,8 @@ export class LoginInquiry {
     if (salt !== undefined && this.#triedSalts.size < maxOfferedSalts) return this.#askWith(salt)
     if (salts.length > 0 && !busy) this.#floodResult = { found: 'other-secret' }
     else if (busy) this.#floodResult = { found: 'no-answer', info: 'too many logins at once' }
-    // The name was known in the first round only: its registration is being moved to another log.
+    // A server returned a salt for this name, but none knew the name when the hash was checked. Its registration is
+    // being moved to another log.
     else if (saltAsked !== undefined)
       this.#floodResult = { found: 'no-answer', info: 'the cluster is recovering from a failure' }
     else this.#floodResult = { found: 'unknown' }

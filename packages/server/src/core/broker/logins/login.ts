@@ -234,8 +234,8 @@ class LoginAttempt {
           ? numbered.holderOf(resume, member.username)
           : undefined,
       admit: () => this.#admit(member),
-      // A plain client is logged in, then redirected. A client with features is only redirected: no session has
-      // begun here.
+      // A client without negotiated features gets a login confirmation before the redirect. Others are only redirected:
+      // no session has begun here.
       sendOn: () => {
         this.#move('sent-on')
         if (this.#features.isNegotiated) return
@@ -291,7 +291,8 @@ class LoginAttempt {
     const { username, verifier } = member
     // A concurrent login elsewhere may have taken the user's last device slot.
     if (!this.#checkDeviceLimit(member)) return
-    // Admitted by a provisional account whose registration is still not in the log: the servers that had it died.
+    // If the user was admitted on another server's answer and the registration is still not in the log, the servers
+    // that had it died. Publish it again.
     const cached = provisional.find(username)
     const isProvisional = cached !== undefined && cached.verifier === verifier
     if (isProvisional && directory.find(username) === undefined && memberRights.whyNot(member) === undefined)
@@ -349,7 +350,7 @@ class LoginAttempt {
     welcome.say(this.client, member, this.#request, start)
   }
 
-  /** Further input from the client is deferred until the decision ends. */
+  /** Marks the login as pending, with a timeout. Further input from the client is deferred until it ends. */
   #decide(): Decision {
     const { decisions, time, options } = this.needs
     const { decideWithinMs } = options.timing

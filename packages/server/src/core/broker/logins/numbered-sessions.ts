@@ -123,7 +123,10 @@ export class NumberedSessions {
     return isOfThisLog && expiredPublishers.mayLackAfter(seenUpTo) ? placedUpTo : 0
   }
 
-  /** A client without a holder id gets a unique one, so that concurrent holders are distinct and ordered. */
+  /**
+   * Identifies the client instance that holds the session. A client that names no instance gets a unique id, so that
+   * concurrent ones are distinct and ordered.
+   */
   #markOf({ freshToken }: ClientState, token: SessionToken, holder: string): string {
     return holderMark(token, holder === '' ? `at ${freshToken}` : holder, this.needs.platform)
   }
@@ -133,7 +136,10 @@ export class NumberedSessions {
   }
 }
 
-/** A client without a holder id can only be the previous holder, so it keeps its publisher id. */
+/**
+ * The session's publisher id. A client that names no instance (`holder`) is taken to be the previous one, and keeps its
+ * publisher id.
+ */
 function publisherFor({ holder, resume }: LoginRequest, id: SessionId, mark: string): PublisherId {
   return holder === '' ? (resume?.publisher ?? publisherOf(id, undefined)) : publisherOf(id, mark)
 }

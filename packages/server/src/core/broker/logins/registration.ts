@@ -67,11 +67,12 @@ export class Registration implements LogProjection {
     return wait === undefined ? undefined : notRegistered(username, 'unavailable', wait)
   }
 
-  /** Dismisses clients whose account has lost its name to this registration. */
+  /** Disconnects clients whose account has lost its user name to this registration. */
   applied({ body, won }: RegisterOutcome): void {
     const wasProvisional = this.needs.provisional.drop(body.username)
-    // Unless the name had a provisional account, clients of a different account exist only after a truncation, so a
-    // full scan is avoided. An operator may also have given the name of a connected external user to a new account.
+    // Scan all clients only if one may use this name under another account: the registration lost, the name had an
+    // account cached from another server, or it may be an external user's. Otherwise only clients from before a log
+    // truncation can be affected.
     if (!won || wasProvisional || hasExternalUsers(this.needs.options))
       this.needs.dismissals.changed(body.username)
     else this.needs.dismissals.taken(body.username)

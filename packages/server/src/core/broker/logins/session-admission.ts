@@ -30,7 +30,10 @@ export class SessionAdmission {
     return this.needs.levelGate.open('session')
   }
 
-  /** A new connection stamp, higher than both `previous` and the stamp of the session's latest known connection. */
+  /**
+   * A new value that orders this connection among the session's others: higher than both `previous` and that of its
+   * latest known connection.
+   */
   nextStamp(key: string, previous: number): number {
     const { persistent, wallClock, log, random } = this.needs
     const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
@@ -39,7 +42,10 @@ export class SessionAdmission {
     return Math.max(nowMs, knownMs + 1) * 1_024 + random.below(1_024)
   }
 
-  /** Log time can jump ahead, which must not end the session's records of resent messages early. */
+  /**
+   * Whether the session must keep its records for deduplicating resent messages. Their age is measured on the monotonic
+   * clock, since log time can jump ahead.
+   */
   keepsResends(key: string): boolean {
     const { persistent, archive, levelGate } = this.needs
     const { resendsUntil = 0 } = persistent.sessions.get(key) ?? {}

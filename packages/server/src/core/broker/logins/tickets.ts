@@ -145,7 +145,7 @@ export class Tickets implements LogProjection {
   }
 }
 
-/** Malformed fields are skipped. */
+/** Parses the ticket fields of a `login` entry, skipping malformed ones. */
 function fieldsIn(body: string): { tickets: TicketRow[]; ticketsUpTo: LogIndex | undefined } {
   let fields: { tickets?: unknown; ticketsUpTo?: unknown } | null = null
   try {

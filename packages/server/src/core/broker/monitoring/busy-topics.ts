@@ -3,7 +3,7 @@ import { inboxKindOf, type ClientId, type LogIndex } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import type { DeliveryParts } from '../delivery/parts.js'
 
-/** Runs scanned per query, newest first; the scan blocks other work. */
+/** The most batches of log entries to scan per query, newest first. The scan blocks other work. */
 const maxRuns = 8_192
 const maxTopics = 50
 /** The most subscribers to compare in order to count those with several matching filters only once. */

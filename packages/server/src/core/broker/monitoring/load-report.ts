@@ -20,7 +20,7 @@ export interface SlowReader {
   readonly behind: number
 }
 
-/** Furthest behind first. A client that appears in only one sample may just be busy. */
+/** Lists the slow subscribers, furthest behind first. A client that appears in only one sample may just be busy. */
 function* slowReaders(needs: QueryParts): Job<SlowReader[]> {
   const { streams, sessions, outbox } = needs
   const stuck = streams.all.flatMap((stream) => (streams.isStuck(stream) ? [...stream.clients] : []))

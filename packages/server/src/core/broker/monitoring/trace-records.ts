@@ -10,7 +10,7 @@ export interface TraceWish {
   readonly withActivities: boolean
 }
 
-/** All times are by the server's monotonic clock. */
+/** One server's record of a traced message. All times are by that server's monotonic clock. */
 export interface Passage {
   readonly epoch: Epoch
   readonly index: LogIndex

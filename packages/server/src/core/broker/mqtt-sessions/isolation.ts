@@ -12,7 +12,8 @@ export class Isolation {
    */
   get holdsAcknowledgements(): boolean {
     const { aloneCheck, merging, options, time } = this.needs
-    // In strict mode, a root commits alone only if the cluster record allows it.
+    // Strict mode needs no such delay: a root commits alone only if the membership stored at the clock service allows
+    // it.
     if (options.strict !== undefined) return false
     const untilMs = (aloneCheck.uncertainSinceMs ?? -Infinity) + options.timing.willGraceMs
     return untilMs > time.nowMs && merging.silent().length > 0

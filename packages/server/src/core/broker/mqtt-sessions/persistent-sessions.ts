@@ -59,7 +59,10 @@ interface EntryContext {
 }
 
 export class PersistentSessions extends SessionRows {
-  /** The indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of its run. */
+  /**
+   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of its
+   * `LogRun`.
+   */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
   readonly #endedMs = new Map<string, number>()
@@ -111,7 +114,10 @@ export class PersistentSessions extends SessionRows {
     }
   }
 
-  /** Checks only the first message of each run, since a will or a possible duplicate always begins a run. */
+  /**
+   * Detects duplicates and cancelled wills. Only the first message of each batch is checked, since a will or a possible
+   * duplicate always begins a new batch.
+   */
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count; k = uniformEnd(run, k))
       if (this.#mayBeVoid(run.bytes, run.bodyStart(k)) && !this.#counts(run, k, first + k))
@@ -177,7 +183,8 @@ export class PersistentSessions extends SessionRows {
     const { key, stamp } = operation
     if (operation.does === 'alive') {
       this.set(index, '', ['g', entry.publisher], undefined)
-      // The server may have died since then, unnoticed by a membership sweep that skipped it as gone.
+      // The server may have died since it announced that it is alive. The root's liveness check skips servers marked as
+      // gone, so it must check this one again.
       return this.needs.onConnected(entry.publisher)
     }
     if (operation.does === 'watermark') return this.#watermark(operation, at)
@@ -240,7 +247,7 @@ export class PersistentSessions extends SessionRows {
     { index, entry }: EntryContext,
   ): void {
     const before = this.sessions.get(key)
-    // Ignore a stale connect, which a partition merge has appended again.
+    // Ignore an outdated connect that was appended to the log again when a partition healed.
     if (before !== undefined && before.stamp >= stamp) return
     const wasConnected = before !== undefined && before.endedAt === undefined
     const resumed = isClean || before?.expiryMs === 0 ? undefined : before
@@ -280,7 +287,10 @@ export class PersistentSessions extends SessionRows {
     this.onChanged(key)
   }
 
-  /** Undoes `lose`, unless another connection has come since, or the session has expired. */
+  /**
+   * Restores a connection that the root had declared lost, unless another connection has come since, or the session has
+   * expired.
+   */
   #rejoin(
     { key, stamp, username, clientId, expiryMs }: OperationOf<'connect'>,
     { index, entry }: EntryContext,
@@ -303,15 +313,18 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Applies a server's delivery watermark. It is ignored if merged into another log, which may lack the progress of the
-   * sessions that lagged behind it.
+   * Records the acknowledged position that a server's up-to-date sessions share. It is ignored if the entry was merged
+   * into another log, which may lack the progress of the lagging sessions.
    */
   #watermark({ mark, at }: OperationOf<'watermark'>, { index, entry }: EntryContext): void {
     if (commonIndex(this.needs.log, at, index) === at.at(-1)?.[1] && this.connectedAt.has(entry.publisher))
       this.set(index, '', ['m', entry.publisher], mark)
   }
 
-  /** Copies the watermark into the session's row. Call before its connection ends or is replaced. */
+  /**
+   * Copies the server's shared acknowledged position into the session's own row. Call before its connection ends or is
+   * replaced.
+   */
   #detach(index: LogIndex, key: string): void {
     if (this.get(key, 'p')?.follows === true)
       this.set(index, key, ['p'], { mark: this.markOf(key), acknowledged: none, assigned: none })

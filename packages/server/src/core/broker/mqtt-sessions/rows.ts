@@ -23,10 +23,10 @@ export interface SessionRow {
   readonly username: string
   /** The client id as shown to operators, abbreviated if long. */
   readonly clientId: string
-  /** Identifies the latest connection. The highest stamp holds the session. */
+  /** Identifies and orders the session's connections. This is the value of the latest one, which owns the session. */
   readonly stamp: number
   readonly home: PublisherId
-  /** The stamp of the connection that began the session. */
+  /** The `stamp` (ordered connection id) of the connection that created the session. */
   readonly createdBy: number
   /** How long the session outlives its connection. */
   readonly expiryMs: number
@@ -35,8 +35,8 @@ export interface SessionRow {
   /** With `endedAt`: why the connection has ended, for operators. Older servers ignore it. */
   readonly reason?: string | undefined
   /**
-   * The stamp of the previous connection, kept until that has logged its final progress or its successor has logged
-   * any.
+   * The `stamp` (ordered connection id) of the previous connection, kept until that has logged its final progress or
+   * its successor has logged any.
    */
   readonly previous?: number | undefined
   /** Messages received before this timestamp may be resends, whose originals can still arrive from a failed server. */
@@ -109,7 +109,10 @@ export interface ProgressRow {
   readonly assigned: readonly Assignment[]
   /** Of the messages up to this index, the session still needs only those in `assigned`. Feature level 5. */
   readonly sentUpTo?: LogIndex | undefined
-  /** The session is connected, and its server's watermark replaces `mark` if it is higher. Feature level 6. */
+  /**
+   * The session is connected, and uses its server's shared acknowledged position where that is higher than `mark`.
+   * Feature level 6.
+   */
   readonly follows?: boolean | undefined
 }
 

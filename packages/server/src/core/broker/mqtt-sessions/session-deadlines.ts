@@ -256,7 +256,8 @@ export class SessionDeadlines {
       return this.#isDue(nowMs + 2 * checkEveryMs)
     }
     const lost = new Set(gone.filter(isLost).map(([server]) => server))
-    // Ending a lost server's sessions also lowers the count of gone servers, and must not be mistaken for a merge.
+    // Ending a lost server's sessions also lowers the count of gone servers, which must not be mistaken for a partition
+    // healing.
     this.#wasOutnumbered = isOutnumbered && lost.size === 0
     return lost
   }

@@ -24,8 +24,8 @@ interface Parts {
   /** The index at which each server was declared gone. Stored under the empty session key. */
   readonly g: number
   /**
-   * Each server's delivery watermark, present while a session follows it. Stored under the empty session key. Feature
-   * level 6.
+   * The acknowledged position that each server's up-to-date sessions share, present while any uses it. Stored under the
+   * empty session key. Feature level 6.
    */
   readonly m: LogIndex
 }
@@ -153,8 +153,8 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   }
 
   /**
-   * The session's acknowledged position, including any server watermark that it follows. Infinity if it has no progress
-   * row.
+   * The session's acknowledged position: its own, or its server's shared one if it uses that and it is higher. Infinity
+   * if it has no progress row.
    */
   markOf(key: string): LogIndex {
     const { mark = Infinity, follows = false } = this.get(key, 'p') ?? {}
@@ -170,7 +170,7 @@ export abstract class SessionRows extends KeyedTable<unknown> {
     return this.#parts.get(key)?.size ?? 0
   }
 
-  /** Includes sessions of which only a will is left. */
+  /** The keys of all sessions, including those of which only a will is left. */
   keys(): Iterable<string> {
     return this.#parts.keys()
   }

@@ -72,7 +72,7 @@ export class AccountChanges {
       const tooOld = isExternal ? levelGate.open(levelFive) : undefined
       if (tooOld !== undefined) return this.#refuse(request, `${keptElsewhere(username)}: ${tooOld}`)
       const { salt, verifier } = result
-      // A registration does not name its operator, so a barrier records that for the audit log.
+      // A registration entry does not name its operator, so an extra no-op entry records that for the audit log.
       ownEntries.publishJson('barrier', { by, says: `add ${username}` } satisfies OperatorAction)
       registration.republish({ username, salt, verifier }, (index) => {
         if (directory.find(username)?.verifier === verifier)

@@ -1,4 +1,7 @@
-/** An operator kicks one connection, or publishes a message. Each action has a barrier that the audit log shows. */
+/**
+ * An operator kicks one connection, or publishes a message. Each action adds a `barrier` log entry that describes it
+ * for the audit log.
+ */
 import { anonymous } from '@jwp/protocol'
 import type { OperatorAction } from '../common/entry-summary.js'
 import { RefusedMessage } from '../common/invalid-command.js'

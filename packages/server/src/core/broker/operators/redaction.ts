@@ -121,7 +121,10 @@ export class Redaction {
     return timestamp <= this.#purgedUpTo(topic) && this.#retained.get(topic) !== timestamp
   }
 
-  /** A room's topic covers its members. A denied will has lost its topic and has no reader, so any purge covers it. */
+  /**
+   * The timestamp up to which a topic is purged. Purging a room's topic also purges its members. A will that the ACLs
+   * denied is stored without its topic and has no reader, so any purge covers it.
+   */
   #purgedUpTo(topic: string | undefined): Timestamp {
     return topic === deniedWillsTopic ? this.#latest : this.#purges.upTo(topic && roomOf(topic))
   }

@@ -40,7 +40,7 @@ export class Removals {
    */
   make(request: number, removal: Removal, by: string): void {
     const { ownEntries, levelGate, outbox } = this.needs
-    // The barrier brings the tables up to date.
+    // Wait for a no-op entry to be applied, so that the local tables are up to date.
     ownEntries.publish('barrier', new Uint8Array(0), (index) => {
       const plan = this.#planOf(removal)
       const info = plan.items.length === 0 ? undefined : levelGate.open(plan.kind)

@@ -30,11 +30,14 @@ const worthRedirecting = 2
  * connection.
  */
 const worthMoving = 3
-/** Clients per offer; all must be able to log in before their reservations expire. */
+/**
+ * The most clients to offer to another server at once. All must be able to log in there before their reservations
+ * expire.
+ */
 const maxPerOffer = 200
 /** Maximum open reservations, since they count as load even if the clients never arrive. */
 const maxReserved = 1_000
-/** After this many refused offers, new clients stay here. */
+/** After other servers have declined this many times in a row, newly connected clients stay here. */
 const maxRefusals = 2
 /** Minimum stay before a move, so that clients are not bounced around. */
 const minStayMs = 1_000
@@ -46,7 +49,7 @@ export class Balance implements LinkOwner {
   readonly #newClients = new Set<ClientState>()
   /** Clients that have used a reservation and are still logging in. */
   readonly #usedReservation = new WeakSet<ClientState>()
-  /** Consecutive refused offers. */
+  /** How many times in a row other servers have declined to take clients. */
   #refusals = 0
   /** When to consider moving connected clients; undefined: nothing has changed. */
   #checkMs: number | undefined
@@ -80,7 +83,8 @@ export class Balance implements LinkOwner {
   placed(client: ClientState): void {
     if (!this.#expected.arrived()) return
     this.#usedReservation.add(client)
-    // The client can be offered from now on, although the announced load is unchanged.
+    // Force another balance check: this client can now be moved to another server, although the announced load is
+    // unchanged.
     this.#seenVersion = -1
   }
 
@@ -196,7 +200,7 @@ export class Balance implements LinkOwner {
     this.#refusals = 0
   }
 
-  /** Local clients, excluding reservations and clients on offer. */
+  /** The number of local clients, excluding reserved slots and clients that another server is being asked to take. */
   get #ours(): number {
     return this.needs.loads.own - this.#expected.count - this.#offers.pending
   }
@@ -221,7 +225,7 @@ export class Balance implements LinkOwner {
     const isWorthMoving = this.#ours - had >= worthMoving
     let left = count
     this.#refusals = 0
-    // Newest first: the earlier ones did not upset the balance.
+    // Redirect the newest clients first, since the earlier ones did not upset the balance.
     for (const client of [...this.#newClients].reverse()) {
       if (left === 0) break
       this.#newClients.delete(client)

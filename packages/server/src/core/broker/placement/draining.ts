@@ -63,7 +63,8 @@ export class Draining {
     const { strict, role } = this.needs
     const undos = isOn ? this.#undos : ++this.#undos
     if (!isOn || strict === undefined || this.#whyNot() !== undefined) return this.#set(request, isOn)
-    // An orphan has no root to ask, and is checked once it has one.
+    // A server without a parent cannot ask the root whether it may drain. It starts draining, and is checked once it
+    // has reattached.
     if (role.isOrphan && !role.isDrainRequested) return this.#set(request, true)
     strict.checkReplaceable((whyNeeded) => {
       if (whyNeeded !== undefined) this.#checked(whyNeeded)
@@ -108,7 +109,7 @@ export class Draining {
   }
 
   wallClockMoved(): void {
-    // A shutdown has its own requests pending, and no time to repeat them.
+    // Do not cancel slot requests during a shutdown, which has no time to repeat them.
     if (!this.needs.role.isLeaving) this.#stopAsking()
   }
 
@@ -179,7 +180,7 @@ export class Draining {
       return 'cannot drain the only server of a cluster: start another one first'
     if (strict === undefined || role.isDraining) return undefined
     const { minInSync, members } = strict.status
-    // With --no-balance, no server announces itself.
+    // With --no-balance, servers announce no loads and their total is 0, so count the strict-mode members instead.
     if ((loads.totals.servers || members.length) <= minInSync)
       return `the cluster cannot commit without this server (--min-in-sync is ${minInSync}): start another one first`
     return undefined

@@ -278,7 +278,10 @@ export class Loads implements TreeListener {
 const asAnnounced = (quotaMemory: number): Pick<Announcement, 'quotaMemory'> =>
   quotaMemory === Infinity ? {} : { quotaMemory }
 
-/** Whether the change could trigger an action. Small errors are corrected by the target of an offer. */
+/**
+ * Whether a load change is large enough to affect balancing or autoscaling. Small errors are harmless, since a server
+ * is asked before clients are sent to it.
+ */
 function isUrgent(sent: Announcement, fresh: Announcement): boolean {
   if (sent.servers !== fresh.servers || sent.quotaMemory !== fresh.quotaMemory) return true
   const [before, after] = [sent.least[0], fresh.least[0]]

@@ -36,7 +36,7 @@ export interface Candidate {
 export interface Offer {
   readonly to: Address
   readonly count: number
-  /** Includes connected clients, not only new ones. */
+  /** Whether the offered clients include established ones, not only those that have just logged in. */
   readonly ofResidents: boolean
 }
 

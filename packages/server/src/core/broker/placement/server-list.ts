@@ -19,7 +19,10 @@ export class ServerList implements SessionListener {
 
   constructor(private readonly needs: DeliveryParts) {}
 
-  /** Attached servers first; contacts, which may be long gone, last. Some are named more than once. */
+  /**
+   * The known server addresses, possibly with duplicates: those in the tree first, then remembered ones, which may be
+   * long gone.
+   */
   #known(): Address[] {
     const { deadpool, children } = this.needs
     return [

@@ -31,7 +31,7 @@ export interface MembershipSweepNeeds extends CommonParts {
 export class MembershipSweep implements TreeListener {
   #number = 0
   #sweep: Sweep | undefined
-  /** At the root: when to sweep next. */
+  /** At the root: when to poll the tree next for live servers. */
   #dueMs: number | undefined
   /** The loss of a server has yet to be reported to the root. */
   #isLossUnreported = false
@@ -40,7 +40,7 @@ export class MembershipSweep implements TreeListener {
 
   constructor(private readonly needs: MembershipSweepNeeds) {}
 
-  /** The former parent may have died unnoticed, so request a sweep. */
+  /** The former parent may have died unnoticed, so ask the root to check which servers are alive. */
   parentFound(): void {
     this.parentLost()
     if (this.needs.log.last > 0) this.serverLeft()

@@ -70,7 +70,7 @@ export class PresenceState {
   )
   /** Connections by server, derived from the rows. */
   readonly #usersAt = new Map<PublisherId, Map<number, string>>()
-  /** How many recipients of each online user are online. */
+  /** For each online user, how many of its presence rows (one per device, and one for no device) are online. */
   readonly #online = new Map<string, number>()
   /**
    * The online and offline transitions within the retained log, in log order, so that clients are notified at the right
@@ -110,12 +110,12 @@ export class PresenceState {
     return this.#users.rows.get(recipient)
   }
 
-  /** The user's unnamed recipient and each named device. */
+  /** The user's keys in the presence table: one for connections without a device, and one per named device. */
   recipientsOf(username: string): readonly string[] {
     return [recipientOf(username), ...(this.#devices.get(username) ?? none)]
   }
 
-  /** Whether the recipient exists or fits within the device limit. */
+  /** Whether this user or device already has a presence row, or can get one within the device limit. */
   hasRoomFor(recipient: string): boolean {
     if (!isDevice(recipient) || this.#users.rows.has(recipient)) return true
     return (this.#devices.get(userOfRecipient(recipient))?.size ?? 0) < maxDevicesPerUser

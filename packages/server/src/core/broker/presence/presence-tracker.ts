@@ -68,7 +68,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
   readonly #ending = new Map<ClientId, LocalConnection>()
   /** Both open and closing connections. */
   readonly #byNumber = new Map<number, LocalConnection>()
-  /** Connections whose offsets count for their recipient, until their logouts are logged. */
+  /** The connections of each user or device, whose offsets count for it until their logouts are logged. */
   readonly #byRecipient = new Map<string, Set<LocalConnection>>()
   #count = 0
   #nextConfirmMs = 0
@@ -220,7 +220,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
     }
   }
 
-  /** Republishes once per batch of applied entries. */
+  /** If the log has lost this server's logins, republishes them, at most once per batch of applied entries. */
   endApply(): void {
     if (!this.#isForgotten) return
     this.#isForgotten = false
@@ -337,7 +337,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const connection = row?.connections.find(([server, its]) => server === self.publisher && its === number)
     // Over the user's connection limit: this one is not listed, and gets only new messages.
     if (row === undefined || (connection === undefined && row.connections.length >= maxConnectionsPerUser)) {
-      // Without a row there is no backlog that its offset could advance.
+      // Stop tracking the connection only if the user has a presence row, whose backlog its offset could wrongly
+      // advance.
       if (row !== undefined) this.#untrack(local)
       return { after: index, skippedRanges: [] }
     }
@@ -346,7 +347,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
     const confirmed = Math.max(logged, this.#localOffset(recipient))
     // For durable subscriptions, a confirmation counts only together with the cursors that came with it.
     const from = durableCursors.isPending(recipient) ? logged : confirmed
-    // A client that tracks cursors fetches a held subscription's backlog itself, when it opens that subscription.
+    // If a subscription has its own cursor, a client that tracks cursors fetches that backlog itself when it opens the
+    // subscription.
     const held = local.client.features.tracksCursors ? undefined : row.held
     return withDurable(
       backlogAfter(row, confirmed, index, options.limits.offline),

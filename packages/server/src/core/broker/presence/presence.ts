@@ -50,7 +50,7 @@ export interface PresenceNeeds extends PresenceStateNeeds, Pick<CommonParts, 'lo
   readonly onAnnouncedTruncated: () => void
 }
 
-/** Keys are `u` and a recipient, or `h` and a server. */
+/** The stored presence table. A key is `u` followed by a user or device, or `h` followed by a server. */
 export const presenceTable: StoredTable<PresenceRow | HomeRow> = {
   name: 'presence',
   layout: 'map',

@@ -55,7 +55,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
       heldBeyond: new Set(),
       logged,
       everywhere: 0,
-      // Earlier messages are stable once the current applied index is.
+      // The session's earlier messages have reached every server once the current applied index has.
       waiting: logged > 0 ? [[this.needs.commit.applied, logged]] : [],
       acknowledged: 0,
       acknowledgedLogged: logged,
@@ -112,8 +112,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
   apply(entry: LogEntry, index: LogIndex): void {
     const { publisher, n, kind } = entry
     this.logged(publisher, n, index)
-    // The skipped messages were logged across a partition or before their session expired, and their client may be
-    // resending them here.
+    // A `skip` entry stands for messages that were logged across a partition or before their session expired.
+    // Acknowledge them, since their client may be resending them here.
     if (kind === 'skip')
       for (const [skipped, to] of this.needs.log.marksOf(entry)) this.logged(skipped, to, index)
   }
@@ -130,7 +130,7 @@ export class Acknowledgements implements LogProjection, SessionListener {
     while (progress.held < progress.logged) progress.heldBeyond.delete(++progress.held)
     if (progress.client.session?.ackLevel === 'everywhere') {
       progress.waiting.push([index, n])
-      // If this server was the last to apply the message, the stable index will not advance again.
+      // If every server has already applied the message, acknowledge it now: no further update of that index will come.
       const everywhere = this.needs.stable.index
       if (index <= everywhere) this.#markStable(progress, everywhere)
     }
@@ -214,7 +214,8 @@ export class Acknowledgements implements LogProjection, SessionListener {
     let reached = 0
     while (reached < progress.waiting.length && progress.waiting[reached]![0] <= index) reached++
     if (reached === 0) return
-    // A late skip may name a lower number than the messages before it.
+    // Take the maximum, since a `skip` entry for lost messages can be logged after messages with higher sequence
+    // numbers.
     for (const [, n] of progress.waiting.splice(0, reached))
       progress.everywhere = Math.max(progress.everywhere, n)
     this.#changed.add(progress)

@@ -126,7 +126,7 @@ export class MessageNumbers {
       this.#holderOf(session).member!.username,
       1,
     )
-    // The library matches this text.
+    // The client library recognises this error by its text, so do not change it.
     if (whyNot !== undefined) throw new InvalidCommand(`a new session cannot publish: ${whyNot}`, 'no-room')
   }
 

@@ -199,7 +199,8 @@ export class Publishing {
     const { properties, timeoutMs, expirySeconds } = message
     let { meta } = message
     if (expirySeconds !== undefined) {
-      // Strict mode has no merges, and there a lease must not depend on this server's wall clock.
+      // Record the time of receipt, since a healing partition can give the message a later timestamp. Strict mode never
+      // does that, and there a lease must not depend on this server's wall clock.
       const received = options.strict === undefined && { received: Math.ceil(wallClock.hybridMs / 1_000) }
       meta = { ...meta, ttl: expirySeconds, ...received }
     }
@@ -249,9 +250,9 @@ export class Publishing {
   }
 
   /**
-   * Queues a message. A will, or a message that MQTT sessions check for duplicates, must begin a run, so a barrier
-   * precedes it if needed. For a will or a QoS 2 message, the barrier also tells every server that its tables may
-   * change.
+   * Queues a message for the log. A will, or a message that MQTT sessions check for duplicates, must begin a new batch,
+   * so a no-op entry precedes it if needed. For a will or a QoS 2 message, that entry also tells every server that its
+   * tables may change.
    */
   #append(message: StoredMessage, meta: MessageMeta | 'will' | undefined): PendingEntry {
     const { ownEntries, turnChanges } = this.needs
@@ -288,7 +289,7 @@ const isNumbering = ({ session, features }: ClientState): boolean =>
 /** An empty message clears the topic's retained message. */
 const retainMarkOf = (members: Uint8Array): RetainMark => (members.length === 0 ? 'clear' : 'keep')
 
-/** Undefined if a topic is invalid; the slow path reports it. */
+/** The topics of a batch of messages, or undefined if one is invalid. The slow path then reports the error. */
 function topicsOf({ features }: ClientState, lines: ActivityLines): readonly TopicStretch[] | undefined {
   const { topics, spans } = lines
   // Without the feature, `topic` is ignored like any unknown field.

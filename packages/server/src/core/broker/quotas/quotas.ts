@@ -76,7 +76,8 @@ export function createQuotas(needs: QuotasNeeds) {
   const [users, archived] = [new Usage(), new Usage()]
   const byMemory = '(--quota-memory)'
   return {
-    // A small limit has no reserve: a server for ten clients serves ten anonymous ones.
+    // With a small limit, nothing is reserved for other users: a server limited to ten clients accepts ten anonymous
+    // ones.
     connections: quota(
       ['connections', 'count', 'connections (--max-connections)'],
       connectionUsage.count,

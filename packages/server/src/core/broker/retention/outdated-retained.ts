@@ -16,6 +16,6 @@ export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
   }
   turnChanges.note()
   clearBefore(Infinity)
-  // Check again after a barrier, since an older value may still be on its way to the log.
+  // Check again once a no-op entry has passed through the log, since an older value may still be in flight.
   ownEntries.publish('barrier', new Uint8Array(0), clearBefore)
 }

@@ -47,7 +47,10 @@ export const policiesTable = keyedTable<StoredPolicy>('policies', (value, where)
   ...rowCutoffsShape(value, where),
 }))
 
-/** How long an undone change stays in force while it waits to be logged again. */
+/**
+ * How long a policy change that a log truncation or snapshot has undone stays in force while it waits to be logged
+ * again.
+ */
 const holdMs = 60_000
 /**
  * A change that took longer than this to be logged may have been in force on the other side of a partition, even if the
@@ -83,7 +86,7 @@ export class Policies extends KeyedTable<StoredPolicy> {
     return this.#policyVersion + this.needs.purges.revision
   }
 
-  /** False while undone changes are still in force. */
+  /** False while policy changes that a log truncation or snapshot has undone are still in force. */
   get isSettled(): boolean {
     this.#expire()
     return this.#held.length === 0
@@ -163,8 +166,9 @@ export class Policies extends KeyedTable<StoredPolicy> {
   }
 
   /**
-   * Count limits go on expiring messages while the entry is in flight, so its cutoffs count up to the entry itself. After
-   * a merge or a concurrent change, other limits may have applied meanwhile. Call before the entry changes a row.
+   * Reads the entry's record of which messages had already expired. Count limits go on expiring messages while the
+   * entry is in flight, so the record is extended up to the entry itself, unless a partition or a concurrent change may
+   * have applied other limits meanwhile. Call before the entry changes a row.
    */
   #cutoffsIn(entry: LogEntry, index: LogIndex): CutoffFields {
     const { at = [], cutoffs = [] } = bodyOf(entry, cutoffFieldsShape, this.needs.platform) ?? {}
@@ -190,7 +194,10 @@ export class Policies extends KeyedTable<StoredPolicy> {
     else if (changed !== undefined) this.#liftCutoffs(changed, common, index)
   }
 
-  /** A policy from the other side of a partition may have kept what this side expired after the index `common`. */
+  /**
+   * Discards the records of what this side of a partition expired after the index `common`, since a policy from the
+   * other side may have kept those messages.
+   */
   #liftCutoffs(filter: string, common: LogIndex, index: LogIndex): void {
     for (const [scope, row] of [...this.rows])
       if (row.cutoffs?.some((cutoff) => cutoff.index > common) === true && filtersOverlap(scope, filter))

@@ -19,8 +19,8 @@ export class RetainedMerge {
   constructor(private readonly needs: Pick<CommonParts, 'levelGate' | 'ownEntries' | 'platform'>) {}
 
   /**
-   * Each batch waits for a barrier, so that it omits changes that have reached the log meanwhile, including from other
-   * servers of this side.
+   * Republishes the table's changes in batches. Each first catches up with the log, so that it omits changes that have
+   * arrived meanwhile, including from other servers on this side of the partition.
    */
   keep(table: UnmergedChanges): void {
     const { levelGate, ownEntries, platform } = this.needs
@@ -72,7 +72,7 @@ export function decodeChange(
   return { topic, timestamp, message: from && { ...from, line: body.subarray(end) } }
 }
 
-/** The clear has the message's own timestamp, so it removes no newer one. */
+/** Encodes the removal of a retained message. It carries that message's timestamp, so it cannot remove a newer one. */
 export const encodeClearOf = (
   { topic, timestamp }: Pick<RetainedChange, 'timestamp' | 'topic'>,
   platform: Parameters<typeof encodeChange>[1],

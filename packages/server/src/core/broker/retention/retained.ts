@@ -99,7 +99,10 @@ export class Retained implements TableProjection {
   #tree = new TopicTree<string>()
   #changes = 0
   #settled: LogIndex = 0
-  /** Topics whose last change was truncated. It will be logged again, and needs no merge. */
+  /**
+   * Topics whose last change was truncated from the log. That entry will be logged again, so it need not be republished
+   * after a snapshot.
+   */
   readonly #undone = new Set<string>()
   /** By topic, the changes that this server had before a snapshot and that the new log may lack. */
   readonly #unmerged = new Map<string, RetainedChange>()
@@ -218,8 +221,8 @@ export class Retained implements TableProjection {
 
   applyActivities(run: LogRun, first: LogIndex): void {
     if (!mayRetain(run)) return
-    // If the run fills most of its buffer, share it: the undo steps need all its messages anyway, so copying can wait
-    // until they leave the log.
+    // If the batch fills most of its buffer, reference the buffer: the undo log needs all its messages anyway, so
+    // copying can wait until they leave the log.
     const sharesBuffer = run.retain === 'keep' && 2 * run.byteLength >= run.bytes.buffer.byteLength
     for (let k = 0; k < run.count;) {
       const end = uniformEnd(run, k)
@@ -270,7 +273,10 @@ export class Retained implements TableProjection {
     return { retained: [...retained, ...this.changesUpTo(upTo)] }
   }
 
-  /** What only this side of a long partition had is published again. The newest original timestamp wins. */
+  /**
+   * Republishes the retained messages and removals that only this side of a long partition had. The newest original
+   * timestamp wins.
+   */
   beforeSnapshot({ retainedMerge }: Republish): () => void {
     return () => retainedMerge.keep(this)
   }
@@ -473,7 +479,7 @@ function rowOf(run: LogRun, k: number, index: LogIndex): RetainedRow | undefined
   }
 }
 
-/** Copies the line, so that it does not pin the buffer of its run. @returns the same row */
+/** Copies the row's message, so that it does not keep its whole batch's buffer in memory. @returns the same row */
 function detachLine(row: RetainedRow | undefined): RetainedRow | undefined {
   if (row !== undefined && row.line.length < row.line.buffer.byteLength)
     (row as { line: Uint8Array }).line = new Uint8Array(row.line)

@@ -45,7 +45,8 @@ export class RetentionChanges {
     const feature = change.filter === clientsTopic ? levelSix : change.does === 'purge' ? 'purge' : 'policy'
     const refusal = levelGate.whyNot(feature)
     if (refusal !== undefined) return this.#refuse(request, refusal)
-    // The barrier brings the tables up to date, and its timestamp bounds a purge.
+    // Wait for a no-op entry to be applied. That brings the tables up to date, and a purge removes messages up to its
+    // timestamp.
     this.#afterBarrier((index) => {
       const whyNot = this.#whyNot(change) ?? levelGate.open(feature)
       if (whyNot !== undefined) this.#refuse(request, whyNot)
@@ -121,7 +122,7 @@ export class RetentionChanges {
   #purge(request: number, { filter, by }: RetentionChange, barrier: LogIndex): void {
     const { log, ownEntries, outbox } = this.needs
     this.needs.droppedBacklogs.purge(filter)
-    // A snapshot may have covered the barrier.
+    // If a snapshot has replaced the entry at `barrier`, purge up to the snapshot's timestamp.
     const before =
       barrier > log.base ? log.runFrom(barrier, barrier).firstTimestamp : log.baseline().lastTimestamp
     const body: PurgeBody = { filter, before, by }

@@ -1,6 +1,7 @@
 /**
- * Grace periods for room members that have lost their connection. A barrier starts and ends each period, because a
- * member cannot return while the log is stalled, and a paused or partitioned server would not see its return.
+ * Grace periods for room members that have lost their connection. Each period starts and ends only once a no-op entry
+ * has passed through the log, because a member cannot return while the log is stalled, and a paused or partitioned
+ * server would not see its return.
  */
 import { roomLimits } from '@jwp/protocol/internal'
 import type { RetainedRow } from '@jwp/protocol'
@@ -11,7 +12,9 @@ import type { CommonParts } from '../common/parts.js'
  * connection.
  */
 export const failoverGraceMs = 5_000
-/** A barrier that takes longer than this indicates an outage, during which the client has backed off. */
+/**
+ * A round trip through the log that takes longer than this indicates an outage, during which the client has backed off.
+ */
 const stallMs = 1_000
 /** Deadlines are rounded up to this, which bounds their number. */
 const stepMs = 50
@@ -28,7 +31,7 @@ export class GracePeriods {
     private readonly onOver: (row: RetainedRow) => void,
   ) {}
 
-  /** A member that comes back has a new row, so a period never has to be cancelled. */
+  /** Starts a member's grace period. It never has to be cancelled, since a member that comes back gets a new row. */
   begin(row: RetainedRow, leastMs: number): void {
     if (this.#timed.has(row)) return
     this.#timed.add(row)

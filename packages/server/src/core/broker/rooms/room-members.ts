@@ -62,8 +62,8 @@ export class RoomMembers implements SessionListener, TreeListener {
   /** The ACLs that the members were last checked against. */
   #rules: unknown
   /**
-   * The number of barriers in flight since this server attached. Until they are applied, its members may have moved
-   * elsewhere unnoticed.
+   * The number of no-op entries that this server published on joining a parent, and that are not applied yet. Until
+   * they are, its room members may have moved elsewhere unnoticed.
    */
   #catchUps = 0
 
@@ -120,7 +120,7 @@ export class RoomMembers implements SessionListener, TreeListener {
     turnChanges.note()
   }
 
-  /** A snapshot may cover the entry that declared this server gone. */
+  /** Republishes all local room members after a snapshot, which may hide an entry that declared this server gone. */
   endRestart(): void {
     for (const [topic, member] of this.#members) {
       member.isDoubted = true

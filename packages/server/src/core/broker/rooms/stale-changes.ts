@@ -13,7 +13,8 @@ export function withdrawStaleChanges({ queue, platform }: CommonParts): void {
     if (run.retain === undefined || !isMemberTopic(run.topic!)) continue
     for (let k = 0; k < run.count; k++) {
       const { publisher, n, body } = run.pendingAt(k)
-      // A change of a server's own row cannot be stale: it has no effect once the member has moved.
+      // Keep a change that replaces its own server's row: it has no effect anyway once the member has moved to another
+      // server.
       if (metaOf(body, platform).replaces?.[0] === publisher) continue
       queue.replace([EntryRun.of({ publisher, n, kind: 'barrier', body: nothing })])
     }

@@ -1,4 +1,7 @@
-/** Decides which entries of an unrelated log the cluster's accounts, bans and ACLs admit. */
+/**
+ * When a server joins with a log that shares no history with the cluster's, decides which of its entries the cluster's
+ * accounts, bans and ACLs admit.
+ */
 import {
   accessBodyShape,
   accountBodyShape,
@@ -51,7 +54,7 @@ export const neutralKinds: readonly PendingEntry['kind'][] = [
 ]
 
 export class EntryRules {
-  /** The accounts that each name had in the unrelated log. */
+  /** The accounts that each user name had in the joining server's log. */
   readonly #accounts = new Map<string, Set<string>>()
   /** MQTT sessions and groups whose operations are admitted. */
   readonly #sessions = new Set<string>([''])
@@ -153,7 +156,8 @@ export class EntryRules {
   }
 
   /**
-   * Clears are rejected: they do not name their user, so one could remove a value that its publisher may not change.
+   * Whether a change to a retained message is admitted. Removals never are: they do not name their user, so one could
+   * remove a value that its publisher may not change.
    */
   admitsRetained(change: RetainedChange | undefined): boolean {
     return (

@@ -1,4 +1,7 @@
-/** Removes forbidden messages from the history of an unrelated log, before other servers copy it. */
+/**
+ * When this server joins a cluster whose log shares no history with its own, removes the archived messages that the
+ * cluster forbids, before other servers copy them.
+ */
 import { DamagedChunk } from '../history/storage/archive.js'
 import type { Archiver } from '../history/archiver.js'
 import { chunkOf, cut, type Slice } from '../history/storage/chunks.js'
@@ -9,7 +12,10 @@ export interface ScreenHistoryNeeds extends HistoryParts {
   readonly archiver: Pick<Archiver, 'write'>
 }
 
-/** Reads the unrelated log's whole history in one turn. No archive write may be in progress. */
+/**
+ * Checks all messages that were archived before this server joined the cluster, without pausing. No archive write may
+ * be in progress.
+ */
 export function screenHistory(
   { log, archive, archiver }: ScreenHistoryNeeds,
   admits: (body: Uint8Array, topic: string | undefined) => boolean,

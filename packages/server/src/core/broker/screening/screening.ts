@@ -1,6 +1,7 @@
 /**
- * The broker's part in a quarantine (`replication/log/quarantine.ts`). Its clients logged in without the cluster's
- * accounts, so their sessions end at once. Their connections stay open until they can be told what was rejected.
+ * Checks this server's data against the accounts and ACLs of a cluster that it joins with an unrelated log
+ * (`replication/log/quarantine.ts`). Its clients logged in without those accounts, so their sessions end at once. Their
+ * connections stay open until they can be told what was rejected.
  */
 import {
   anonymous,
@@ -35,9 +36,15 @@ const maxLoggedUsers = 10
 export class Screening implements Screens {
   #waiting: ClientState[] = []
   #rejected = new Rejected()
-  /** Entries that have already left the outbound queue, kept as context for screening later ones. */
+  /**
+   * Entries that have already left the outbound queue, kept because checking later ones against the cluster's rules may
+   * depend on them.
+   */
   #overtaken: EntryRun[] = []
-  /** Merge rules of a snapshot that was installed during the quarantine. */
+  /**
+   * Callbacks that republish local changes which a snapshot has overwritten. They wait until the cluster's ACLs are
+   * known.
+   */
   #deferred: ((rules: EntryRules | undefined) => void)[] = []
 
   constructor(private readonly needs: ScreeningNeeds) {}
@@ -117,7 +124,11 @@ export class Screening implements Screens {
     }
   }
 
-  /** These merge rules publish only after the quarantine, so they are screened at their source. */
+  /**
+   * Wraps the components that republish local ACL changes and retained messages after a snapshot. They publish only
+   * after the outbound queue has been checked against the joined cluster's rules, so their input is filtered here
+   * instead.
+   */
   guard({ accessChanges, retainedMerge }: MergeRules): MergeRules {
     const screened =
       <Table>(keep: (table: Table) => void, filter: (table: Table, rules: EntryRules | undefined) => Table) =>
@@ -175,8 +186,8 @@ export class Screening implements Screens {
     const count = rejected.countOf(member.username, isNumbered ? client.session!.publisher : self.publisher)
     const discarded = count === 0 ? '' : `, and discarded ${count} messages of ${member.username}: ${why}`
     const denial = memberRights.whyNot(member)
-    // Rejected messages become barriers, which a resuming client would mistake for its acknowledged messages, so the
-    // refusal is final. Anonymous plain clients are exempt, since they share one count.
+    // Rejected messages are logged as no-op entries, which a resuming client would mistake for its acknowledged
+    // messages, so it must not resume. Anonymous clients without sessions are exempt, since they share one count.
     const isFinal = count > 0 && (isNumbered || member.username !== anonymous)
     const reason: Refusal =
       denial !== undefined
@@ -207,7 +218,7 @@ class Rejected {
     return this.#messages.get(username)?.get(publisher) ?? 0
   }
 
-  /** Empty if nothing was rejected. */
+  /** Describes the rejected messages and state changes. Empty if nothing was rejected. */
   summary(): string {
     const names = [...this.#messages.keys()].slice(0, maxLoggedUsers).map((name) => JSON.stringify(name))
     const more = this.#messages.size > maxLoggedUsers ? ' and others' : ''

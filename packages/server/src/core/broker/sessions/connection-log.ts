@@ -160,7 +160,10 @@ export class ConnectionLog implements SessionListener {
     this.#characters -= key.length + record.length
   }
 
-  /** These events change no state, so they do not ask for a full turn as `outbox.report` does. */
+  /**
+   * Reports a connection event. Unlike `outbox.report`, this does not trigger the end-of-turn housekeeping, since no
+   * state has changed.
+   */
   #report(event: ServerEvent): void {
     this.needs.outbox.push({ type: 'report', event })
   }

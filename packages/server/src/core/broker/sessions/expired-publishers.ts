@@ -23,7 +23,7 @@ export interface ExpiredPublishersNeeds extends Pick<
 /** The default number of expired publishers to remember, at about 200 bytes each. */
 const defaultKept = 20_000
 
-/** Precedes `Sessions` in the list of projections. */
+/** Entries must be applied to this table before `Sessions`, which forgets an expired publisher's sequence number. */
 export class ExpiredPublishers extends KeyedTable<Expiry> {
   /** Expiries below feature level 6, oldest first. They are in no snapshot, so servers may differ in them. */
   readonly #unstored = new Map<PublisherId, Expiry>()

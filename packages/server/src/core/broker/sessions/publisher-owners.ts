@@ -36,17 +36,18 @@ export const publisherOwnersTable = keyedTable<string>('publisher-owners', userS
 const maxPerEntry = 1_000
 /** The body of a `keep` entry that names owners. One that renews sessions lists only their ids. */
 const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
-/** If a publisher's first entry is a barrier rather than a message, its body may name the user. */
+/** If a publisher's first log entry is a no-op (`barrier`) rather than a message, its body may name the user. */
 const firstBarrierShape = record({ user: userShape })
 /**
- * Owners are logged only once this share of the quota is in use. Below it, unknown owners barely affect the reserve.
+ * Publishers' users are logged only once this share of the quota is in use. Below it, usage with an unknown user barely
+ * affects what is reserved for others.
  */
 const storedFromShare = 1 / 16
 
 /** A publisher is either a session or a server, and only server ids contain `#`. */
 const isSessionPublisher = (publisher: PublisherId): boolean => !publisher.includes('#')
 
-/** Follows `Sessions` in the list of projections. */
+/** Maps each publisher to its user. Entries must be applied to `Sessions` before this table. */
 export class PublisherOwners extends KeyedTable<string> {
   /** Owners that this server knows, and the table does not. */
   readonly #unstored = new Map<PublisherId, string>()
@@ -121,7 +122,9 @@ export class PublisherOwners extends KeyedTable<string> {
     this.#forgetGone(this.#unstored.keys())
   }
 
-  /** One entry is in flight at a time, so that a burst of sessions shares it. */
+  /**
+   * Logs the users of newly admitted sessions. One entry is in flight at a time, so that a burst of sessions shares it.
+   */
   tick(): void {
     const { levelGate, ownEntries } = this.needs
     if (this.nextDeadlineMs() === undefined || levelGate.open(levelFive) !== undefined) return

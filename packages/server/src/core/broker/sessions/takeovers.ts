@@ -40,7 +40,10 @@ export class Takeovers implements LogProjection, TreeListener {
     return this.#pending.length > 0
   }
 
-  /** For AUTHENTICATION_SUCCESS and PATH: compacted entries may have had higher stamps than the remaining ones. */
+  /**
+   * The highest Lamport timestamp of any session resumption, sent to children in AUTHENTICATION_SUCCESS and PATH. They
+   * cannot derive it from the log, whose compacted entries may have had higher ones.
+   */
   stampForChildren(): { readonly resumedStamp?: number } {
     return this.#highestStamp === 0 ? {} : { resumedStamp: this.#highestStamp }
   }
@@ -49,7 +52,7 @@ export class Takeovers implements LogProjection, TreeListener {
     this.#highestStamp = Math.max(this.#highestStamp, stamp)
   }
 
-  /** Announces a local resumption to the cluster. @returns its stamp */
+  /** Announces to the cluster that a session has resumed here. @returns the resumption's Lamport timestamp */
   resumed(session: SessionId, mark: string): number {
     const { wallClock, log } = this.needs
     const nowMs = Math.max(Math.floor(wallClock.hybridMs), unixMsOfTimestamp(log.lastTimestamp))
@@ -69,7 +72,7 @@ export class Takeovers implements LogProjection, TreeListener {
         code: 'session-taken-over',
       })
     }
-    // Presence follows the session.
+    // Close the connection as a move, so that the user stays online while the session continues elsewhere.
     this.needs.sessions.close(before, { isMoving: true, reason: 'taken-over' })
   }
 
@@ -131,7 +134,8 @@ export class Takeovers implements LogProjection, TreeListener {
     index: LogIndex,
   ): void {
     const order = stamp - ours.stamp || compare(mark, ours.mark) || compare(server, this.needs.self.publisher)
-    // The same holder moved here before its earlier entry had replicated, so the two stamps are concurrent.
+    // The same client instance moved here before its previous resumption had replicated, so their Lamport timestamps do
+    // not order the two.
     const hasMovedHere = mark === ours.mark && ours.toldAt === undefined
     if (order > 0) {
       if (!hasMovedHere) this.end(client, mark)

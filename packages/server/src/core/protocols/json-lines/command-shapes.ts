@@ -23,7 +23,7 @@ import type { CommandOf, Message } from '../../broker/common/commands.js'
 import { InvalidCommand, RefusedMessage } from '../../broker/common/invalid-command.js'
 import { filtersOf, retainOf, secretOf, topicOf, type Fields } from '../arguments.js'
 
-/** The range of a `Date`. */
+/** The latest time that a `Date` can represent. */
 const maxUnixMs = 8.64e15
 
 export const hasCommand = (value: unknown): value is Fields & { readonly command: string } =>
@@ -54,7 +54,10 @@ function timestampIn(cursor: unknown, field: string): Timestamp {
 export const conditionOf = ({ ifLast }: Fields): number | undefined =>
   ifLast === undefined ? undefined : ifLast === null ? 0 : timestampIn(ifLast, 'ifLast')
 
-/** Without the feature `retained`, the field is ignored. @throws RefusedMessage */
+/**
+ * Reads `expirySeconds`, which is ignored unless the client has negotiated the feature `retained`. @throws
+ * RefusedMessage
+ */
 export function expiryOf({ expirySeconds }: Fields, features: ClientFeatures): number | undefined {
   if (expirySeconds === undefined || expirySeconds === null || !features.readsRetained) return undefined
   const whyNot = whyNoExpiry(expirySeconds)
@@ -177,7 +180,10 @@ export function rawMessageOf(fields: Fields, features: ClientFeatures): Message 
   }
 }
 
-/** Without the feature `properties`, the field is ignored. @throws RefusedMessage */
+/**
+ * Reads a message's `properties`, which are ignored unless the client has negotiated that feature. @throws
+ * RefusedMessage
+ */
 export function propertiesOf(
   { properties }: Fields,
   topic: string | undefined,

@@ -93,7 +93,7 @@ export class JsonOutput implements DefaultAdapter<JsonEffect> {
   }
 }
 
-/** The fields keep their names and their order. */
+/** Converts a broker event to a wire command. Its fields keep their names and their order. */
 function commandOf(event: PlainEvent): ServerCommand {
   // The most frequent event avoids the generic copy.
   if (event.type === 'acknowledged' && event.places === undefined)

@@ -18,7 +18,7 @@ export function roomCommandOf(name: 'JOIN_ROOM' | 'LEAVE_ROOM', fields: Fields, 
   return { type: 'room', id, request: attempt(requestOf, fields) }
 }
 
-/** The grace period comes first, where servers find it without parsing the state. */
+/** Encodes a room member's payload. The grace period comes first, so that servers find it without parsing the state. */
 function memberOf({ graceMs, state = {} }: Fields, platform: Platform): Uint8Array {
   const { stateBytes, graceMs: limits } = roomLimits
   if (graceMs !== undefined && !(isCount(graceMs) && graceMs <= limits.max))

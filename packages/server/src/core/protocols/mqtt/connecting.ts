@@ -64,7 +64,8 @@ export class Connecting implements Holder {
     if (this.#pending.n > sessionOperations.committed) return false
     const row = persistent.sessions.get(this.key)
     if (row?.stamp !== this.stamp || row.endedAt !== undefined) {
-      // This server had not yet applied a connection with a higher stamp, so log again with a new stamp.
+      // The log has ranked another connection of this session as newer, which this server had not seen yet. Log the
+      // connect again, so that it ranks higher.
       this.#log(this.packet.cleanStart)
       return false
     }
@@ -103,7 +104,8 @@ export class Connecting implements Holder {
         publishing.acceptWill(member, message, isPersistent ? 1_000 * will.delaySeconds : 0),
       )
     const isRejected = accepted !== undefined && 'reason' in accepted
-    // Do not refuse a bridge for its state will: every bridge sets one, and its operator may not know of it.
+    // Do not refuse a bridge whose will only reports its connection state: every bridge sets such a will, and its
+    // operator may not know of it.
     const isForbidden = isRejected && accepted.reason === reasons.notAuthorized && !isBridgeState(will!.topic)
     if (isForbidden && this.stamp === 0)
       return { ...accepted, info: `the will was refused: ${accepted.info}` }

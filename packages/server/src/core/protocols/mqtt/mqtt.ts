@@ -22,7 +22,7 @@ import { Watermark } from './watermark.js'
 import type { ClientInputOf } from '../inputs.js'
 import { appended } from '../../base/appended.js'
 
-/** A sweep that is later than this follows a stall. */
+/** If the periodic timer check runs this much too late, the process is assumed to have stalled. */
 const stallMs = 500
 
 /**
@@ -51,7 +51,10 @@ export class Mqtt implements Adapter {
   readonly #logins = new LoginQueue()
   readonly #beforeConnack = new Usage()
   #isAfterSnapshot = false
-  /** This server is cut off and withholds acknowledgements. No input signals the end of that, so sweeps poll for it. */
+  /**
+   * This server is cut off and withholds acknowledgements. No input signals the end of that, so the periodic timer
+   * check polls for it.
+   */
   #isIsolated = false
   #sweptMs = 0
   /** The connections' deadlines. Input does not update them: each is checked and rescheduled when it is due. */
@@ -300,7 +303,10 @@ export class Mqtt implements Adapter {
     return Math.min(this.#nextSweepMs, this.statistics.nextDeadlineMs(), this.#staleInput.nextDeadlineMs())
   }
 
-  /** All timers have the resolution of the sweeps. */
+  /**
+   * When the connections' timers are checked next. Checks are at least `sweepEveryMs` apart, which is the resolution of
+   * those timers.
+   */
   get #nextSweepMs(): number {
     if (this.#connections.size === 0) return Infinity
     const earliestMs = this.#sweptMs + sweepEveryMs

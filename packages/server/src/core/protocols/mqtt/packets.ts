@@ -90,7 +90,7 @@ export type ServerPacket =
   | OutgoingPublish
   | { readonly type: 'suback' | 'unsuback'; readonly id: number; readonly reasons: readonly number[] }
   | { readonly type: 'pingresp' }
-  /** Not sent in 3.1.1. */
+  /** A DISCONNECT from the server, which MQTT 3.1.1 clients are not sent. */
   | { readonly type: 'disconnect'; readonly reason: number; readonly info?: string }
 
 export const reasons = {

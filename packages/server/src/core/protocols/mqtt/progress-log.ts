@@ -1,6 +1,7 @@
 /**
- * Decides when the sessions' progress is logged, by the watermark or by entries of their own, and notices stalled
- * clients. It visits only the sessions that have something outstanding, or that do not follow the watermark.
+ * Decides when MQTT sessions' delivery progress is logged, and notices stalled clients. Up-to-date sessions share one
+ * logged position, the server's watermark; others log their own. A periodic check visits only the sessions that have
+ * something outstanding, or that do not use the watermark.
  */
 import type { ClientId, LogIndex } from '@jwp/protocol'
 import type { Connection } from './connection.js'
@@ -8,17 +9,20 @@ import type { MqttNeeds } from './needs.js'
 import { SessionWarnings, stallWarning } from './session-warnings.js'
 import type { Session } from './session.js'
 
-/** Acknowledged QoS 1 messages are logged by the second sweep after them, so within 250 ms. */
-export const sweepEveryMs = 125
-/** How often progress follows the log without acknowledgements, and stalls are looked for. */
-const periodMs = 30_000
 /**
- * Limits how many idle sessions that cannot follow the watermark log their progress in one sweep, to keep turns short.
+ * The interval of the progress check. A QoS 1 acknowledgement is logged by the second check after it, so within 250 ms.
  */
+export const sweepEveryMs = 125
+/** How often the logged progress advances even without acknowledgements, and stalled clients are looked for. */
+const periodMs = 30_000
+/** The most idle sessions that log their own progress in one periodic check, which keeps the check short. */
 const maxIdleMarks = 500
 
 export class ProgressLog {
-  /** The sessions that sweeps visit. All others follow the watermark and are up to date, or need no logged progress. */
+  /**
+   * The sessions that the periodic check visits. All others are up to date and covered by the server's shared position,
+   * or need no logged progress.
+   */
   readonly #unsettled = new Map<Session, Connection>()
   readonly #stalls: SessionWarnings
   #periodEndMs = 0
@@ -59,7 +63,8 @@ export class ProgressLog {
     const { time, watermark } = this.needs
     const isPeriodOver = time.nowMs >= this.#periodEndMs
     if (isPeriodOver) this.#periodEndMs = time.nowMs + periodMs
-    // A late sweep cannot leave recent acknowledgements to the next one, so treat them all as due.
+    // If this check is late, recent acknowledgements cannot wait for the next one, so treat them all as due for
+    // logging.
     if (time.nowMs >= this.#dueMs + sweepEveryMs)
       for (const session of this.#unsettled.keys()) session.awaited = session.sending.newestAcknowledged
     const mark = Math.max(watermark.mark, this.#nextMark(isPeriodOver))
@@ -89,11 +94,12 @@ export class ProgressLog {
   }
 
   /**
-   * Chooses the next watermark, by whichever option needs fewer log entries:
+   * Chooses the next watermark, the acknowledged position that this server's sessions share. It takes whichever option
+   * needs fewer log entries:
    *
-   * - It stays at the slowest following session. Each session that had acknowledged more by the last sweep logs its own
-   *   progress.
-   * - It passes the slow sessions. Each of them logs twice: to stop following, and to follow again.
+   * - It stays at the slowest session that uses it. Each session that had acknowledged more by the last check logs its
+   *   own progress.
+   * - It passes the slow sessions. Each of them logs twice: to stop using the watermark, and to use it again.
    */
   #nextMark(isPeriodOver: boolean): LogIndex {
     const { log, streams, watermark } = this.needs

@@ -144,7 +144,10 @@ export class Queueing {
     this.#queueRetainedUpTo(this.position ?? 0, holdAt)
   }
 
-  /** Indexes change, so retained messages wait for the backlog up to the truncation only. */
+  /**
+   * After a log truncation, pending retained messages wait only for the backlog up to `end`, since later indexes are
+   * reused.
+   */
   truncateTo(end: LogIndex): void {
     for (const { request } of this.#retained) request.after = Math.min(request.after, end)
   }

@@ -67,7 +67,7 @@ export const minWindow = 8
 const maxId = 65_535
 const nothing = new Uint8Array(0)
 
-/** Whether this delivery is unacknowledged, and so holds back the session's progress mark. */
+/** Whether this delivery is unacknowledged, so that the session's acknowledged position cannot pass it. */
 const isOpen = ({ index, state, qos }: Delivery): boolean =>
   index > 0 && qos > 0 && state !== 'done' && state !== 'received'
 
@@ -78,8 +78,8 @@ export class Sending {
   readonly #inFlight = new LazyMap<number, Delivery>()
   #exactlyOnce = 0
   /**
-   * Indexes acknowledged beyond the progress mark, also on earlier connections. They are skipped if the stream brings
-   * them again.
+   * The log indexes of messages that were acknowledged out of order, also on earlier connections. They are skipped if
+   * the stream brings them again.
    */
   readonly #acknowledged = new LazyMap<LogIndex, true>()
   readonly #resumed = new LazyMap<number, Assignment>()
@@ -386,7 +386,10 @@ export class Sending {
     return { mark, acknowledged: [...acknowledged], assigned: [...assigned, ...this.#resumed.values()] }
   }
 
-  /** Truncated messages get other indexes. Until they are acknowledged, the mark stays before them. */
+  /**
+   * Messages that are truncated from the log get other indexes. Until the client acknowledges them, the session's
+   * acknowledged position cannot pass `end`.
+   */
   truncateTo(end: LogIndex): void {
     this.#settledUpTo = Math.min(this.#settledUpTo, end)
     for (const delivery of [...this.#sent, ...this.#queue]) {

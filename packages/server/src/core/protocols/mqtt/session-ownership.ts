@@ -54,7 +54,7 @@ export class SessionOwnership {
     const row = persistent.sessions.get(key)
     if (row !== undefined && row.stamp > stamp) return takenOver
     if (this.#entry.n > sessionOperations.committed) return 'open'
-    // A lower stamp is from before a truncation; this connection's entry will be applied again.
+    // The row shows an older connection because the log was truncated. This connection's entry will be applied again.
     if (session === undefined && !isAfterSnapshot && row !== undefined && row.stamp < stamp) return undefined
     const isOurs = row?.stamp === stamp
     if (!isOurs || row.endedAt !== undefined) {
@@ -85,7 +85,10 @@ export class SessionOwnership {
     return true
   }
 
-  /** The stream has passed what the client got before the merge, so the next connection will not repeat that. */
+  /**
+   * Whether the connection can close after a partition has healed: nothing is in flight and the next connection would
+   * repeat no message, or the wait has timed out.
+   */
   #isSettled({ sending }: Session): boolean {
     const { streams, time } = this.needs
     const isIdle = sending.queued + sending.inFlight === 0 && !streams.isDeduplicating(this.client.id)

@@ -33,11 +33,13 @@ const maxFilters = 65_536
 /** Limits the replaced or ended subscriptions kept per filter, since each is compared with every message. */
 const maxFormer = 64
 /**
- * Limits the unsent retained messages that are logged by topic for the next connection, and the filters that cover the
- * rest.
+ * Unsent retained messages are recorded in the log, so that the session's next connection gets them. At most this many
+ * are listed by topic, and the rest are summarised by at most this many filters.
  */
 const maxUnsent = 1_024
-/** With more messages in flight than this, a progress entry lists only those that an acknowledgement has overtaken. */
+/**
+ * With more messages in flight than this, the logged progress lists only those that precede an acknowledged message.
+ */
 const maxListedInFlight = 64
 
 const subscribeRefusals = [
@@ -68,7 +70,10 @@ export class Session implements SendingNeeds {
   #follows = false
   #hasFollowed = false
   #mustRenew = false
-  /** The highest index acknowledged by the last sweep, if it is neither logged nor covered by the watermark yet. */
+  /**
+   * The highest log index that the client had acknowledged at the last periodic check, if the log does not record that
+   * progress yet.
+   */
   awaited: LogIndex | undefined
 
   constructor(
@@ -216,8 +221,8 @@ export class Session implements SendingNeeds {
       return options.qos
     })
     this.#reportRefused(asked, granted)
-    // Log progress to store the pending retained messages. That also refreshes the progress mark, which advances only
-    // while a subscription needs it.
+    // Log the session's progress, to store its pending retained messages. That also updates its acknowledged position,
+    // which advances only while a subscription needs it.
     this.logProgress()
     this.outgoing.push([{ type: 'suback', id, reasons: granted }, pending])
   }
@@ -235,7 +240,8 @@ export class Session implements SendingNeeds {
       const at = isStored ? sessionOperations.positionAt(commit.applied) : undefined
       this.subscriptions.set(filter, undefined)
       if (!this.subscriptions.former.has(filter)) topicReaders.remove(this.client.id, [filter])
-      // A session that ends with this connection may have been resumed, and its row keeps a group alive.
+      // Log the unsubscribe even if the session ends with this connection: it may have resumed a stored shared
+      // subscription, which would keep its group alive.
       if (isPersistent || persistent.get(key, 's', filter) !== undefined)
         pending = sessionOperations.add({ does: 'unsubscribe', key, stamp, filter, at })
       return reasons.success
@@ -261,7 +267,8 @@ export class Session implements SendingNeeds {
       // A progress entry deletes the stored rows of these former subscriptions.
       this.logProgress()
     }
-    // Until the log lists the messages in flight, the client's own later ones count against its backlog.
+    // With No Local, log the in-flight messages soon. Until then, the client's own later messages count against its
+    // backlog limit.
     if (this.subscriptions.noLocal > 0 && sending.inFlight > 0 && this.#hasPassedMessages)
       this.#mustRenew = this.isPersistent
     sending.endTurn()
@@ -273,7 +280,9 @@ export class Session implements SendingNeeds {
     )
   }
 
-  /** Whether the session's last progress entry lets the server's watermark stand in for its own progress mark. */
+  /**
+   * Whether the session's last progress entry says to use the server's shared acknowledged position instead of its own.
+   */
   get follows(): boolean {
     return this.#follows
   }
@@ -296,11 +305,12 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * Which of the session's progress would be missing from the log with the watermark at this index.
+   * Which of the session's progress would be missing from the log if the server's shared acknowledged position were at
+   * this index.
    *
    * - `urgent`: without an entry of its own, a failover would skip messages, or repeat some that were acknowledged
-   *   before the last sweep.
-   * - `recent`: only acknowledgements since that sweep, which the next watermark may cover.
+   *   before the last periodic check.
+   * - `recent`: only acknowledgements since that check, which the next shared position may cover.
    */
   unloggedProgressAt(watermark: LogIndex): 'nothing' | 'recent' | 'urgent' {
     const { awaited } = this
@@ -389,7 +399,7 @@ export class Session implements SendingNeeds {
     return rows.filter(({ line }) => metaOf(line, platform).session !== this.holder.key)
   }
 
-  /** Nothing up to here is read from the log again. */
+  /** The log index up to which this session will never read messages again. */
   #markAt(position: LogIndex): LogIndex {
     return this.isPersistent ? this.sending.markAt(position) : position
   }
@@ -430,9 +440,9 @@ export class Session implements SendingNeeds {
   }
 
   /**
-   * The `sentUpTo` of a progress entry, or undefined if the mark suffices. Without it, the history would keep, and
-   * charge to the quota, everything after an unacknowledged message: even messages that are acknowledged, or that
-   * former and No Local subscriptions exclude.
+   * The index up to which messages have been sent, for the logged progress, or undefined if the acknowledged position
+   * suffices. Without it, the history would keep, and charge to the quota, everything after an unacknowledged message:
+   * even messages that are acknowledged, or that ended and No Local subscriptions exclude.
    */
   #sentBeyondMark(position: LogIndex): LogIndex | undefined {
     const { sending, subscriptions } = this
@@ -446,7 +456,10 @@ export class Session implements SendingNeeds {
     return isOfUse && this.needs.levelGate.open(levelFive) === undefined ? sentUpTo : undefined
   }
 
-  /** Drops the former subscriptions that only an earlier unacknowledged message holds. @returns whether any is stored */
+  /**
+   * Drops the replaced or ended subscriptions whose messages are all acknowledged, even if an earlier message is not.
+   * @returns whether any of them is stored
+   */
   #dropDelivered(progress: ProgressRow): boolean {
     const { levelGate, persistent } = this.needs
     if (progress.sentUpTo === undefined) return false
@@ -460,7 +473,8 @@ export class Session implements SendingNeeds {
   #unsentRetained(isFinal: boolean): readonly Assignment[] {
     if (this.queueing.isIdle) return []
     const most = this.isOverQuota ? minWindow : maxUnsent
-    // Progress may be logged in every turn, so only the last entry lists many topics.
+    // Progress may be logged in every turn, so only the connection's final entry lists many unsent retained messages by
+    // topic.
     const unsent = new UnsentRetained(isFinal ? most : minWindow, most)
     this.queueing.listRetained(unsent)
     return unsent.assignments
@@ -483,7 +497,8 @@ export class Session implements SendingNeeds {
       ...sending.progress(position, isFinal || (sentUpTo ?? 0) > sending.settledUpTo),
       ...(sentUpTo !== undefined && { sentUpTo }),
     }
-    // While a message in flight holds the mark, another entry is of use only after further messages.
+    // While an in-flight message holds back the acknowledged position, logging progress again is useful only after
+    // further messages.
     this.#logged = sending.inFlight > 0 ? position : progress.mark
     this.covered()
     this.#mustRenew = false
@@ -491,7 +506,7 @@ export class Session implements SendingNeeds {
     const { key, stamp } = this.holder
     const assigned = this.#storable([...progress.assigned, ...this.#unsentRetained(isFinal)])
     const dropsFormer = !isFinal && this.#dropDelivered(progress)
-    // A session with shared subscriptions cannot follow the watermark: its own mark records which of the group's losses
+    // A session with shared subscriptions always logs its own position, which records the group's lost messages that
     // the client was notified of.
     this.#follow(!isFinal && this.shares.isEmpty && this.needs.watermark.admits({ ...progress, assigned }))
     return {

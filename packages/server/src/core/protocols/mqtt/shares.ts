@@ -130,7 +130,8 @@ export class Shares {
     const { platform, groups, outbox, retained } = this.needs
     const { options, membership } = this.#all.get(shared)!
     const subscriptionIds = options.identifier === undefined ? [] : [options.identifier]
-    // MQTT discards a message that exceeds the client's packet size. A group with attempts keeps it as a dead letter.
+    // MQTT discards a message that exceeds the client's packet size. A group with a limit on attempts keeps it as a
+    // dead letter.
     const { maxAttempts, lifetime } = groups.all.get(membership.group)!.row
     const hasAttempts = maxAttempts > 0
     for (const [k, { run, index }] of slices.entries()) {

@@ -12,9 +12,9 @@ import { reasons, type ClientPacket } from './packets.js'
 
 /** This long after a stall, the server has accepted and read all that was waiting. */
 const staleForMs = 2_000
-/** The end of a socket is read within this time after its data. */
+/** Input is held at least this long: enough to notice that the client has already closed its socket. */
 const minHoldMs = 100
-/** The longest hold, which applies if this server finds no committing root. */
+/** The longest time that input is held after a stall. It is reached if this server finds no root that can commit. */
 const maxHoldMs = 5_000
 /** Limits the held input of all connections together. Beyond it, input is handled at once. */
 const maxHeldBytes = 16_777_216

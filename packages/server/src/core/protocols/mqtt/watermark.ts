@@ -10,7 +10,10 @@ import type { PersistentSessionServices, ProgressRow, StreamServices } from '../
 
 export class Watermark {
   followers = 0
-  /** Never decreases, since an entry that a truncation has undone may be logged again. */
+  /**
+   * The shared acknowledged position. It never decreases, since an entry that a log truncation has undone may be logged
+   * again.
+   */
   #mark: LogIndex = 0
 
   constructor(
@@ -25,15 +28,18 @@ export class Watermark {
     return this.#mark
   }
 
-  /** Whether a session with this progress may follow the watermark. Call when its progress entry is written. */
+  /**
+   * Whether a session with this progress may use the server's shared position instead of logging its own. Call when its
+   * progress entry is written.
+   */
   admits({ mark, acknowledged, assigned, sentUpTo }: ProgressRow): boolean {
     const isPlain = acknowledged.length + assigned.length === 0 && sentUpTo === undefined
     return isPlain && mark >= this.#mark && this.needs.levelGate.open(levelSix) === undefined
   }
 
   /**
-   * Logs a new watermark. The following sessions that are behind it must have logged their progress earlier in the same
-   * turn.
+   * Logs a new shared position. Sessions that use it but are behind it must have logged their own progress earlier in
+   * the same turn.
    */
   raise(mark: LogIndex): void {
     const { commit, sessionOperations } = this.needs

@@ -68,7 +68,7 @@ export class ColdBlocks {
     let bytes = 0
     for (const run of stored.runs) {
       bytes += sizeOfRun(run)
-      // A store may join runs that the log keeps apart.
+      // The store may return several `skip` or `expire` entries as one batch, but the log needs each on its own.
       if (makesNumbersJump(run)) for (let k = 0; k < run.count; k++) runs.append(run.slice(k, k + 1))
       else runs.append(run)
     }

@@ -50,12 +50,15 @@ export class Commit implements LogFollower {
     return this.#applied
   }
 
-  /** Root: the index of its term's marker. */
+  /** At the root: the index of the marker entry that begins its term. */
   get termStart(): LogIndex {
     return (this.needs.log.lineage.at(-2)?.[1] ?? 0) + 1
   }
 
-  /** The length by which roots are ranked: the log without the uncommitted entries of the root's own term. */
+  /**
+   * The log length that decides which of two roots wins a merge. It excludes the uncommitted entries of the root's own
+   * term.
+   */
   get rankedLength(): LogIndex {
     return Math.max(this.#index, this.termStart)
   }
@@ -115,7 +118,8 @@ export class Commit implements LogFollower {
     const { role, children, log, inSync, alone, storedIndex, byMembers } = this.needs
     if (byMembers !== undefined && role.isRoot) {
       inSync.dropLaggards()
-      // A child that is about to become a member must not fall behind the commit index meanwhile.
+      // Wait for every in-sync child, even one that the clock has not recorded as a member yet, so that it does not
+      // fall behind the commit index meanwhile.
       const stored = Math.min(log.last, storedIndex(), inSync.acknowledgedByAll() ?? Infinity)
       this.#index = Math.max(this.#index, byMembers(stored))
       return

@@ -27,7 +27,10 @@ export interface InSyncChildrenNeeds extends Pick<Shared, 'options' | 'time'> {
   readonly sentTo: (link: LinkId) => LogIndex
   /** A draining child takes over only if no other can. */
   readonly isDraining: (link: LinkId) => boolean
-  /** All children must learn the new heirs before anything is committed without the old ones. */
+  /**
+   * Called when the list of the root's successors changes. All children must learn it before anything is committed
+   * without a removed successor.
+   */
   readonly onHeirsChanged: () => void
 }
 
@@ -147,7 +150,8 @@ export class InSyncChildren implements TreeListener, LogFollower {
   }
 
   /**
-   * A live but slow child must not block the others: it is not an heir until it has caught up.
+   * Removes slow children from the in-sync set, so that they do not block commits. They cannot succeed the root until
+   * they have caught up.
    * @param mayDropAll drop the slow children even if no in-sync child would remain
    */
   dropLaggards(mayDropAll = false): void {

@@ -57,13 +57,16 @@ export class KeptRuns {
     this.#firsts.splice(to, from - to)
   }
 
-  /** `index` must be retained. */
+  /** The entry at `index`, which the log must still hold. */
   at(index: LogIndex): LogEntry {
     const slot = this.#slotOf(index)
     return this.#runs[slot]!.entryAt(index - this.#firsts[slot]!)
   }
 
-  /** The entries from `index` up to `to` or the end of its run, which may be mixed. Both indexes must be retained. */
+  /**
+   * The entries from `index` up to `to` or the end of its run. Their publishers and topics may differ. The log must
+   * still hold both indexes.
+   */
   mixedRunFrom(index: LogIndex, to: LogIndex): LogRun {
     const slot = this.#slotOf(index)
     const run = this.#runs[slot]!
@@ -71,7 +74,7 @@ export class KeptRuns {
     return run.slice(index - first, Math.min(run.count, to - first + 1))
   }
 
-  /** Like `mixedRunFrom`, but returns only the uniform prefix. */
+  /** Like `mixedRunFrom`, but stops where the publisher, topic or retain flag changes. */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     const slot = this.#slotOf(index)
     const run = this.#runs[slot]!
@@ -79,7 +82,10 @@ export class KeptRuns {
     return uniformFrom(run, index - first, Math.min(run.count, to - first + 1))
   }
 
-  /** The uniform run that contains `index`, up to that index, which must be retained. */
+  /**
+   * The entries up to `index`, within its run, that share its publisher, topic and retain flag. The log must still hold
+   * that index.
+   */
   runUpTo(index: LogIndex): LogRun {
     const slot = this.#slotOf(index)
     const run = this.#runs[slot]!

@@ -27,7 +27,10 @@ export class LogIntake implements TreeListener, LogFollower {
 
   constructor(private readonly needs: LogIntakeNeeds) {}
 
-  /** No acknowledgement if the common prefix ends below our base: a snapshot comes first. */
+  /**
+   * If the new parent is the root, acknowledges our log at once. That is skipped if the logs diverge before our oldest
+   * entry, since a snapshot must come first.
+   */
   parentFound({ answer, common }: ParentFound): void {
     if (answer.path.length === 1 && common >= this.needs.log.base) this.acknowledgeAll()
   }

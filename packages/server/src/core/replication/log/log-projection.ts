@@ -19,8 +19,8 @@ export interface Restart {
 
 export interface LogProjection {
   /**
-   * The next committed entries, a run of activities that may be mixed. Unless they are retained, their bodies are
-   * valid only during the call.
+   * Applies the next batch of committed messages, whose publishers and topics may differ. Unless they are retained
+   * messages, their bodies are valid only during the call.
    * @param first the index of the first of them
    */
   applyActivities?(run: LogRun, first: LogIndex): void

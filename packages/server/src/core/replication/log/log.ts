@@ -121,25 +121,33 @@ export class Log {
     return index > this.#base && index <= this.last ? this.#runs.at(index) : undefined
   }
 
-  /** The entries from `index` up to `to` or the end of its uniform run. Both indexes must be retained. */
+  /**
+   * A batch of entries with one publisher, topic and retain flag, from `index` up to at most `to`. The log must still
+   * hold both indexes.
+   */
   runFrom(index: LogIndex, to: LogIndex): LogRun {
     if (index <= this.#base || to > this.last) throw new RangeError(`entries ${index} to ${to} are not here`)
     return this.#runs.runFrom(index, to)
   }
 
-  /** As `runFrom`, but the run may be mixed, which saves an object per topic. */
+  /** Like `runFrom`, but the entries' publishers and topics may differ, which saves an object per topic. */
   mixedRunFrom(index: LogIndex, to: LogIndex): LogRun {
     if (index <= this.#base || to > this.last) throw new RangeError(`entries ${index} to ${to} are not here`)
     return this.#runs.mixedRunFrom(index, to)
   }
 
-  /** The uniform run that contains `index`, up to that index, which must be retained. */
+  /**
+   * The batch of entries with one publisher, topic and retain flag that ends at `index`, which the log must still hold.
+   */
   runUpTo(index: LogIndex): LogRun {
     if (index <= this.#base || index > this.last) throw new RangeError(`entry ${index} is not here`)
     return this.#runs.runUpTo(index)
   }
 
-  /** Lazily yields the entries from `from` to `to` as uniform runs. All must be retained. */
+  /**
+   * Lazily yields the entries from `from` to `to`, in batches with one publisher, topic and retain flag each. The log
+   * must still hold them all.
+   */
   *runsBetween(from: LogIndex, to: LogIndex): Generator<LogRun> {
     for (let index = from; index <= to;) {
       const run = this.runFrom(index, to)
@@ -148,7 +156,7 @@ export class Log {
     }
   }
 
-  /** As `runsBetween`, but the runs may be mixed. */
+  /** Like `runsBetween`, but publishers and topics may differ within a batch. */
   *mixedRunsBetween(from: LogIndex, to: LogIndex): Generator<LogRun> {
     for (let index = from; index <= to;) {
       const run = this.mixedRunFrom(index, to)
@@ -232,7 +240,10 @@ export class Log {
     this.#runs.stored(this.last, 0)
   }
 
-  /** Removes the entries after `end` and returns their uniform runs, oldest first. Never truncates below the base. */
+  /**
+   * Removes the entries after `end` and returns them, oldest first, in batches with one publisher, topic and retain
+   * flag each. Never truncates below the base.
+   */
   truncateTo(end: LogIndex): LogRun[] {
     const keep = Math.max(end, this.#base)
     if (keep >= this.last) return []
@@ -258,7 +269,10 @@ export class Log {
     return this.#baseNumbers.of(publisher)
   }
 
-  /** Drops the entries up to `index`, advancing the baseline. Returns their runs, oldest first, which may be mixed. */
+  /**
+   * Compacts the log up to `index`. Returns the dropped entries, oldest first, in batches that may mix publishers and
+   * topics.
+   */
   dropTo(index: LogIndex): LogRun[] {
     for (const copy of this.#copies) copy.keepUpTo(index)
     const dropped = this.#runs.dropTo(Math.min(index, this.last))

@@ -8,9 +8,14 @@ import type { LogParts } from './parts.js'
 import { restoring } from './publisher-numbers.js'
 
 export class NumberRestoration implements LogFollower {
-  /** The numbers of this server's restoring skips that are not in the log yet. */
+  /**
+   * By publisher, the sequence number that this server has asked to restore with a `skip` entry that is not in the log
+   * yet.
+   */
   readonly #inFlight = new Map<PublisherId, number>()
-  /** Expiries that are in the log, but perhaps not yet in the host's table. */
+  /**
+   * Publisher expiries that are in the log, but perhaps not yet applied to the broker's table of expired publishers.
+   */
   readonly #unapplied = new Map<PublisherId, readonly [lastNumber: number, index: LogIndex]>()
 
   constructor(private readonly needs: LogParts) {}

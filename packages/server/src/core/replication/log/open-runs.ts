@@ -8,7 +8,10 @@ const longRunBytes = 8_192
 export class OpenRuns {
   lastN: number
   readonly #closed: EntryRun[] = []
-  /** The short entries since the last long one: a single run as it came, or else a builder. */
+  /**
+   * The small entries added since the last large one. A single batch is kept as it came, and several are joined in
+   * `#builder`.
+   */
   #single: EntryRun | undefined
   #builder: RunBuilder | undefined
 

@@ -19,7 +19,9 @@ import type { LogProjection } from './log-projection.js'
 import type { DroppedBranch, restoring } from './publisher-numbers.js'
 import type { TreeParts } from '../parts.js'
 
-/** At about 100 bytes per mark, this keeps an entry near the maximum activity size. */
+/**
+ * The most publishers per `skip` entry. At about 100 bytes each, this keeps the entry near the maximum message size.
+ */
 const maxMarksPerEntry = 1_000
 
 type Message = Pick<PendingEntry, 'body' | 'retain' | 'topic'>
@@ -69,7 +71,10 @@ export class OwnEntries implements LogProjection {
     return (this.#lastMessageN = n)
   }
 
-  /** Returns false if publishing to this topic next would start a new uniform run at every server. */
+  /**
+   * Whether a message to this topic might be batched with this server's previous entry. If false, it begins a new batch
+   * at every server.
+   */
   mayContinueRun(topic: string | undefined): boolean {
     return this.#lastMessageN !== this.#count || this.#lastTopic === topic
   }

@@ -86,7 +86,7 @@ export class PublisherNumbers {
     if (run.kind === 'expire') this.#expire(run.entryAt(0), first)
   }
 
-  /** Undoes the last run, which must be uniform. */
+  /** Undoes the log's last batch of entries, which must have a single publisher. */
   truncate({ publisher, firstN }: LogRun, first: LogIndex): void {
     for (const [other, n] of this.#before.get(first) ?? []) this.#set(other, n)
     this.#before.delete(first)

@@ -1,9 +1,10 @@
 /**
  * Holds back what this server accepted under a log that shares no history with the cluster that it joins.
  *
- * That log lacked the cluster's accounts and ACLs. So nothing goes up until the cluster's log has been applied here; then
- * the host screens the queue. A rejected entry becomes a barrier with the same number, which leaves no gap. The children
- * are dropped first: each holds its own copies, and goes through its own quarantine when it attaches again.
+ * That log lacked the cluster's accounts and ACLs. So nothing is sent to the parent until the cluster's log has been
+ * applied here; then the broker checks the queued entries against them. A rejected entry becomes a no-op with the same
+ * sequence number, which leaves no gap. The children are dropped first: each holds its own copies, and goes through its
+ * own quarantine when it attaches again.
  */
 import {
   asEpoch,
@@ -49,7 +50,7 @@ export class Quarantine implements TreeListener {
     return this.#hasStartedEmpty
   }
 
-  /** At startup: continues the quarantine of the previous run. */
+  /** At startup: resumes a quarantine that was in progress before the restart. */
   restore(): void {
     const { queue, platform, log } = this.needs
     const stored = queue.get(mark.publisher, mark.n)
@@ -57,7 +58,7 @@ export class Quarantine implements TreeListener {
     this.#hasStartedEmpty = log.last === 0
   }
 
-  /** Must run before the log is truncated. */
+  /** Begins a quarantine if the new parent's log is unrelated to ours. Must run before our log is truncated. */
   parentFound({ answer }: ParentFound): void {
     const { queue, platform, children, host } = this.needs
     this.#awaited = answer.rootLineage
@@ -75,8 +76,8 @@ export class Quarantine implements TreeListener {
   }
 
   /**
-   * Ends the quarantine early. If we hold a prefix of the cluster's log, it would later merge unscreened, and its rules
-   * are incomplete, so all doubtful entries are rejected. Any other log is screened when it merges.
+   * Ends the quarantine early. If our log is already a prefix of the cluster's, a later merge would check nothing, and
+   * we know only some of its ACLs, so all doubtful entries are rejected. Any other log is checked when it merges.
    */
   becameRoot(): void {
     if (this.isOn) this.#end(this.needs.log.epochAt(1) === this.#cluster ? 'incomplete' : 'later')
@@ -110,7 +111,7 @@ export class Quarantine implements TreeListener {
     if (this.#cluster === undefined || this.#awaited === undefined) return false
     const { commit, log, isSnapshotDue, host } = this.needs
     if (isSnapshotDue() || host.screening.isBusy || commit.applied === 0) return false
-    // A later root's log may be shorter.
+    // Reaching a later term also counts as caught up, since a new root's log may be shorter than the awaited one.
     const isLaterTerm = epochNumber(log.epochAt(commit.applied)!) > epochNumber(this.#awaited.at(-1)![0])
     return isLaterTerm || commit.applied >= lineageEnd(this.#awaited)
   }

@@ -116,7 +116,8 @@ export class Retention implements LogFollower {
     for (const run of log.mixedRunsBetween(next, droppable)) {
       const first = next
       next += run.count
-      // A marker's timestamp only continues the log's and implies no age, so it is dropped with its successor.
+      // The marker entry that begins a term has a timestamp that implies no age, so it is dropped together with the
+      // next entry.
       if (run.kind === 'marker') continue
       for (let k = 0; k < run.count; k++) {
         const at = first + k

@@ -329,7 +329,10 @@ export class Sequencer implements TreeListener {
     }
   }
 
-  /** Entries that became ready while their publisher's expiry waited for its timestamp must now wait for a skip. */
+  /**
+   * Takes the entries of publishers that have just expired off the ready list. They must wait until a `skip` entry
+   * restores their sequence numbers.
+   */
   #expired(run: LogRun): void {
     const { log } = this.needs
     for (let k = 0; k < run.count; k++)
@@ -341,7 +344,10 @@ export class Sequencer implements TreeListener {
       }
   }
 
-  /** A skip is sequenced after the ready entries of its publishers, or it would discard entries that still exist. */
+  /**
+   * Whether this `skip` entry must wait. It is ordered after its publishers' ready entries, or it would declare entries
+   * lost that still exist.
+   */
   #mustWait(skip: EntryRun): boolean {
     const marks = this.needs.log.marksOf(skip.pendingAt(0))
     return (
@@ -360,7 +366,8 @@ export class Sequencer implements TreeListener {
       const next = this.#ready[0]!
       const { publisher, n } = next
       const found = queue.runFrom(publisher, n, Math.min(left, next.count))!
-      // Skips and conditions are decided against the log.
+      // Append the buffered small batches first, since `skip` entries and conditional publishes are evaluated against
+      // the end of the log.
       if (!isShort(found) || conditions !== undefined) this.#appendShort()
       const timestamp = start + count - left
       const run = found.kind === 'skip' ? found.slice(0, 1) : (conditions?.nextOf(found, timestamp) ?? found)

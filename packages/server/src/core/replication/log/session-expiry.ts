@@ -52,7 +52,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
   readonly #seen = new Map<PublisherId, LastSeen>()
   #nextScanMs = 0
   #nextKeepMs = 0
-  /** Since when the table has been nearly full. */
+  /** Since when the table of publishers has been nearly full. */
   #crowdedSinceMs = Infinity
   #scan: Iterator<PublisherMark> | undefined
   /** Until when our last `expire` entry counts as in flight. */

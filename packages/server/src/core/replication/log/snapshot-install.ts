@@ -25,7 +25,7 @@ export interface SnapshotInstallNeeds extends LogParts {
   readonly uplink: Pick<Uplink, 'again'>
 }
 
-/** Keeps a `skip` entry small. */
+/** The most terms of the replaced log that a `skip` entry lists, which keeps the entry small. */
 const maxOriginTerms = 100
 
 export class SnapshotInstall implements TreeListener {

@@ -9,11 +9,11 @@ import type { LogIndex } from '@jwp/protocol'
 import type { LogFollower } from './log-follower.js'
 
 export class StabilityDemand implements LogFollower {
-  /** There is demand for entries that have no log index yet. */
+  /** A client awaits an `everywhere` acknowledgement for entries that have no log index yet. */
   #isPending = false
   #upTo: LogIndex = 0
 
-  /** There is demand for entries up to this index. */
+  /** Clients await `everywhere` acknowledgements for entries up to this index. */
   get upTo(): LogIndex {
     return this.#upTo
   }
@@ -37,7 +37,7 @@ export class StabilityDemand implements LogFollower {
     this.#isPending = !isAll
   }
 
-  /** Demand received from the parent. */
+  /** The parent reports that clients await `everywhere` acknowledgements up to this index. */
   learned(index: LogIndex): void {
     this.#upTo = Math.max(this.#upTo, index)
   }

@@ -57,11 +57,11 @@ export class Truncation implements TreeListener {
    * them that `by` replaces with different messages; those are lost.
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
-    // A barrier means that the client has withdrawn the messages, and knows that their outcome is unknown (decision
-    // 0034).
+    // A no-op entry in their place means that the client has withdrawn the messages, and knows that their outcome is
+    // unknown (decision 0034).
     if (by.kind === 'barrier') return 0
     let count = 0
-    // Nothing is lost either when a barrier is replaced by the message that it stood for.
+    // Nothing is lost either when the no-op entry of a withdrawn message is replaced by that message.
     for (const run of waiting)
       for (let k = 0; run.hadPlace && run.kind !== 'barrier' && k < run.count; k++)
         if (!isSame(run.bodyAt(k), by.bodyAt(run.firstN + k - by.firstN))) count++

@@ -31,9 +31,12 @@ export interface StoredBase extends LogBase, Tables {
 /** A data folder's persistent state in strict mode. */
 export interface StrictState {
   readonly member: MemberId
-  /** The key that authorises writes of the cluster's record. */
+  /** The key that authorises changes to the cluster's term, root and members, as stored at the clock service. */
   readonly key: string
-  /** The newest record version that this server has seen. 0: none, and `key` is only this server's proposal. */
+  /**
+   * The newest version that this server has seen of the cluster state at the clock service. 0: none, and `key` is only
+   * this server's proposal.
+   */
   readonly version: number
   /** The highest term that this server has followed. */
   readonly term: number

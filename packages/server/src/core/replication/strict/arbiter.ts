@@ -1,6 +1,7 @@
 /**
- * This server's knowledge of the cluster's record, and its requests to the clock that keeps it. One request is open at
- * a time. Callers repeat theirs until the record shows the outcome, since one without an answer may still be applied.
+ * This server's copy of the cluster record (term, root and in-sync members), and its requests to the clock service that
+ * stores it. One request is open at a time. Callers repeat theirs until the record shows the outcome, since one without
+ * an answer may still be applied.
  */
 import {
   recordProofText,
@@ -27,7 +28,10 @@ interface Request {
   readonly known: StrictState
 }
 
-/** Added to a fence's version, so that no write that is based on an earlier record matches it. */
+/**
+ * Added to the version when a rolled-back cluster record is overwritten, so that no compare-and-set based on an earlier
+ * record succeeds.
+ */
 const fenceGap = 10_000
 
 export interface ArbiterNeeds extends LogParts {

@@ -52,7 +52,8 @@ export class Availability {
       this.#pausesAtMs = Math.max(sinceMs + silenceLimitMs, leastMs)
       this.#hasReachedServer = false
     }
-    // Replacing a silent root takes two polls. Disconnecting all clients of a cluster for that would only harm them.
+    // If a new root may soon be elected, keep clients connected for a grace period. Replacing a silent root takes two
+    // rounds of polling, which does not justify disconnecting them all.
     this.#endsAtMs = this.#pausesAtMs + (this.#hasReachedServer || children.count > 0 ? timers.graceMs() : 0)
     if (time.nowMs < this.#pausesAtMs) return
     this.#set(this.service === 'off' || time.nowMs >= this.#endsAtMs ? 'off' : 'paused', why)

@@ -22,7 +22,7 @@ export interface BlockedRootNeeds extends LogParts {
 export class BlockedRoot {
   /** When the wait for a missing member ends. */
   #missingUntilMs: number | undefined
-  /** When deeper servers will have had enough time to move up. */
+  /** When the root stops waiting for servers further down the tree to become its direct children. */
   #invitingUntilMs: number | undefined
   /** The term and log end at which this root stepped down. Cleared when it attaches or becomes root again. */
   #suspended: { readonly term: number; readonly lastIndex: LogIndex } | undefined

@@ -28,7 +28,7 @@ export class MemberSet {
     return this.needs.arbiter.record!
   }
 
-  /** In a resumed term, the last request may still be applied. */
+  /** Forget a pending membership change only in a new term. If the old term resumes, the clock may still apply it. */
   becameRoot(): void {
     if (this.#pending?.term !== this.#record.term) this.#pending = undefined
   }
@@ -39,7 +39,8 @@ export class MemberSet {
     if (this.#record.members.length < minInSync) return 0
     let index = stored
     for (const member of this.awaited) index = Math.min(index, inSync.acknowledgedBy(member))
-    // Until the marker is on every member, one of them may take over and drop what earlier terms left uncommitted.
+    // Commit nothing until every member has this term's first entry. Until then, one of them may take over and drop
+    // what earlier terms left uncommitted.
     return index >= commit.termStart ? index : 0
   }
 
@@ -71,7 +72,7 @@ export class MemberSet {
     return children.takenSlots + 1 < minInSync && children.count + 1 < children.treeSize()
   }
 
-  /** Makes the record follow the in-sync children. */
+  /** Updates the member list stored at the clock to match the root's in-sync children. */
   review(): void {
     const { arbiter } = this.needs
     const record = this.#record
@@ -102,7 +103,7 @@ export class MemberSet {
     return present.length >= minInSync ? present : [...new Set([...this.#record.members, ...present])]
   }
 
-  /** The other servers that the record may list. */
+  /** The other servers that the clock may have recorded as members, whose acknowledgements a commit needs. */
   get awaited(): MemberId[] {
     const { member: own } = this.needs.arbiter
     const all = new Set([...this.#record.members, ...(this.#pending?.members ?? [])])

@@ -65,7 +65,8 @@ export class MoveUp implements LinkOwner {
       return this.lost()
     }
     const { id, address: root } = deadpool.path.at(-1)!
-    // While nothing commits, the first attempt has little to lose and saves two round trips.
+    // While the root cannot commit, try once to join it without asking first. That risks little and saves two round
+    // trips.
     if (this.#isUrgent && id !== this.#triedRoot) {
       this.#triedRoot = id
       return this.needs.moveTo(root, reason)

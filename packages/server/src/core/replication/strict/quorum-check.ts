@@ -91,7 +91,10 @@ export class QuorumCheck implements LinkOwner {
     return [...others.values()].slice(0, minInSync + maxSpares)
   }
 
-  /** Ends the round as soon as enough servers have answered, so that a silent spare delays nothing. */
+  /**
+   * Ends the check as soon as enough servers have answered, so that an unresponsive server that is not needed delays
+   * nothing.
+   */
   #review(round: Round): void {
     const { links, time, turnChanges } = this.needs
     const whyNeeded = this.#whyNeeded(round)
@@ -135,7 +138,8 @@ export class QuorumCheck implements LinkOwner {
       return 'follows another root'
     // A drain may begin while the others still have to move or catch up.
     if (root === undefined || !role.isDrainRequested) return undefined
-    // Below a full root, a deeper server can move up only after this one has stopped.
+    // If the root has no free child slot, count a deeper server as ready: it can take this server's slot only after
+    // this one has stopped.
     const isReady = root.children.find(({ id }) => id === status.id)?.core ?? !rootHasFreeSlot()
     return isReady ? undefined : 'is not in sync'
   }

@@ -23,7 +23,7 @@ export interface StrictModeNeeds extends LogParts, Pick<MoveUpNeeds, 'moveTo' | 
   /** Ends the search, and begins this term. */
   readonly found: (term: number) => void
   readonly stepDown: () => void
-  /** Sends `standing` to the children. */
+  /** Sends the current strict-mode state to the children. */
   readonly announce: () => void
 }
 
@@ -138,7 +138,8 @@ export class StrictMode implements TreeListener {
     this.arbiter.answered(answer)
     const hasEnded = wasAsking && this.arbiter.nextDeadlineMs() === undefined
     if (hasEnded) this.#endChecks()
-    // From a rolled-back record, another server may have become root.
+    // Step down on a later term, or if the clock's stored state was rolled back, which may have let another server
+    // become root.
     if (role.isRoot && (this.arbiter.state.term > term || this.arbiter.isRolledBack)) return stepDown()
     // This root has resumed its old term, but the clock has applied its earlier request for the next term after all.
     if (role.isRoot && this.takeover.grantedTerm !== undefined) stepDown()

@@ -25,7 +25,7 @@ export class Takeover {
   /** Another server has just claimed a term, and needs time to begin it. */
   #quietUntilMs = 0
   #seenTerm = 0
-  /** An orphan with a later term or a longer log, at the last poll. */
+  /** Another server without a parent that had a later term or a longer log at the last poll. */
   #better: string | undefined
   /** At the last poll, this server reached fewer servers than a root needs. */
   #reachesTooFew = false
@@ -41,7 +41,7 @@ export class Takeover {
     return trouble === undefined && record?.version === state.version && record.members.includes(state.member)
   }
 
-  /** Members with a worse position defer to this one. */
+  /** Whether this server can stand for root, so that members with a worse log position defer to it. */
   get isCandidate(): boolean {
     return this.mayClaim && !this.#reachesTooFew
   }
@@ -95,7 +95,7 @@ export class Takeover {
     arbiter.write(record.version, this.#recordOf(record, members))
   }
 
-  /** The term that the clock has granted to this run, if it has not begun yet. */
+  /** The term that the clock has granted to this server process, if it has not begun yet. */
   get grantedTerm(): number | undefined {
     const { arbiter, self } = this.needs
     const { record, state } = arbiter

@@ -30,7 +30,8 @@ export class Attachment {
     const { strict } = this.needs
     const peer = links.get(link)
     if (peer === undefined) return
-    // Safety net behind the CHECK walk: neither a cycle nor incompatible feature levels may exist, even briefly.
+    // The join request has already been checked on its way to the root. Check again, since neither a cycle nor
+    // incompatible feature levels may exist, even briefly.
     const whyNot = this.#hasSelf(answer.path)
       ? 'its path to the root leads through this server'
       : (supportedLevels.whyNotWith(answer.path[0]?.address.name ?? '', answer.levels) ??

@@ -41,7 +41,10 @@ export class Children {
     return count
   }
 
-  /** The limit is ignored while all children are draining, because a join could not be redirected. */
+  /**
+   * Whether this server has reached its limit of children. The limit is ignored while all of them are draining, because
+   * a join could not be redirected.
+   */
   get isFull(): boolean {
     return (
       this.takenSlots >= this.needs.options.limits.maxChildren &&
@@ -76,7 +79,10 @@ export class Children {
     if (this.#children.has(link)) this.#subtrees.set(link, subtree)
   }
 
-  /** False while a child has descendants, since they are about to move here. */
+  /**
+   * Whether the disks of all children have stalled. False while a child has descendants, since they are about to move
+   * here.
+   */
   get areAllDisksStalled(): boolean {
     for (const child of this.#children.values()) {
       const { isDiskStalled, size } = this.subtreeOf(child)

@@ -94,12 +94,12 @@ export class Deadpool implements TreeListener {
     this.#contacts.refused(address)
   }
 
-  /** Whether contacts from the previous run are still held back. */
+  /** Whether there are server addresses from before the restart that are not being polled yet. */
   get hasRemembered(): boolean {
     return this.#remembered.length > 0
   }
 
-  /** Promotes the previous run's contacts to ordinary contacts. Returns their number. */
+  /** Adds the server addresses from before the restart to those that are polled. Returns their number. */
   recall(): number {
     const { length } = this.#remembered
     const remembered = this.#remembered
@@ -108,7 +108,7 @@ export class Deadpool implements TreeListener {
     return length
   }
 
-  /** Once in a cluster, the previous run's contacts are irrelevant. */
+  /** Discards the server addresses from before the restart, which are irrelevant once this server is in a cluster. */
   forgetRemembered(): void {
     this.#remembered = []
   }

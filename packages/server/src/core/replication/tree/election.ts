@@ -12,11 +12,11 @@ import { fingerprintOf, type Candidate } from './parent-poll.js'
 export interface ElectionFacts {
   readonly candidates: readonly Candidate[]
   readonly own: Position
-  /** This server was an heir of the lost root. */
+  /** This server was an in-sync child of the lost root, and so may succeed it. */
   readonly wasHeir: boolean
-  /** Endpoint keys of the path at the time of the loss, nearest first. */
+  /** The `host:port` of each ancestor when the parent was lost, nearest first. */
   readonly pathKeys: readonly string[]
-  /** Endpoint keys of the heirs at the time of the loss. */
+  /** The `host:port` of each of the root's possible successors when the parent was lost. */
   readonly heirKeys: readonly string[]
   /** How long we have been an orphan. */
   readonly ageMs: number

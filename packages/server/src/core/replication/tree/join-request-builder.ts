@@ -1,4 +1,6 @@
-/** Builds AUTHENTICATE, the join request of an orphan or of a junior root. */
+/**
+ * Builds AUTHENTICATE, the join request of a server without a parent, or of a root that merges its tree into another.
+ */
 import type { Address, ServerMessageOf } from '@jwp/protocol'
 import type { TreeParts } from '../parts.js'
 import type { StrictMode } from '../strict/strict-mode.js'

@@ -60,7 +60,10 @@ export interface JoinRequestsNeeds extends TreeParts {
   readonly logEnd: () => LogIndex
   /** Leaves the parent to join `address`. */
   readonly moveTo: (address: Address, why: string) => void
-  /** A snapshot is about to replace our log, or a quarantine is on. */
+  /**
+   * Whether a snapshot is about to replace our log, or our writes still await the ACL check of a cluster that we have
+   * just joined.
+   */
   readonly isSnapshotDue: () => boolean
 }
 
@@ -82,7 +85,8 @@ export class JoinRequests {
     if (decision !== undefined) return this.#respond(link, message, decision)
     this.#checkAbove(message, (result) => {
       this.#respond(link, message, decisionOf(result))
-      // The requester is a senior root that cannot reach our root. We join it, and our root then joins through us.
+      // The requester is a root that outranks ours but cannot reach it. We join the requester, and our root then joins
+      // through us.
       if (message.root && result.why === 'senior')
         this.needs.moveTo(addressOf(message), 'a tree with a longer log cannot reach its root')
     })

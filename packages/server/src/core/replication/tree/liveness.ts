@@ -86,7 +86,8 @@ export class Liveness implements TreeListener {
     if (unseenMs >= options.timing.silenceLimitMs) this.longStallEndedMs = time.nowMs
     for (const peer of links.all()) {
       const timeoutMs = this.#timeoutMs(peer)
-      // An heir takes over after two polls, so until its first has ended there is time to answer.
+      // A child takes over only after polling the other servers twice, so this server cannot have been replaced before
+      // the first poll ends.
       if (
         peer.purpose === 'child' &&
         time.nowMs + unseenMs - peer.sentMs >= timeoutMs + timers.attachTimeoutMs()

@@ -42,7 +42,9 @@ export class LostServers implements TreeListener {
     return this.#states.get(name)?.state === 'lost'
   }
 
-  /** The field for REPORT and SOME. */
+  /**
+   * The known server states, as a field of the membership messages REPORT (to the parent) and SOME (to the children).
+   */
   forReport(): { readonly states?: readonly MemberState[] } {
     const states = this.#current()
     return states.length === 0 ? {} : { states }
@@ -82,7 +84,10 @@ export class LostServers implements TreeListener {
     if (role.now.name === 'child' && deadpool.path[0] !== undefined) this.#lost(deadpool.path[0].address.name)
   }
 
-  /** The old root's other children may have failed with it. Must run before the deadpool forgets its path. */
+  /**
+   * Marks the old root's other children as lost, since they may have failed with it. Must run before `Deadpool` forgets
+   * the old tree.
+   */
   becameRoot(): void {
     const { deadpool, children } = this.needs
     const below = new Set(children.sample().map(({ name }) => name))

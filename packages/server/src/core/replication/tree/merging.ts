@@ -61,7 +61,7 @@ export interface MergingNeeds extends TreeParts {
   /** Clusters that can never merge with ours. */
   readonly otherClusters: Pick<ForeignServers, 'isPausing' | 'note'>
   readonly question: Pick<JoinRequestBuilder, 'to'>
-  /** The senior root has accepted us. */
+  /** Called when the root of the winning tree has accepted our merge request. */
   readonly onAccepted: (link: LinkId, answer: ServerMessageOf<'AUTHENTICATION_SUCCESS'>) => void
 }
 
@@ -73,9 +73,9 @@ export class Merging implements TreeListener, LinkOwner {
   readonly #probedMs = new Map<string, number>()
   /** The endpoints that have refused their last probe. */
   readonly #refusing = new Set<string>()
-  /** Until then, a child that leaves is probably joining a senior tree. */
+  /** Until this time, a child that leaves is probably joining a tree that outranks ours. */
   #defectsUntilMs = -Infinity
-  /** The child that left to join a senior tree, and when it should have attached there. */
+  /** The child that left to join a tree that outranks ours, and when it should have attached there. */
   #defector: { readonly address: Address; readonly askAtMs: number } | undefined
 
   constructor(private readonly needs: MergingNeeds) {}
@@ -114,8 +114,8 @@ export class Merging implements TreeListener, LinkOwner {
   }
 
   /**
-   * The logs' origins decide first. After that, the junior root has the shorter log, then the smaller tree, then the
-   * later start, then the higher id.
+   * Whether this root must join the other one. If the logs are unrelated, their ages decide first. Otherwise the root
+   * that joins has the shorter log, then the smaller tree, then the later start, then the higher id.
    */
   weAreJuniorTo(other: TreeSize): boolean {
     const { commit, children, role, self } = this.needs
@@ -128,7 +128,9 @@ export class Merging implements TreeListener, LinkOwner {
     return self.id > other.id
   }
 
-  /** @param hidesLength the other root is senior by origin, but of a release that accepts only a shorter log */
+  /**
+   * @param hidesLength the other root wins because its log is older, but runs a release that accepts only a shorter log
+   */
   askToMerge(address: Address, hidesLength = false): void {
     const { role, links, time, retry, otherClusters } = this.needs
     if (this.needs.strict !== undefined) return
@@ -138,15 +140,18 @@ export class Merging implements TreeListener, LinkOwner {
     this.#request = { link, address, deadlineMs, isAsked: false, hidesLength }
   }
 
-  /** A senior root that cannot reach us has asked a server below, which now leaves to join it. */
+  /**
+   * Call when a root that outranks us but cannot reach us has contacted one of our descendants, which then leaves to
+   * join it.
+   */
   expectDefection(): void {
     const { time, timers } = this.needs
     this.#defectsUntilMs = time.nowMs + timers.attachTimeoutMs()
   }
 
   /**
-   * Follows a child that leaves for a senior tree without waiting for the next probe, because a root that has lost its
-   * only heir stops committing.
+   * If the child has left for a tree that outranks ours, follows it without waiting for the next probe, because a root
+   * that has lost its only in-sync child stops committing.
    */
   childLost({ address }: Child): void {
     const { role, time, timers } = this.needs
@@ -192,7 +197,7 @@ export class Merging implements TreeListener, LinkOwner {
     }
     if (message.type === 'REFUSE' && message.why === 'restored' && dialled !== undefined)
       this.#noteRestoredCluster(dialled)
-    // The senior root refused this time; probing continues.
+    // The other root refused the merge this time; probing continues.
     this.#giveUp(link)
     return undefined
   }

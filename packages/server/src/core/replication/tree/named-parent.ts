@@ -30,7 +30,7 @@ export class NamedParent {
     return this.#hasJoined
   }
 
-  /** Once in a tree, the previous run's contacts are irrelevant. */
+  /** Call on joining a tree. The server addresses saved before the restart are then no longer needed. */
   joined(): void {
     this.#hasJoined = true
     this.needs.deadpool.forgetRemembered()
@@ -119,7 +119,7 @@ export class NamedParent {
     return true
   }
 
-  /** The configured parent may be gone permanently: fall back to the previous run's contacts. */
+  /** If the configured parent seems gone permanently, falls back to the server addresses saved before the restart. */
   #askRememberedIfDue(): void {
     const { time, deadpool, options, outbox } = this.needs
     this.#respondedMs ??= time.nowMs

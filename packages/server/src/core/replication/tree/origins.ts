@@ -66,7 +66,10 @@ export class Origins implements TreeListener {
     return { term, isEstablished, age: this.ageOf(term) }
   }
 
-  /** Which of two roots is senior by origin. Undefined: their lengths decide. */
+  /**
+   * Which of two roots with unrelated logs wins a merge because its log is older. Undefined if the logs' lengths
+   * decide.
+   */
   senior(other: { readonly id: ServerId; readonly origin?: Origin | undefined }): 'we' | 'they' | undefined {
     const [ours, theirs] = [this.own(), other.origin]
     if (ours === undefined || theirs === undefined) return undefined
@@ -80,7 +83,8 @@ export class Origins implements TreeListener {
   isOlder(a: Side, b: Side): boolean {
     if (a.term === b.term) return false
     const [founderOfA, founderOfB] = [founderOf(a.term), founderOf(b.term)]
-    // Of two runs of one server, the one that still runs is the later, whatever its clock says.
+    // If the same server founded both logs, before and after a restart, the process that is still running founded the
+    // later one, whatever its clock says.
     if (
       serverNameOf(founderOfA) === serverNameOf(founderOfB) &&
       (a.id === founderOfA) !== (b.id === founderOfB)

@@ -41,11 +41,11 @@ interface Attempt {
 interface Search {
   /** When the first poll may begin; the grace period starts here. */
   readonly sinceMs: number
-  /** The lost parent was the root, and we were one of its heirs. */
+  /** The lost parent was the root, and this server was one of its possible successors. */
   readonly wasHeir: boolean
   /** The lost parent was not the root: then nearer ancestors are preferred. */
   readonly prefersAncestors: boolean
-  /** Endpoint keys at the time of the loss. */
+  /** The `host:port` of the ancestors, and of the root's possible successors, when the parent was lost. */
   readonly pathKeys: readonly string[]
   readonly heirKeys: readonly string[]
   /** A parent that sent LEAVE; treated as dead. */
@@ -241,7 +241,8 @@ export class ParentSearch implements LinkOwner {
       return named.waitsUntilMs(search.sinceMs, windows.candidateEndsMs(poll, preferred))
     const endsMs = earliest(
       isRooted ? windows.leastEndsMs(poll) : windows.endsMs(poll),
-      // If the rooted server has since died, its deadline lies in the past and would cause a busy loop.
+      // Use this deadline only while some server would still accept us. Otherwise it may lie in the past and cause a
+      // busy loop.
       isRooted ? this.#nearestAncestor(search, poll).untilMs : undefined,
     )
     return earliest(endsMs, this.#earlyEndMs(search, poll))
@@ -366,8 +367,8 @@ export class ParentSearch implements LinkOwner {
       const windowEndsMs = windows.candidateEndsMs(poll, preferred)
       if (named.mayAcceptUs(preferred, search.sinceMs, windowEndsMs)) return undefined
     }
-    // An heir joins the first server that has a root: waiting widens the window in which a second crash can make logs
-    // diverge.
+    // A child of the lost root joins the first server that has a root: waiting widens the window in which a second
+    // crash can make logs diverge.
     if (rooted.length === 0 || !search.prefersAncestors) return rooted[0]
     const { ancestor, untilMs } = this.#nearestAncestor(search, poll)
     return untilMs === undefined ? (ancestor ?? rooted[0]) : undefined
@@ -454,8 +455,8 @@ export class ParentSearch implements LinkOwner {
         return
       }
       search.fingerprint = verdict.picture
-      // Poll the departed parent again. A drained root stays alive, and may be the only heir of the server that we
-      // deferred to and have lost.
+      // Poll the departed parent again. A drained root stays alive, and may be the only in-sync child of a successor
+      // that has since failed.
       if (search.wasHeir && search.hasWaited) search.left = undefined
       this.#startPoll(search)
       return

@@ -7,7 +7,7 @@ export interface OwnPositionNeeds extends Pick<TreeParts, 'log' | 'self'> {
 }
 
 export class OwnPosition {
-  /** Our rank among the heirs when we lost our parent. */
+  /** This server's rank among the root's successors when it lost its parent. */
   #rank = notAnHeir
 
   constructor(private readonly needs: OwnPositionNeeds) {}
@@ -23,7 +23,7 @@ export class OwnPosition {
     }
   }
 
-  /** @param rank -1 if this server was not an heir */
+  /** @param rank this server's rank among the root's successors, or -1 if it was not one of them */
   lostParentAs(rank: number): void {
     this.#rank = rank === -1 ? notAnHeir : rank
   }

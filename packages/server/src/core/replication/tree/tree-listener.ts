@@ -26,7 +26,7 @@ export interface BecameRoot {
 }
 
 export interface TreeListener {
-  /** This server, an orphan or a junior root, has attached to a parent. */
+  /** This server has attached to a parent, either after having none or as a root that merges into another tree. */
   parentFound?(found: ParentFound): void
   parentLost?(): void
   /** This server has opened a term of its own; the term's marker is in the log. */

@@ -36,7 +36,10 @@ const maxOmitted = 1_024
 
 export class Copier implements TreeListener {
   readonly #sources: Sources
-  /** Ranges outside the lineage that any server is known to have had. */
+  /**
+   * History ranges that are not part of this log, such as those from the other side of a partition, and that some
+   * server is known to have had.
+   */
   #foreign: readonly Range[] = []
   #offer = noOffer
   /** The missing ranges that other servers have been asked about, with the result in `#offer`. */
@@ -151,7 +154,10 @@ export class Copier implements TreeListener {
     return nextMs === Infinity ? undefined : nextMs
   }
 
-  /** The ranges that this server lacks, and its ranges from other lineages that it has not announced yet. */
+  /**
+   * The history ranges that this server lacks, and those that it has from diverged logs and has not announced to its
+   * neighbours yet.
+   */
   get #view(): { readonly lacking: Range[]; readonly news: Range[] } {
     const { archive, log, losses } = this.needs
     const key = [archive.coverage, this.#foreign, log.base, log.lastEpoch]

@@ -17,7 +17,7 @@ export interface Excerpt extends Lost {
   /** `slices` contains all matching messages that the answering servers have up to this index. */
   readonly to: LogIndex
   readonly slices: readonly Slice[]
-  /** A server has just been lost, and its branch may return. */
+  /** The answer may be incomplete: a server has just disconnected, and its subtree may return with more messages. */
   readonly isProvisional: boolean
 }
 
@@ -54,7 +54,7 @@ export function ownExcerpt(needs: ExcerptNeeds, request: ExcerptRequest): Excerp
       if (slice.run.count < found.run.count) break
     }
   }
-  // Damage has ended the scan.
+  // The scan made no progress, because it met a corrupt chunk.
   if (to === after) return emptyExcerpt(request, true)
   const ofDurable = history.select({
     filters: durable,

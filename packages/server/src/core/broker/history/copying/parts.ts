@@ -20,7 +20,7 @@ import type { Loss } from '../loss/lost-topics.js'
 
 export type Part = NonNullable<ServerMessageOf<'HISTORY_PART'>['part']>
 
-/** A part has whole batches: as many as fit these limits, and at least one. */
+/** Size limits for one transfer of history. It contains whole batches: as many as fit, and at least one. */
 const maxBytes = 262_144
 const maxChunks = 1_024
 /** Slices are encoded with 32-bit offsets. */

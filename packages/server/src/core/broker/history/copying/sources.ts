@@ -7,7 +7,10 @@ import type { CommonParts } from '../../common/parts.js'
 
 export interface SourcesNeeds extends Pick<CommonParts, 'links' | 'options' | 'time'> {
   readonly archive: Archive
-  /** During quarantine the archive has not been screened, and is offered to no other server. */
+  /**
+   * On while this server's data may include writes that the cluster's ACLs or bans reject. The archive is offered to no
+   * other server meanwhile.
+   */
   readonly quarantine: { readonly isOn: boolean }
   readonly onRead: (link: LinkId, request: ServerMessageOf<'HISTORY_READ'>) => void
 }
@@ -28,7 +31,7 @@ const nextFetchWithinMs = 2_000
 export class Sources {
   /** The time until which another server is assumed to be copying history from this one. */
   servesUntilMs = 0
-  /** What each neighbour's branch had when it was last asked. */
+  /** The history ranges that the servers behind each link had when they were last asked. */
   readonly #offers = new Map<LinkId, Offer>()
   /** Unanswered requests, by nonce. The loss of a link answers them too. */
   readonly #open = new Map<number, { readonly link: LinkId; readonly then: OnReply }>()

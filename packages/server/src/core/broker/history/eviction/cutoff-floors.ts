@@ -36,7 +36,8 @@ export class CutoffFloors {
    */
   take(filter: string, index: LogIndex, change: 'policy' | 'purge'): CutoffFields {
     const { log, platform, policies } = this.needs
-    // A byte limit reaches further back once some of its topics no longer count.
+    // A policy with a byte limit would expose older messages if the change takes some of its topics away, so it needs a
+    // cutoff too.
     const relieved = policies
       .all()
       .filter(
@@ -78,14 +79,14 @@ export class CutoffFloors {
     const { archive, policies } = this.needs
     if (policies.of(topic || undefined) !== undefined || isDeadLetterTopic(topic)) return 0
     const lost = archive.topics.all.get(topic)?.removedTimestamp ?? 0
-    // The floor stays below the loss, so that readers are still told of it.
+    // Stay below the lost message's timestamp, so that readers are still notified of the loss.
     return lost === 0 ? 0 : this.#beyondCount(topic, 0, Math.min(upTo, lost - 1))
   }
 
   #cutoffOf(scope: string, index: LogIndex): Cutoff {
     const { archive, log, options, policies } = this.needs
     const { retentionMs, backlogMs } = options.limits
-    // A snapshot may have covered the index.
+    // The entry at `index` may have been replaced by a snapshot. Use the snapshot's timestamp then.
     const timestamp = log.at(index)?.timestamp ?? log.baseline().lastTimestamp
     const expiredBy = (policy: RetentionPolicy): Cutoff['policies'][number] => {
       const { filter, ageMs, messages } = policy
@@ -122,7 +123,7 @@ export class CutoffFloors {
   #countBack(topic: string, kept: number, upTo: Timestamp): Timestamp {
     const { archive, logTopics } = this.needs
     let [left, end] = [kept, upTo]
-    // The end moves back with each run, so messages that are both in the log and in the archive count once.
+    // `end` moves back past each batch of messages, so those that are both in the log and in the archive count once.
     const isAmong = (runs: Iterable<readonly [first: Timestamp, count: number]>): boolean => {
       for (const [first, count] of runs) {
         if (first > end) continue

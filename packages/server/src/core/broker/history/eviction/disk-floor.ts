@@ -5,7 +5,7 @@
 import type { ArchiveParts } from '../archive-parts.js'
 
 const mebibyte = 1_048_576
-/** The default floor is this share of the disk, up to the maximum. */
+/** By default, the history leaves this share of the disk free, up to `maxFloorBytes`. */
 const floorShare = 1 / 10
 const maxFloorBytes = 512 * mebibyte
 /** Enough disk space for a checkpoint of the log, a write of the archive and a step of its compaction. */
@@ -42,9 +42,15 @@ class Ceiling {
 }
 
 export class DiskFloor {
-  /** Limits history that no subscriber is waiting for, while free space is below the floor. */
+  /**
+   * Limits history that no subscriber is waiting for, while free disk space is below the configured minimum
+   * (`floorBytes`).
+   */
   readonly plain = new Ceiling()
-  /** Limits all history, including undelivered messages, while free space is below the reserve. */
+  /**
+   * Limits all history, including undelivered messages, while the disk is almost full (free space below
+   * `reserveBytes`).
+   */
   readonly all = new Ceiling()
   #wasAbove = false
   #lastUsed = Infinity
@@ -91,7 +97,7 @@ export class DiskFloor {
     const atFirst = Math.max(least, used + (this.#wasAbove ? slack : 0))
     if (this.plain.look(belowFloor > 0, atFirst, time.nowMs) && plainBytes() >= belowFloor)
       this.plain.bytes = Math.max(least, used - belowFloor)
-    // Space that the last write took from the reserve is freed at once.
+    // If the last write grew the archive while the disk was almost full, give that space back at once.
     const beforeWrite = Math.max(used - belowReserve, Math.min(used, this.#lastUsed))
     this.#lastUsed = used
     if (this.all.look(belowReserve > 0, beforeWrite, time.nowMs) && used >= belowReserve)

@@ -121,7 +121,7 @@ export class Eviction {
     const { archive, options } = this.needs
     const { topics } = archive
     const most = topics.heapBytes < heapFor('history', options) / 2 ? this.#maxBranch : 0
-    // A flood is mostly in one branch, which is then looked up once.
+    // A burst of new topics mostly shares one first topic level, so cache the answer for the last such level.
     let [prefix, hasRoom] = ['#', false]
     return (topic) => {
       if (topic.startsWith(prefix)) return hasRoom
@@ -130,7 +130,7 @@ export class Eviction {
     }
   }
 
-  /** The most topics per branch: the number whose overhead takes half of the size limit. */
+  /** The most topics under one first topic level: the number whose overhead takes half of the size limit. */
   get #maxBranch(): number {
     return freeTopics + this.#limit / 2 / topicBytes
   }
@@ -178,7 +178,8 @@ export class Eviction {
     removals.beginStep()
     const shrunk = shrink(plain, plainCost, forPlain)
     if (sparesPending && !removals.isSpent) floor.plain.bytes = Math.max(ceiling, this.#used)
-    // A write evicts from each topic at most once.
+    // Stop if undelivered messages are exempt, or if one of their topics was just shrunk: a store write may evict from
+    // each topic only once.
     if (sparesPending || pending.some(({ row }) => shrunk.has(row))) return
     const rest = target - forPlain
     const small = this.#smallBacklogs(pending, rules, Math.min(options.limits.backlogBytes, target / 2))

@@ -17,10 +17,13 @@ const maxRows = 1_000
 const cutEveryMs = 20_000
 const maxCuts = 128
 
-/** Decides whether a span is kept. `count` and `bytes` total the topic's archived messages up to the span's end. */
+/**
+ * Decides whether a range of a topic's messages is kept. `count` and `bytes` total its archived messages up to the end
+ * of the range.
+ */
 type Judge = (span: Span, count: number, bytes: number) => Kept
 
-/** A span with the number of leased group jobs in it. */
+/** A range of a topic's messages, with the number of consumer group jobs in it that are still leased. */
 type LeasedSpan = Span & { readonly leased: number }
 
 export interface ExpiryNeeds extends ArchiveParts {
@@ -85,7 +88,8 @@ export class Expiry {
     const kept = judge(oldest, 1, 0)
     if (kept !== 'all') removals.evict(row, rules, shouldEvict)
     if (row.count === 0 || removals.isSpent) return
-    // Stop here: until the write, the store still lists the evicted chunks that follow a leased one.
+    // Stop here: until the next write, the store still lists the evicted chunks that follow a chunk kept for leased
+    // jobs.
     if (leasedBytes > 0 && row.count < countBefore) return
     // A chunk is rewritten at most once per write.
     if (this.#trim(row, rules)) return

@@ -11,13 +11,13 @@ export class PendingSessions {
   #changed: Set<string> | undefined
   readonly #listed = new Set<string>()
   /**
-   * The sessions that the archive has not reached, by delivery position. Excludes those that follow their server's
-   * watermark.
+   * The sessions whose undelivered messages are all still in the log, by delivery position. Excludes those that share
+   * their server's delivery position.
    */
   #ahead = new DeadlineQueue<string>()
   /**
-   * The servers' delivery watermarks that the archive has passed. The sessions that follow them need archived messages
-   * too.
+   * The per-server delivery positions that lie before the end of the archive. Sessions that share such a position need
+   * archived messages too.
    */
   #passed = ''
   #upTo: LogIndex = 0

@@ -12,7 +12,7 @@ type Table = Pick<Presence, 'deliveredTo' | 'onPending' | 'row' | 'rows'>
 export type PendingUser = readonly [recipient: string, stored: PresenceRow, current: PresenceRow]
 
 export class PendingUsers {
-  /** Any row may have changed. */
+  /** Whether the indexes must be rebuilt, because any user's presence row may have changed. */
   #isStale = true
   /** The recipients that may have needed archived messages at the last step. */
   readonly #listed = new Set<string>()

@@ -42,7 +42,7 @@ export class PolicyEnds {
 
   constructor(private readonly needs: PolicyEndsNeeds) {}
 
-  /** The result of the last search, which may lag behind. */
+  /** The cached timestamp up to which the policy's byte limit excludes messages. It may be out of date. */
   known(policy: RetentionPolicy): Timestamp {
     return policy.bytes === Infinity ? 0 : (this.#last(policy)?.upTo ?? 0)
   }

@@ -114,7 +114,9 @@ export class Losses {
     return lacking
   }
 
-  /** The number of messages that `skip` entries in this interval stand for. */
+  /**
+   * The number of messages that were lost when a partition healed, as recorded by the `skip` entries in this interval.
+   */
   skippedIn([after, upTo]: Interval): number {
     const { archive, log } = this.needs
     return archive.skips.rows
@@ -122,7 +124,7 @@ export class Losses {
       .reduce((sum, [, , , from, to]) => sum + Math.max(0, to - from + 1), 0)
   }
 
-  /** Whether a copy is expected of messages between these timestamps. */
+  /** Whether messages between these timestamps are still to be copied from another server. */
   isAwaited(after: Timestamp, before: Timestamp): boolean {
     return this.needs.expected(this.holes).some((range) => overlaps(range, after, before))
   }

@@ -201,7 +201,7 @@ export const clipped = (range: LostRange, index: LogIndex, timestamp: Timestamp)
   reliableIndex: Math.min(range.reliableIndex, index),
 })
 
-/** Truncates a name, preserving sort order and surrogate pairs. */
+/** Truncates a topic name, preserving sort order and surrogate pairs. */
 const shortened = (name: string): string =>
   name.length <= maxNameLength
     ? name

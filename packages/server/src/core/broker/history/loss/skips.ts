@@ -13,8 +13,8 @@ import { without, type Range } from '../storage/ranges.js'
 export type Skip = readonly [epoch: Epoch, index: LogIndex, publisher: PublisherId, from: number, to: number]
 
 /**
- * The log ranges in which the other side had a skip's messages. Those of a publisher that changed sides may be in a
- * third log too.
+ * The log ranges in which the other side of a partition had the messages that a `skip` entry stands for. If their
+ * publisher changed sides, they may be in a third log too.
  */
 export type SkipOrigin = readonly [epoch: Epoch, index: LogIndex, ranges: readonly Range[]]
 
@@ -50,14 +50,15 @@ export class Skips {
   }
 
   /**
-   * The parts of another side's slice that the history has nowhere else, in order. In doubt a message is repeated
-   * rather than left out.
+   * Given messages from the other side of a partition, returns those that the history has nowhere else, in order. In
+   * doubt a message is repeated rather than left out.
    * @param ours the ranges of this log
    * @param readable the ranges in the log or the archive
    */
   uniqueIn(slice: Slice, ours: readonly Range[], readable: readonly Range[]): Slice[] {
     const { run } = slice
-    // The table is full, so the skip for this slice may have been evicted.
+    // The table of skipped sequence numbers is full, so the row for these messages may have been evicted. Keep them
+    // all.
     if (this.#rows.length === maxSkips) return [slice]
     const found = [...this.#skippedIn(slice, [run.firstN, run.lastN], ours, readable)]
     const parts: Slice[] = []

@@ -114,7 +114,8 @@ export class History {
   }
 
   /**
-   * How many of a run's first messages a stream must leave out, as a scan would.
+   * How many leading messages of this batch must not be delivered, because they are purged or void. History scans omit
+   * the same ones.
    * @param isBehind a stream that is up to date gets every message, even one whose purge is applied in the same turn
    */
   hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
@@ -124,8 +125,8 @@ export class History {
   }
 
   /**
-   * A lower bound of the newest hidden timestamp among the selected topics, including those that a scan has not
-   * reached.
+   * A lower bound of the newest timestamp that policies or purges hide in the selected topics, including topics that a
+   * scan has not reached.
    */
   hiddenUpTo(selection: Selection): Timestamp {
     const { archive, logTopics } = this.needs
@@ -342,7 +343,9 @@ export class History {
   }
 }
 
-/** Ends as soon as the store is lost, since the next result might skip messages. */
+/**
+ * Scans one archived range. It throws as soon as the store proves corrupt, since the next result might skip messages.
+ */
 function* scanRange(
   archive: Archive,
   range: Range,
@@ -355,7 +358,7 @@ function* scanRange(
       yield item
     }
   } catch (error) {
-    // A lost store can break a scan in any way, so report that as the cause if it applies.
+    // A corrupt store can make a scan fail with any error, so report the corruption instead if there is one.
     archive.assertIntact()
     throw error
   }

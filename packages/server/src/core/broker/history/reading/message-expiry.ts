@@ -3,7 +3,10 @@ import { hasMeta, metaOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { expiryUnixMsOf } from '../../common/lifetime.js'
 import type { CommonParts } from '../../common/parts.js'
 
-/** Readers only leave such messages out, so a wrong wall clock removes nothing. */
+/**
+ * Whether the message is past its Message Expiry Interval. Such messages are only hidden from readers, so a wrong wall
+ * clock deletes nothing.
+ */
 export function isPastExpiry(
   { platform, wallClock }: Pick<CommonParts, 'platform' | 'wallClock'>,
   run: LogRun,

@@ -30,7 +30,7 @@ export interface ReaderNeeds extends Pick<TableParts, 'log' | 'platform' | 'read
   readonly remoteReads: Pick<RemoteReads, 'find' | 'isPossible' | 'isProvisional'>
 }
 
-/** A log index, or a timestamp for a reader in time order. Both are consecutive within a run. */
+/** A log index, or a timestamp for a reader in time order. Both are consecutive within a `LogRun`. */
 export type ReadPosition = number
 
 export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
@@ -45,7 +45,10 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   /** The last position of a forward read. A backward read ends with the oldest message. */
   readonly end: ReadPosition
   readonly isBackward?: boolean
-  /** Time order includes the other side of a partition, and does not wait for copies. */
+  /**
+   * Read in timestamp order. This includes messages from the other side of a partition, and does not wait for history
+   * that is being copied.
+   */
   readonly isByTime?: boolean
   /** Retention policies apply up to this position. Default: nowhere, since a backlog outlasts them. */
   readonly policiesUpTo?: ReadPosition
@@ -53,7 +56,10 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   readonly since?: Timestamp | undefined
   /** Losses up to this index need no further report. */
   readonly reportedUpTo?: LogIndex | undefined
-  /** The messages that `skip` entries stand for are counted elsewhere. */
+  /**
+   * Do not count messages that were lost when a partition healed (`skip` entries), because the caller counts them
+   * itself.
+   */
   readonly ignoresSkips?: boolean
   /** Messages past their own expiry are returned too. */
   readonly includesExpired?: boolean
@@ -80,23 +86,31 @@ export interface Picked {
   readonly missing: Map<LogIndex, 'denied' | 'lacked' | 'purged'>
 }
 
-/** The cost of looking at a run, and of a scan step, which may read a chunk or one batch's index rows. */
+/**
+ * The budget charged for examining a batch of messages, and for a scan step, which may read a chunk or one batch's
+ * index rows.
+ */
 export const lookBytes = 128
 export const stepBytes = 2_048
 
-/** A range with one source and one set of rules. Its scan is kept across turns, since opening costs a seek per topic. */
+/**
+ * A part of the requested range that has one source, such as the log or the archive, and one set of retention rules.
+ * Its scan stays open across turns, since opening costs a seek per topic.
+ */
 interface Section extends Lost {
   readonly selection: Selection
   readonly scan: Iterator<Found>
   readonly end: ReadPosition
   /**
-   * The revision of the history and ACLs for which the section is valid. If undefined, it is valid for the current step
-   * only.
+   * The revision of the history and ACLs for which this scan is valid. If undefined, it is valid only until the next
+   * `resume`.
    */
   revision: string | undefined
   /** The scan's current result. */
   head: Found | undefined
-  /** The remote read that the section depends on. The section is valid while that read's state is unchanged. */
+  /**
+   * The request to other servers that this scan depends on. The scan is valid while that request's state is unchanged.
+   */
   readonly remote?: RemoteState
 }
 
@@ -158,7 +172,7 @@ export class Reader {
     return this.#current.remote?.state ?? 'final'
   }
 
-  /** Begins another step. Call it in each later turn, before reading on. */
+  /** Revalidates the reader's open scan. Call it in each later event-loop turn, before reading on. */
   resume(): void {
     const section = this.#section
     if (section && (section.revision !== this.#revisionUpTo(section.end) || this.#isOutdated(section.remote)))
@@ -193,11 +207,12 @@ export class Reader {
           : found.index
       budget.bytes -= run === undefined || isByTime ? stepBytes : lookBytes
       if (run === undefined) section.head = undefined
-      // A step never ends between equal timestamps, which the two sides of a partition may have issued.
+      // Reading never pauses between equal timestamps, which the two sides of a partition may have issued.
       if (!this.#hasReached(first)) {
         this.skipTo(first - sign)
         if (budget.bytes <= 0 && this.position !== this.#stepStart) return undefined
-        // The section ends before this result, and the next section may have earlier messages from another server.
+        // This result lies beyond the range being scanned. Open the next range first, where another server may supply
+        // earlier messages.
         if (!this.#hasReached(first - sign)) continue
       } else if (run !== undefined && !isByTime) {
         this.#split(Math.min(run.count, sign * (this.position - first) + 1))
@@ -220,7 +235,7 @@ export class Reader {
   /** Consumes the first `count` of the messages that `peek` has returned, in the direction of reading. */
   take(count: number): Slice {
     const slice = this.#split(count)
-    // Messages that are kept within a range of losses are not missed.
+    // A message that still exists inside a range recorded as lost must not be counted as missed.
     const isAmongLosses = slice.index <= this.lostUpTo
     if (isAmongLosses) this.#count()
     const first = this.#isByTime ? slice.run.firstTimestamp : slice.index
@@ -265,7 +280,10 @@ export class Reader {
     return picked
   }
 
-  /** Peeks at the first messages at or after `index`. It loops because `skipTo` stops at the end of each section. */
+  /**
+   * Peeks at the first messages at or after `index`. It loops because `skipTo` goes no further than the end of the
+   * current scan.
+   */
   #peekAt(index: LogIndex): Slice | undefined {
     for (;;) {
       this.skipTo(index - 1)
@@ -363,7 +381,7 @@ export class Reader {
     return this.needs.history.reaches(timestamp)
   }
 
-  /** Whether a copy is expected of messages between these timestamps. */
+  /** Whether messages between these timestamps are still to be copied from another server. */
   isAwaited(after: Timestamp, before: Timestamp): boolean {
     return this.needs.losses.isAwaited(after, before)
   }
@@ -497,7 +515,7 @@ export class Reader {
     this.#counted = this.position
   }
 
-  /** Closes the section, first counting its losses in the range that has been read. */
+  /** Closes the current scan, first counting the lost messages in the range that has been read. */
   #close(): void {
     this.#count()
     this.#section = undefined
@@ -556,7 +574,7 @@ export class Reader {
     return this.#withRemote(own, bounded)
   }
 
-  /** Adds what other servers have of a backlog's losses, or waits for their answer. */
+  /** Adds the backlog messages that this server has lost but others still have, or waits for their answer. */
   #withRemote(own: Section, query: Query): Section {
     const { remoteReads } = this.needs
     const { asks, policiesUpTo = 0, durable = [], reliableOnly = false } = this.#request
@@ -595,8 +613,8 @@ export class Reader {
   }
 
   /**
-   * The range of the next section. The archive gets a separate section, so that changes of the log do not invalidate
-   * its scan.
+   * The next range to scan. The archive is scanned separately from the log, so that changes of the log do not
+   * invalidate that scan.
    */
   #nextRange(isTruncated: boolean): Interval {
     const { log, losses } = this.needs

@@ -39,7 +39,7 @@ export class RecentBatches {
 
 function inLanes(chunks: Chunk[]): Chunk[][] {
   const lanes: Chunk[][] = []
-  // Topics mostly alternate, so try the lane that was extended least recently.
+  // Topics mostly alternate, so try the list of chunks that was extended least recently.
   const turns: Chunk[][] = []
   let next = 0
   for (const chunk of chunks.sort((a, b) => a.first - b.first)) {

@@ -43,11 +43,14 @@ export class Archive {
   untracked: Timestamp = 0
   readonly recent = new RecentBatches()
   #revision = 0
-  /** The write in progress removes messages that a merge has rejected. Until it ends, the store still has them. */
+  /**
+   * The write in progress removes messages that ACLs or bans rejected when a partition healed. Until it ends, the store
+   * still has them.
+   */
   isScreening = false
-  /** The staged or running write has copies from another server. */
+  /** The pending or running write includes history copied from another server. */
   isImporting = false
-  /** Counts the completed writes of copies, and the replacements of the store. */
+  /** Counts the completed writes of history copied from other servers, and the replacements of the store. */
   imports = 0
   /** The ranges found to be damaged since the server started. */
   damagedRanges: readonly Range[] = []

@@ -41,7 +41,7 @@ export function partsOf(slices: readonly Slice[], holds: (slice: Slice, k: numbe
 }
 
 /**
- * Splits mixed runs into uniform ones, omitting the messages in `voids`.
+ * Splits slices so that each has one publisher, topic and retain flag, omitting the messages in `voids`.
  * @param takes filters each part [`from`, `to`) before an object is allocated for it
  */
 export function uniformSlices(

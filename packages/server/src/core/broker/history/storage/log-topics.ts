@@ -33,7 +33,10 @@ export interface TopicRun {
 
 export type RunVisitor = (run: TopicRun) => void
 
-/** Up to `pageRuns` runs in columns. Those before `start` have left the log. */
+/**
+ * One page of the index: up to `pageRuns` runs of consecutive same-topic messages, stored in columns. Those before
+ * `start` have left the log.
+ */
 class Page {
   start = 0
   readonly topics: LoggedTopic[] = []
@@ -90,7 +93,7 @@ export class LogTopics implements LogProjection {
   readonly #totals = new Map<string, LoggedTopic>()
   /** The indexes of the entries of `stopKinds`. */
   #stops: LogIndex[] = []
-  /** The run that `at` has found last. */
+  /** The page and slot of the last lookup by `at`, which speed up sequential access. */
   #nearPage = 0
   #near = 0
 
@@ -366,7 +369,7 @@ export class LogTopics implements LogProjection {
       for (let k = edge; k >= start && k <= last; k += step) {
         if (isEarly(page, k) || isLate(page, k)) continue
         if (timestamps[k]! + counts[k]! - 1 <= selection.floorOf(topics[k]!.topic)) continue
-        // A run may span blocks of the log's store.
+        // Consecutive messages of one topic may span several blocks of the log's store, so read them in parts.
         let from = Math.max(indexes[k]!, afterIndex + 1)
         let to = Math.min(indexes[k]! + counts[k]!, beforeIndex) - 1
         while (from <= to) {

@@ -36,7 +36,7 @@ export class MessageAges {
     this.#thinOut()
   }
 
-  /** Adds what the previous run or another server has measured. */
+  /** Adds message ages that were measured before a restart, or by another server. */
   add(marks: readonly AgeMark[], elapsedMs = 0): void {
     const all = [
       ...this.#marks,

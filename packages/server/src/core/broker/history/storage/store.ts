@@ -68,7 +68,7 @@ export interface HistoryStore {
   readonly spareBytes: number
   /** The size of the disk. Undefined in memory, or if the file system reports none. */
   readonly diskBytes?: number | undefined
-  /** A lower bound for the time between the last write of the previous run and the opening of the store. */
+  /** A lower bound for the time between the previous server process's last write and the opening of the store. */
   readonly downtimeMs: number
 }
 

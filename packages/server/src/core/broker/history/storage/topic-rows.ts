@@ -83,7 +83,7 @@ export class TopicRows {
     this.load(records)
   }
 
-  /** The table must be empty. */
+  /** Loads the stored records into the table, which must be empty. */
   load(records: Iterable<readonly [string, TopicRecord]>): void {
     for (const [topic, record] of records) {
       const row = this.#open(topic)
@@ -142,7 +142,10 @@ export class TopicRows {
     this.#count(row, chunk, 1)
   }
 
-  /** Call after `added`, unless the chunk replaces another. */
+  /**
+   * Records whether the chunk has messages that an offline MQTT session would get. Call after `added`, unless the chunk
+   * replaces another.
+   */
   classify({ topic, firstTimestamp, lastTimestamp }: Chunk, reliability: Reliability): void {
     const row = this.#edit(topic)
     if (reliability !== 'unreliable') row.reliableUpTo = Math.max(row.reliableUpTo, lastTimestamp)

@@ -36,7 +36,10 @@ export interface KnownClient {
 
 export const noView: ClientView = { subscriptions: [], queued: 0, unsent: [], inFlight: 0 }
 
-/** Stands for the rules that the next login of an external user will bring. */
+/**
+ * A placeholder that allows everything, since an offline external user's per-login rules are unknown until the next
+ * login.
+ */
 const unknownRules: readonly SessionRule[] = [{ may: 'subscribe', filter: '#', verdict: 'allow' }]
 
 export const nameOfServer = (server: PublisherId): string => serverNameOf(server as string as ServerId)

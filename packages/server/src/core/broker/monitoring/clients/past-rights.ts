@@ -10,7 +10,7 @@ import { between, type Interval } from '../../history/storage/intervals.js'
  */
 const maxChanges = 8
 
-/** An instance serves one query. */
+/** Evaluates past ACLs for one operator query. Create a new instance for each query. */
 export class PastRights {
   /** Up to this index the rules are not examined. */
   readonly unknownUpTo: LogIndex

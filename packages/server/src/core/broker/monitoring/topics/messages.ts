@@ -72,7 +72,8 @@ export function* recentMessages(needs: HistoryParts, request: MessageRequest): J
   const broadcasts = filter === broadcastFilter
   let position = Math.min(request.before ?? Infinity, newest + 1)
   for (; ; yield) {
-    // A reader does not outlive a turn, since it is not told of truncations.
+    // Open a new reader after each pause, since the log may have been truncated meanwhile and the reader is not
+    // notified.
     const reader = openReader({
       ...{ filters: broadcasts ? [] : [filter], broadcasts, isBackward: true, isByTime: true },
       ...{ start: position, end: Infinity, policiesUpTo: Infinity, since: after + 1 },
