@@ -25,7 +25,7 @@ function startedWith(count: number, verdict: Verdict, oldestLevel: number): AclC
   return new AclCore('open', { ...nothingStored, base: { ...nothingStored.base, access }, oldestLevel })
 }
 
-test('a reset frees a slot, at any feature level', (t) => {
+test('resetting an ACL rule makes space for another under the rule limit, at any feature level', (t) => {
   const acl = startedWith(maxAccessRules, 'deny', 3)
   t.regex(acl.rule('deny', 'publish', 'new')!, /limit of 4096 ACL rules/)
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
@@ -35,7 +35,7 @@ test('a reset frees a slot, at any feature level', (t) => {
   t.is(acl.lone.core.status().levels?.log, 1)
 })
 
-test('the table stays bounded while rules come and go, and a forgotten rule can be made again', (t) => {
+test('the ACL table stays bounded while rules are added and reset, and a deleted rule can be added again', (t) => {
   const acl = startedWith(maxAccessRules, 'default', 4)
   for (let k = 0; k < 50; k++)
     for (const verdict of ['allow', 'default'] as const) acl.rule(verdict, 'publish', `n/${k}`)
@@ -51,7 +51,7 @@ test('the table stays bounded while rules come and go, and a forgotten rule can 
   t.is(acl.rule('allow', 'publish', 't/0'), 'done')
 })
 
-test('below level 4, reset rules are never forgotten, and have a limit of their own', (t) => {
+test('below feature level 4, tombstones of reset rules are never deleted, and have a limit of their own', (t) => {
   const acl = startedWith(2 * maxAccessRules, 'default', 3)
   t.regex(acl.rule('deny', 'publish', 'new')!, /too many reset rules.*jwp level 4/)
   t.is(acl.rule('deny', 'publish', 't/0'), 'done')
@@ -74,14 +74,14 @@ function afterForgetting(): {
   return { permissions, apply }
 }
 
-test('forgetting spares a rule that has changed meanwhile, and is undone by a truncation', (t) => {
+test('deleting the tombstones of reset rules spares a rule that has changed meanwhile, and is undone by a log truncation', (t) => {
   const { permissions } = afterForgetting()
   t.deepEqual([permissions.size, permissions.resets.length], [1, 0])
   permissions.truncateTo(0)
   t.deepEqual([permissions.resets.length, permissions.forgottenUpTo], [1, []])
 })
 
-test('a forgotten reset still wins against a concurrent allow, and loses to a deny', (t) => {
+test('a rule reset whose tombstone was deleted still wins against a concurrent allow, and loses to a deny', (t) => {
   for (const [verdict, holds] of [
     ['allow', 'default'],
     ['deny', 'deny'],
@@ -93,7 +93,7 @@ test('a forgotten reset still wins against a concurrent allow, and loses to a de
   }
 })
 
-test('a snapshot merge republishes the changes of the partition, but no rule that was reset and forgotten', (t) => {
+test('after a snapshot, a server republishes its ACL changes from the partition, except rules whose reset tombstone was deleted', (t) => {
   const published: string[] = []
   const changes = new AccessChanges(
     partial({

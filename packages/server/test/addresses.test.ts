@@ -81,7 +81,7 @@ test('a remote root that probes as localhost is dialled at its remote address', 
   )
 })
 
-test('a senior remote root that requests a merge as localhost is dialled at its remote address', (t) => {
+test('a remote root that outranks this one and requests a merge as localhost is dialled at its remote address', (t) => {
   const server = root()
   accept(
     server,

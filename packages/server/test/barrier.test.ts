@@ -48,7 +48,7 @@ class Root {
   }
 }
 
-test('concurrent logins share at most two barrier entries, and each waits for one queued after it arrived', (t) => {
+test('concurrent logins share at most two read barriers in the log, and each waits for one queued after it arrived', (t) => {
   const root = new Root()
   root.turn({ type: 'start' })
   root.logIn('first')
@@ -66,7 +66,7 @@ test('concurrent logins share at most two barrier entries, and each waits for on
   t.is(root.core.figures().queueEntries, 0)
 })
 
-test('timed-out logins are freed, and an uncommitted barrier does not block later logins', (t) => {
+test('timed-out logins are freed, and an uncommitted read barrier does not block later logins', (t) => {
   const root = new Root()
   root.turn({ type: 'start' })
   for (let round = 0; round < 5; round++) {

@@ -10,7 +10,7 @@ for (const [signal, verdict] of [
   ['SIGBUS', { flaw: 'reading it crashes with SIGBUS' }],
   ['SIGKILL', { failure: 'exited with SIGKILL' }],
 ] as const)
-  test(`a check that ends with ${signal} is a ${Object.keys(verdict).join()}`, async (t) => {
+  test(`a data check process that is killed by ${signal} gets the verdict "${Object.keys(verdict).join()}"`, async (t) => {
     const folder = mkdtempSync(join(tmpdir(), 'jwp-check-'))
     t.teardown(() => rmSync(folder, { recursive: true }))
     const script = join(folder, 'check.mjs')

@@ -174,7 +174,7 @@ test('only a root sets commit deadlines: for lagging children, or for the grace 
   t.is(child.commit.nextDeadlineMs(), undefined)
 })
 
-test('an acknowledgement counts as traffic if it commits entries, and as a state change if it brings a child in sync', (t) => {
+test("a child's acknowledgement triggers delivery if it commits entries, and all end-of-turn work if it brings the child in sync", (t) => {
   const fixture = rootWith(2)
   fixture.slowest = 0
   fixture.commit.acknowledged(asLinkId(4), 3)

@@ -36,7 +36,7 @@ test('a new server at a known address replaces the old contact', (t) => {
   t.deepEqual(known.all(), [at('b', 'h', 5), at('c')])
 })
 
-test('a new secret is believed first hand, and second hand only when the old one was refused', (t) => {
+test('a new secret is accepted from the server itself, but from other servers only after the old one was refused', (t) => {
   const known = contacts(at('a', 'a', 1, 'old'))
   t.false(known.heardOf(at('a', 'a', 1, 'other')))
   known.refused(at('a', 'a', 1, 'old'))

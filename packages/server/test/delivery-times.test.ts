@@ -2,7 +2,7 @@
 import test from 'ava'
 import { DeliveryTimes } from '#dist/core/broker/delivery/delivery-times.js'
 
-test('a write is settled after a second, and not before', (t) => {
+test('a socket write counts as delivered after a second, and not before', (t) => {
   const times = new DeliveryTimes(5)
   times.wrote(6, 1_000)
   times.wrote(9, 1_500)
@@ -12,7 +12,7 @@ test('a write is settled after a second, and not before', (t) => {
   t.is(times.settledAt(2_500), 9)
 })
 
-test('under steady traffic a write settles only slightly later', (t) => {
+test('under steady traffic, a socket write counts as delivered after little more than a second', (t) => {
   const times = new DeliveryTimes(0)
   for (let ms = 1; ms <= 10_000; ms++) {
     times.wrote(ms, ms)
@@ -34,7 +34,7 @@ test('a client that joins an up-to-date stream keeps its own earlier write times
   t.is(slow.followedBy(shared, 3_000).settledAt(4_500), 60)
 })
 
-test('truncated entries are not settled', (t) => {
+test('entries that were truncated from the log do not count as delivered', (t) => {
   const times = new DeliveryTimes(0)
   times.wrote(10, 1_000)
   times.truncateTo(4)

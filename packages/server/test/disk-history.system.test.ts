@@ -180,7 +180,7 @@ for (const [place, name] of [
   ['lower', 'needla'],
   ['higher', 'needlz'],
 ] as const)
-  test(`a key that corruption has made ${place} is not taken for an absent one`, async (t) => {
+  test(`an index key corrupted to a ${place} value causes a checksum error instead of seeming absent`, async (t) => {
     const path = newFolder(t)
     const { store, close } = await openHistory({ path, sync: false })
     const needle = chunkAt(31, 10, 'needle')

@@ -98,7 +98,7 @@ test('tables modified by an older release are not reported as damaged', async (t
   }
 })
 
-test('the last transaction cannot vanish, even if the journal never had it', async (t) => {
+test('corruption that hides the last LMDB transaction is reported, even if the journal never had that transaction', async (t) => {
   const path = newFolder(t)
   const restart = { ...nothingStored.base, index: 5, lineage: [[epoch, 5] as const] }
   await (await running(path, [{ restart }])).close()

@@ -311,7 +311,7 @@ test("a child's batch receipt is piggybacked on a LOG message", (t) => {
   t.deepEqual(fixture.take(), [], 'for a receipt alone no LOG is made')
 })
 
-test('LOG carries the stable index, and requests prompt reports only while a client waits', (t) => {
+test('a LOG message carries the index that all servers have applied, and requests immediate reports only while a client waits', (t) => {
   const fixture = rootWith(4)
   fixture.stable.index = 2
   fixture.demand.upTo = 3

@@ -52,7 +52,7 @@ const betterOrphan: PollAnswer = { is: 'orphan', position: better }
 
 const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[] = [
   [
-    'an heir takes over at once if all other heirs are dead or rank lower',
+    'a successor of the root takes over at once if all other successors are dead or rank lower',
     facts({ r: gone, h: gone, i: worseOrphan }),
     'take-over',
   ],
@@ -67,19 +67,39 @@ const table: readonly (readonly [string, ElectionFacts, 'take-over' | 'wait'])[]
     facts({ r: silent }, { wasHeir: false, ageMs: 1e9, isExpectedElsewhere: true }),
     'wait',
   ],
-  ['an heir is connected but silent', facts({ r: gone, h: silent, i: gone }), 'wait'],
-  ['an heir cannot be reached: it may live', facts({ r: gone, h: { is: 'unreachable' }, i: gone }), 'wait'],
-  ['any other server is connected but silent', facts({ r: gone, h: gone, i: gone, c: silent }), 'wait'],
   [
-    'an unreachable contact is ignored, since it is not an heir',
+    'a successor of the root waits if another is connected but silent',
+    facts({ r: gone, h: silent, i: gone }),
+    'wait',
+  ],
+  [
+    'a successor of the root waits if another is unreachable, and so may be alive',
+    facts({ r: gone, h: { is: 'unreachable' }, i: gone }),
+    'wait',
+  ],
+  [
+    'a successor of the root waits if any other server is connected but silent',
+    facts({ r: gone, h: gone, i: gone, c: silent }),
+    'wait',
+  ],
+  [
+    'an unreachable contact is ignored, since it is not a successor of the root',
     facts({ r: gone, h: gone, i: gone, c: { is: 'unreachable' } }),
     'take-over',
   ],
-  ['the lost root itself does not count', facts({ r: silent, h: gone, i: gone }), 'take-over'],
-  ['another server is busy merging', facts({ r: gone, h: gone, i: gone, c: { is: 'busy' } }), 'wait'],
-  ['a non-heir waits for the grace period', facts({ r: gone, h: gone, i: gone }, { wasHeir: false }), 'wait'],
+  ['a successor does not wait for the lost root itself', facts({ r: silent, h: gone, i: gone }), 'take-over'],
   [
-    'a non-heir takes over after the grace period',
+    'a successor of the root waits while another server is busy merging',
+    facts({ r: gone, h: gone, i: gone, c: { is: 'busy' } }),
+    'wait',
+  ],
+  [
+    'a server outside the line of succession waits for the grace period',
+    facts({ r: gone, h: gone, i: gone }, { wasHeir: false }),
+    'wait',
+  ],
+  [
+    'a server outside the line of succession takes over after the grace period',
     facts({ r: gone, h: gone, i: gone }, { wasHeir: false, ageMs: 2_001 }),
     'take-over',
   ],
@@ -116,7 +136,7 @@ test('a new root is certain to be alone only if all other servers are dead', (t)
   t.false(certain({ r: silent, h: gone, i: gone }))
 })
 
-test('an heir ignores mere contacts when it compares polls, so a flapping contact does not delay the election', (t) => {
+test('a successor of the root ignores unrelated servers when it compares polls, so a flapping one does not delay the election', (t) => {
   const picture = (c: PollAnswer): string | undefined => {
     const verdict = judgePoll(facts({ r: gone, h: gone, i: gone, c }))
     return verdict.is === 'take-over' ? verdict.picture : undefined
@@ -124,7 +144,7 @@ test('an heir ignores mere contacts when it compares polls, so a flapping contac
   t.is(picture(gone), picture({ is: 'unreachable' }))
 })
 
-test('candidates rank by newer term, then longer log, then earlier heir, then lower id', (t) => {
+test('candidates rank by newer term, then longer log, then order of succession, then lower id', (t) => {
   const falling = [
     position(4, 1, notAnHeir, 'z#1'),
     position(3, 101, notAnHeir, 'z#1'),

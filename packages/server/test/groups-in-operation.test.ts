@@ -129,7 +129,7 @@ function afterDeploys(deploys: number, maxAttempts: number) {
   return { ...all, ...worker }
 }
 
-test('jobs that two deploys have cut short run together, beside new ones', (t) => {
+test('jobs that were interrupted by two worker restarts still run concurrently with each other and with new jobs', (t) => {
   const { got, say, publish } = afterDeploys(2, 5)
   t.deepEqual(got, many('old', 10))
   publish(...many('new', 10))
@@ -143,7 +143,7 @@ test('jobs suspected of crashing workers run one at a time, leaving the remainin
   t.deepEqual(names(say()), many('new', 19))
 })
 
-test('last attempts run alone, and take turns with new jobs', (t) => {
+test('a job on its last attempt after worker crashes runs alone, alternating with new jobs', (t) => {
   const { got, say, publish } = afterDeploys(2, 3)
   publish('new')
   t.deepEqual([got, names(say())], [['old0'], []])
@@ -263,7 +263,7 @@ test('a retry runs each dead letter once, as its original, and only in its group
 })
 
 for (const filter of ['#', 'jobs/a'])
-  test(`a purge of ${filter} covers dead letters, and jobs in flight make none`, (t) => {
+  test(`a purge of ${filter} removes dead letters, and purged jobs in flight do not become dead letters`, (t) => {
     const { lone, connect, publish, send, dead, retry } = setUp()
     const say = connect()
     say(consume({ maxAttempts: 1, concurrency: 3 }))
@@ -279,7 +279,7 @@ for (const filter of ['#', 'jobs/a'])
     t.deepEqual(names(say()), left)
   })
 
-test('a purged job that waits for a retry is not missed, in the log or in the history', (t) => {
+test('a purged job that waits for a retry does not count as missed, whether it is in the log or in the history', (t) => {
   for (const limits of [{}, { retentionMs: 1_000 }]) {
     const { lone, connect, publish, report } = setUp({ limits })
     const say = connect()

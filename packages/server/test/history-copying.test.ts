@@ -98,7 +98,7 @@ function createCluster() {
   return { add, join, run, sent, liveTraffic }
 }
 
-test('a server copies from a distant disk rather than from nearby memory, and is then silent', (t) => {
+test('a server copies history from a distant server with a disk rather than a nearby one without, and then sends no more requests', (t) => {
   const { add, join, run, sent } = createCluster()
   const [disk, memory, fresh] = [add('disk'), add('memory'), add('disk')]
   disk.fill(0, base)
@@ -116,7 +116,7 @@ test('a server copies from a distant disk rather than from nearby memory, and is
   t.is(fresh.copier.nextDeadlineMs(), undefined)
 })
 
-test('copying a history range includes its removal marks but not its purged messages', (t) => {
+test('copying a history range includes its records of lost messages, but not its purged messages', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('memory'), add('memory')]
   source.fill(0, base)
@@ -148,7 +148,7 @@ test('a chunk that is damaged at the source is a gap until a server with an inta
   for (const { copier } of [source, fresh]) t.like(copier.status, { messages: base, missing: 0 })
 })
 
-test('a server serves no copy until the write that screens its history has ended', (t) => {
+test("other servers cannot copy a history until the messages that the cluster's ACLs reject have been removed from it", (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
@@ -161,7 +161,7 @@ test('a server serves no copy until the write that screens its history has ended
   t.like(fresh.copier.status, { messages: base, toCopy: 0, missing: 0 })
 })
 
-test("after a merge, the junior side's history ranges are copied once its policies have settled", (t) => {
+test("after a partition heals, the rejoining side's history is copied once its retention policy changes are logged again", (t) => {
   const { add, join, run } = createCluster()
   const [senior, junior] = [add('disk'), add('disk')]
   for (const server of [senior, junior]) server.fill(0, base)
@@ -176,7 +176,7 @@ test("after a merge, the junior side's history ranges are copied once its polici
   t.is(senior.archive.topics.count, base + 30)
 })
 
-test('an invalid part is not stored, and blocks no reader', (t) => {
+test('an invalid history transfer is not stored, and blocks no reader', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
@@ -187,7 +187,7 @@ test('an invalid part is not stored, and blocks no reader', (t) => {
   t.like(fresh.copier.status, { messages: 0, toCopy: 0, missing: 1 })
 })
 
-test('a chunk that comes twice in a part is refused', (t) => {
+test('a history transfer that contains a chunk twice is refused', (t) => {
   const { add, join, run } = createCluster()
   const [source, fresh] = [add('disk'), add('disk')]
   source.fill(0, base)
@@ -218,7 +218,7 @@ test('a range that begins and ends inside batches is copied exactly', (t) => {
   )
 })
 
-test('a copy is slower beside live traffic', (t) => {
+test('history is copied more slowly while there is live traffic', (t) => {
   const [alone, besideLive] = [false, true].map((isRecent) => {
     const { add, join, run, sent, liveTraffic } = createCluster()
     liveTraffic.isRecent = isRecent
@@ -231,7 +231,7 @@ test('a copy is slower beside live traffic', (t) => {
   t.true(0 < besideLive! && besideLive! < alone!, `${besideLive} parts against ${alone}`)
 })
 
-test('a neighbour below level 3 is sent nothing', (t) => {
+test('a neighbour below feature level 3 is sent no history messages', (t) => {
   const { add, join, run, sent } = createCluster()
   const [old, fresh] = [add('disk'), add('disk')]
   old.fill(0, base)

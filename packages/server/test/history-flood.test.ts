@@ -74,7 +74,7 @@ for (const medium of ['memory', 'disk'])
     [inOneBranch, 'junk/#'],
     [inManyBranches, '#'],
   ] as const)
-    test(`${medium}: a flood on ${junk(1)} with ${filter ?? 'no'} backlog is a gap only for its own readers`, (t) => {
+    test(`${medium}: a flood of topics like ${junk(1)} with ${filter ?? 'no'} backlog causes a gap only for subscribers of the flood`, (t) => {
       const { leave, flood, backlogOf } = server(medium === 'disk' ? new MemoryHistoryStore() : undefined)
       leave('good', 'good/#')
       leave('reader', junk(13_000))
@@ -89,7 +89,7 @@ for (const [access, verdict, filter] of [
   ['closed', 'allow', 'good/#'],
   ['open', 'deny', 'junk/#'],
 ] as const)
-  test(`${access} cluster: a flood is no gap for a user who may not read it`, (t) => {
+  test(`${access} cluster: messages lost in a flood are not reported as a gap to a user who may not read them`, (t) => {
     const { leave, flood, backlogOf } = server(undefined, access, (username) =>
       username === 'limited'
         ? [{ may: 'subscribe', filter, verdict }]
@@ -125,7 +125,7 @@ test('ACLs never hide the loss of a topic that they allow', (t) => {
   t.true(readable > 500)
 })
 
-test('topics lost in a flood without subscribers are recorded by name range once per-topic marks run out', (t) => {
+test('topics lost in a flood without subscribers are recorded by name range once the limit on per-topic records is reached', (t) => {
   const store = new MemoryHistoryStore()
   server(store).flood(inOneBranch)
   const policies = { all: () => [], covering: () => undefined, of: () => undefined, purgedUpTo: () => 0 }

@@ -76,7 +76,7 @@ test('a replay from a time reports messages that the default age hides while a b
 
 for (const limits of [undefined, { ageMs: 5_000 }, { messages: 6 }, { bytes: 7_000 }])
   for (const hasBacklog of [true, false])
-    test(`a slow replay has no silent hole: ${JSON.stringify({ limits, hasBacklog })}`, (t) => {
+    test(`a slow replay delivers every message or reports it as missed: ${JSON.stringify({ limits, hasBacklog })}`, (t) => {
       const s = new HistoryCore({ retentionMs: 5_000 })
       const from = { time: s.lone.nowMs }
       if (limits !== undefined) s.setPolicy('a', limits)

@@ -113,7 +113,7 @@ for (const limits of [{ messages: 1 }, { bytes: 1_500 }])
       )
     })
 
-test('only the filters of a subscriber that has changed are listed again', (t) => {
+test("the index of pending filters reads a subscriber's filters again only if that subscriber has changed", (t) => {
   const listed: string[] = []
   const subscriber = (id: string, cursor: number): Subscriber => ({
     id,

@@ -38,17 +38,17 @@ function readAll(reader: Reader): number[] {
   return indexes
 }
 
-test('a skip entry that is still in the log is a gap, reported once', (t) => {
+test('messages that a log entry records as lost in a partition are reported as a gap, once', (t) => {
   const reader = readerOf()
   readAll(reader)
   t.deepEqual([reader.isDone, reader.takeGap(), reader.takeGap()], [true, 4, 0])
 })
 
-test("a skip entry beyond a reader's end counts when that range is asked for", (t) => {
+test("missedIn counts messages lost in a partition even beyond the end of the reader's range", (t) => {
   t.is(readerOf({ end: 0 }).missedIn(0, 5), 4)
 })
 
-test('a reader whose caller counts skip entries does not report them', (t) => {
+test('with ignoresSkips, a reader does not report messages lost in a partition as a gap', (t) => {
   const reader = readerOf({ ignoresSkips: true })
   readAll(reader)
   t.deepEqual([reader.isDone, reader.takeGap()], [true, 0])
@@ -104,7 +104,7 @@ test('Reader.pick distinguishes denied messages from missing ones', (t) => {
   t.deepEqual([slices, Object.fromEntries(missing)], [[], { 1: 'lacked', 2: 'denied' }])
 })
 
-test('Reader.pick skips unrequested messages in a later section', (t) => {
+test('Reader.pick returns only the requested messages, also beyond the index up to which retention policies apply', (t) => {
   const slices = [1, 2, 3, 4].map((index) => ({ run: message(index), index }))
   const log = { base: 4, activitiesBetween: () => 0 }
   const history = {

@@ -19,7 +19,7 @@ function shown(skips: Skips, epoch: Epoch, readable = all) {
     .join()
 }
 
-test('a message that two sides have archived is shown from the one that rejoined first', (t) => {
+test('a message that two sides of a partition have archived is read from the side that rejoined first', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 2, 3]], [[a, 50, logOf(b)]])
   skips.add([[a, 60, p, 4, 6]], [[a, 60, logOf(c)]])
@@ -27,27 +27,27 @@ test('a message that two sides have archived is shown from the one that rejoined
   t.is(shown(skips, c, logOf(c)), '2-3,4-6', 'unless its archive is missing')
 })
 
-test('a skip entry also covers partitions that had merged into its side earlier', (t) => {
+test('the history includes messages from a partition that rejoined indirectly, through another partition', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
   skips.add([[b, 40, p, 5, 6]], [[b, 40, logOf(c)]])
   t.is(shown(skips, c), '5-6')
 })
 
-test('a skip entry covers a term only up to the index that its side of the partition had reached', (t) => {
+test("a rejoined partition contributes a term's messages only up to the log index that it had reached", (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, [...logOf(b, 12), ...logOf(c)]]])
   t.is(shown(skips, b), '1-2')
 })
 
-test('skips without an origin show each number once and in order, however they arrive', (t) => {
+test('overlapping ranges of skipped sequence numbers that name no source log yield each message once and in order', (t) => {
   const skips = new Skips()
   skips.add([[a, 60, p, 3, 5]])
   skips.add([[a, 50, p, 1, 3]])
   t.is(shown(skips, b), '1-3,4-5')
 })
 
-test('a message stays in the history when its skip is evicted', (t) => {
+test('a message from a rejoined partition stays readable after the record of its skipped sequence number is evicted', (t) => {
   const skips = new Skips()
   skips.add([[a, 50, p, 1, 6]], [[a, 50, logOf(b)]])
   skips.add(Array.from({ length: 10_000 }, (_, k): Skip => [a, 60, asPublisherId(`q${k}`), 1, 1]))

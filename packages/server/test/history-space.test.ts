@@ -16,7 +16,7 @@ function filled(limits: ConstructorParameters<typeof HistoryCore>[0] = {}, disk 
 }
 
 for (const diskBytes of [400 * mebibyte, 102_400 * mebibyte])
-  test(`300 MiB free of ${diskBytes / mebibyte} keep a policy's messages and waiting jobs`, (t) => {
+  test(`with 300 of ${diskBytes / mebibyte} MiB free on the disk, a policy's messages and waiting jobs are kept`, (t) => {
     const { s, chat, jobs, join } = filled({}, { diskBytes, roomBytes: 300 * mebibyte })
     s.lone.pass(130_000)
     t.deepEqual(s.page('chat'), { numbers: chat, gap: undefined })
@@ -27,7 +27,7 @@ for (const diskBytes of [400 * mebibyte, 102_400 * mebibyte])
   })
 
 for (const roomBytes of [200 * mebibyte, 0])
-  test(`a dip to ${roomBytes} free bytes erases nothing`, (t) => {
+  test(`a brief drop of free disk space to ${roomBytes} bytes evicts no history`, (t) => {
     const { s, chat, jobs, join } = filled()
     s.disk.roomBytes = roomBytes
     if (roomBytes > 0) chat.push(...s.publish('chat', 100))
@@ -81,7 +81,7 @@ test('on a disk that stays nearly full, jobs are evicted last, and the group and
   t.deepEqual(s.losses, { 'history disk-low': 300, 'pending disk-low': 200 - left.length })
 })
 
-test('a full history evicts plain messages before a backlog of more than half its size', (t) => {
+test('a full history evicts messages that no subscriber waits for before a backlog of more than half its size', (t) => {
   const { s, jobs, join } = filled({ historyBytes: 350_000 })
   s.publish('chat', 300)
   t.deepEqual(join(), jobs)
@@ -144,7 +144,7 @@ test('a damaged chunk is a gap only for its readers, and only where it was', (t)
   t.like(s.lone.core.groups(), [{ missed: 0 }])
 })
 
-test('below the disk reserve, history is evicted as soon as the log grows', (t) => {
+test('on a nearly full disk, history is evicted as soon as the log grows', (t) => {
   const s = new HistoryCore({ retentionMs: 2_000, retentionBytes: mebibyte })
   s.setPolicy('chat', month)
   s.publish('chat', 100)

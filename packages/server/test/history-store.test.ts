@@ -138,11 +138,11 @@ const contract = test.macro(async (t, open: (t: ExecutionContext) => Promise<Sub
   await fc.assert(property, { seed: 1, numRuns: 8, endOnFailure: true })
 })
 
-test('the memory store keeps the contract', contract, () =>
+test('the in-memory store satisfies the HistoryStore contract', contract, () =>
   Promise.resolve({ store: new MemoryHistoryStore(), close: () => Promise.resolve() }),
 )
 
-test('the disk store keeps the contract', contract, async (t) => {
+test('the disk store satisfies the HistoryStore contract', contract, async (t) => {
   const history = await openHistory({ path: newFolder(t), sync: false, segmentBytes: 4_000 })
   history.store.start({ onDamaged: () => t.fail('nothing is damaged'), warn: (info) => t.fail(info) })
   return history

@@ -8,7 +8,7 @@ for (const [branch, qos] of [
   ['dev/sensor/', 0],
 ] as const)
   for (const retentionMs of [2_000, 600_000])
-    test(`14,000 topics ${branch}N at QoS ${qos}, kept for ${retentionMs} ms, cost other readers nothing`, (t) => {
+    test(`14,000 topics ${branch}N at QoS ${qos}, kept for ${retentionMs} ms, cause no loss or gap for readers of other topics`, (t) => {
       const s = new HistoryCore({ retentionMs, quotaMemoryBytes: 10_000_000 }, 'memory')
       const time = s.lone.nowMs
       s.setPolicy('chat/#', { ageMs: 3_600_000 })

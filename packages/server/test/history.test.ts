@@ -231,7 +231,7 @@ test('a damaged chunk that no peer has is a gap, and the rest is still read', (t
   t.deepEqual(s.replay('room', { last: 9 }), { numbers: [0, 203, 204, 205], isShort: true })
 })
 
-test('policies apply to the last N up to a position, and not to the backlog after it', (t) => {
+test('in a replay, retention policies limit the last N messages before the resume position, but not the backlog after it', (t) => {
   const s = server()
   s.change('a', { does: 'set', limits: { messages: 2 } })
   s.publish(['b', 'b', 'a'])

@@ -64,7 +64,7 @@ test('an acknowledgement is capped at the last index sent', (t) => {
   t.is(fixture.inSync.acknowledgedByAll(), 3)
 })
 
-test('heirs are ordered by when they became in sync, not by when they joined', (t) => {
+test("the root's successors are ordered by when they became in sync, not by when they joined", (t) => {
   const fixture = new Fixture()
   const [x, y] = ['x', 'y'].map((name) => fixture.join(name).link)
   fixture.inSync.acknowledged(y!, 1, 0)
@@ -76,7 +76,7 @@ test('heirs are ordered by when they became in sync, not by when they joined', (
   )
 })
 
-test('a child that lags too long stops being an heir, and becomes the last heir once it has caught up', (t) => {
+test("a child that lags too long is removed from the root's successors, and becomes the last one once it has caught up", (t) => {
   const fixture = new Fixture()
   const [x, y] = ['x', 'y'].map((name) => fixture.join(name).link)
   for (const link of [x!, y!]) {
@@ -129,7 +129,7 @@ test('if all in-sync children lag, none is dropped, because a safe commit needs 
   t.is(fixture.inSync.nextDeadlineMs(), undefined, 'an expired lag limit must not cause a busy loop')
 })
 
-test('the loss of a child is announced only by a root, and only if the child was an heir', (t) => {
+test('the loss of a child is announced only by a root, and only if the child was one of its successors', (t) => {
   const fixture = new Fixture()
   const [x, y, z] = ['x', 'y', 'z'].map((name) => fixture.join(name))
   fixture.inSync.acknowledged(x!.link, 1, 0)
@@ -157,7 +157,7 @@ test('a new term starts with no child in sync, and a truncation lowers the ackno
   t.deepEqual(fixture.heirs(), [], 'what it acknowledged in the old term does not count')
 })
 
-test('a draining child is the last heir, and cannot succeed a draining root', (t) => {
+test('a draining child is last in the order of succession, and cannot succeed a draining root', (t) => {
   const fixture = new Fixture()
   const [x, y] = ['x', 'y'].map((name) => fixture.join(name).link)
   for (const link of [x!, y!]) fixture.inSync.acknowledged(link, 5, 5)

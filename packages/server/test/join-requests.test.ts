@@ -268,7 +268,7 @@ test('a root refuses join requests while it merges with another tree', (t) => {
   t.deepEqual(fixture.answers(), ['busy'])
 })
 
-test("a root accepts a junior root's join request, but refuses a senior root and asks to join it instead", (t) => {
+test('a root accepts the join request of a lower-ranked root, but refuses a higher-ranked one and asks to join it instead', (t) => {
   const fixture = rootFixture()
   fixture.asked(joinRequest('x', { root: true, length: 9 }))
   t.deepEqual(fixture.answers(), ['senior'])

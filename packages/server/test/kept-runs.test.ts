@@ -28,7 +28,7 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.record({ do: fc.constant('compact' as const), share }) },
 )
 
-test('kept runs match a plain array after any appends, truncations, drops and compactions', (t) => {
+test('KeptRuns matches a plain array of log entries after any appends, truncations, drops and compactions', (t) => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), fc.nat(50), (steps, base) => {
       const kept = new KeptRuns(base)
@@ -116,7 +116,7 @@ test('many thousand short runs are dropped bit by bit, and those that remain are
   t.true(kept.isEmpty)
 })
 
-test('compacted runs keep their topics, marks and bodies across joins and drops, and release their frames', (t) => {
+test('compacted log entries keep their topics, retain flags and bodies across joins and drops, and release their network buffers', (t) => {
   const kept = new KeptRuns(0)
   const runs = Array.from({ length: 5_000 }, (_, k) => {
     const body = new Uint8Array([1, 30, 300, 8_192, 8_193][k % 5]!).fill(k)

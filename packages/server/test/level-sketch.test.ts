@@ -10,7 +10,7 @@ const sketchOf = (topics: readonly string[]): TopicBloomFilter =>
     topics.length,
   )
 
-test('a sketch never rules out a filter that matches', (t) => {
+test('the topic Bloom filter never rules out a topic filter that matches', (t) => {
   const names = (...levels: string[]) =>
     fc.array(fc.constantFrom(...levels), { minLength: 1, maxLength: 3 }).map((each) => each.join('/'))
   const filters = fc.tuple(names('a', 'é', '', '+'), fc.constantFrom('', '/#')).map((parts) => parts.join(''))
@@ -30,7 +30,7 @@ test('a sketch never rules out a filter that matches', (t) => {
   t.true(matches > 100)
 })
 
-test('a sketch rules out nearly all filters with a level or a length that no topic has', (t) => {
+test('the topic Bloom filter rules out nearly all topic filters with a level or a length that no topic has', (t) => {
   const sketch = sketchOf(Array.from({ length: 1_024 }, (_, k) => `room/${k}/chat`))
   const misses = Array.from({ length: 1_000 }, (_, k) => `room/+/other${k}`)
   t.true(misses.filter((filter) => sketch.mayMatch(bloomKeysOf(filter))).length < 20)

@@ -27,7 +27,7 @@ test('only bytes after the last whole message restart the heartbeat timeout at a
   t.deepEqual(inputs, ['link-progress'])
 })
 
-test('a query is answered only on a link that was given the status', async (t) => {
+test('an operator query is answered only on a link whose status request was accepted', async (t) => {
   const [inputs, sent]: [string[], unknown[]] = [[], []]
   const shell = new LinkShell(
     ({ type }) => void inputs.push(type),

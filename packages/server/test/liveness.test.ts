@@ -108,7 +108,7 @@ function neighbours(...purposes: readonly ('parent' | 'child')[]) {
   return { liveness, time, peers, sent }
 }
 
-test("a parent's heartbeat is passed on, and answered, in the same moment; a child's is not", (t) => {
+test("a parent's heartbeat immediately triggers heartbeats to all neighbours, but a child's does not", (t) => {
   const { liveness, time, peers, sent } = neighbours('parent', 'child', 'child')
   time.nowMs += 237
   liveness.beat(peers[1]!, { type: 'HEARTBEAT', sentMs: 1, echoMs: undefined })

@@ -13,7 +13,7 @@ for (const [limits, count, isReleased] of [
   [{ offline: 'all' }, 200, false],
 ] as const)
   for (const medium of ['disk', 'memory'] as const)
-    test(`a purge releases a backlog's hold on the log only if no message is lost: ${JSON.stringify([limits, count, medium])}`, (t) => {
+    test(`after a purge, the log drops entries that a backlog needs only if no message is lost: ${JSON.stringify([limits, count, medium])}`, (t) => {
       const s = new HistoryCore({ retentionBytes: mebibyte, retentionMs: 5_000, ...limits }, medium)
       const isDurable = !('offline' in limits)
       s.lone.open()({ command: 'REGISTER', ...user })

@@ -186,7 +186,7 @@ test('queued messages are reported as replaced if different messages were logged
   )
 })
 
-test('entries covered by a skip entry are removed from the outbound queue', (t) => {
+test('queued entries are removed once the log declares their sequence numbers skipped', (t) => {
   const fixture = new Fixture()
   fixture.queue.add(pendingRun('b', 2))
   fixture.queue.add(pendingRun('b', 3))
@@ -197,7 +197,7 @@ test('entries covered by a skip entry are removed from the outbound queue', (t) 
   t.deepEqual(namesIn(fixture.queue.all()), ['b4'])
 })
 
-test('the stable index, prompt flag and batch receipt in a LOG are passed to their consumers', (t) => {
+test("a LOG message's cluster-wide applied index, request for immediate reports and batch receipt each reach their component", (t) => {
   const fixture = new Fixture()
   fixture.receive(1, ['a1', 'a2'], { everywhere: 1, prompt: true, held: 4 })
   t.deepEqual(fixture.held, [4])

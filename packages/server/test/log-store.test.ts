@@ -95,7 +95,7 @@ for (const [name, open] of [['memory', inMemory] as const, ['disk', onDisk] as c
     t.is(store.last, 750)
   })
 
-  test(`${name}: a sparse read returns one run, which later reads leave intact`, async (t) => {
+  test(`${name}: a sparse read returns a single batch of entries, which later reads leave intact`, async (t) => {
     const subject = await open(t)
     await subject.write([appended(1, 1, 500)])
     const indexes = [1, 250, 33, 500]

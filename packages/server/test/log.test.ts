@@ -190,7 +190,7 @@ test('a few entries do not keep their large frame in memory', (t) => {
   t.is(log.runFrom(1, 1).bytes.buffer.byteLength, 100)
 })
 
-test('a mixed run with a gap in any publisher is refused whole', (t) => {
+test('a batch from several publishers is refused as a whole if any of them has a gap in its sequence numbers', (t) => {
   const log = sample()
   const [last, p, q] = [log.last, log.lastNumber(asPublisherId('p')), log.lastNumber(asPublisherId('q'))]
   const runOf = (...numbered: [string, number][]): LogRun =>

@@ -63,7 +63,7 @@ test('an account that no server could have created is not offered, since the rep
   t.is(server.floodTo(parent)[0]?.type, 'LOGIN_REQUEST')
 })
 
-test('LOGIN_ALLOWED goes back at once, and is stored on the way', (t) => {
+test('LOGIN_ALLOWED is relayed to the requester at once, and its account is cached on the way', (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   const nonce = nonceAt(server, parent)
@@ -79,7 +79,7 @@ test('LOGIN_ALLOWED goes back at once, and is stored on the way', (t) => {
   t.deepEqual(server.floodTo(parent), [], 'this server knows it by now')
 })
 
-test('a provisional account denies no login, and the log overrides it', (t) => {
+test('an account cached from another server never denies a login, and the log overrides it', (t) => {
   const { node: server, parent, left, right } = node()
   server.receive(left, { type: 'LOGIN_REQUEST', nonce: 5, ...ann })
   server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
@@ -170,7 +170,7 @@ for (const [title, forge] of forged)
     t.is(server.floodTo(left)[0]?.type, 'LOGIN_ALLOWED', 'the genuine answer still counts')
   })
 
-test('a LOGIN_ALLOWED in the first round, which checks no secret, admits no client', (t) => {
+test('a LOGIN_ALLOWED in reply to a request for the salt, which checks no secret, admits no client', (t) => {
   const { node: server, parent } = node()
   server.logIn('ann', 'right')
   server.receive(parent, { type: 'LOGIN_ALLOWED', nonce: nonceAt(server, parent), ...ann })
@@ -308,7 +308,7 @@ test('a name that two trees have registered: the secret is tried with every salt
   t.deepEqual(infos(server), ['logged in as user ann'])
 })
 
-test('a registration that is truncated between the rounds is not reported as a wrong secret', (t) => {
+test('a registration that disappears between the salt lookup and the hash check is not reported as a wrong secret', (t) => {
   const { node: server, parent, left, right } = node()
   server.logIn('ann', 'right')
   server.floodTo(parent)

@@ -303,7 +303,7 @@ test('a redirected plain client first gets a login success; a client that asked 
   }
 })
 
-test('a cluster that is too slow admits no client', (t) => {
+test("a login is refused as overloaded while the server's outbound queue is full", (t) => {
   const fixture = new Fixture()
   fixture.fullQueue.size = queueLimitEntries
   fixture.begin(ann)

@@ -38,7 +38,7 @@ test('a truncated message gets the index at which it is logged again', (t) => {
   ])
 })
 
-test('a client that never reads its replies costs no more than its window', (t) => {
+test('the log positions kept for a client that never reads its replies are limited to the newest 1,000', (t) => {
   const places = new MessagePositions(() => undefined)
   for (let n = 1; n <= 5_000; n++) places.add(run(n, 1, 10 * n), 2 * n)
   t.is(places.between(0, 5_000).length, 1_000)

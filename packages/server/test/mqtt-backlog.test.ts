@@ -7,7 +7,7 @@ const reading = 'x'.repeat(1_000)
 
 for (const topic of ['dev/temperature', 'dev/lamp'])
   for (const policy of [undefined, { messages: 60 }, { ageMs: 4_000 }])
-    test(`QoS 0 on ${topic} with the policy ${JSON.stringify(policy)} costs a session nothing`, (t) => {
+    test(`QoS 0 messages on ${topic} with the policy ${JSON.stringify(policy)} use none of an offline session's backlog quota`, (t) => {
       const s = new HistoryCore({ backlogBytes: 20_000 })
       if (policy !== undefined) s.setPolicy('dev/#', policy)
       const resume = s.offlineSession('dev/#')
@@ -23,7 +23,7 @@ for (const topic of ['dev/temperature', 'dev/lamp'])
       t.deepEqual(resume(), { isPresent: true, texts: ['a', 'b', 'c'] })
     })
 
-test('QoS 0 that fills the history is evicted before a command', (t) => {
+test("QoS 0 messages that fill the history are evicted before an offline session's QoS 1 messages", (t) => {
   const s = new HistoryCore({ historyBytes: 100_000 })
   s.setPolicy('dev/#', { ageMs: 3_600_000 })
   const resume = s.offlineSession('dev/#')

@@ -15,7 +15,7 @@ const message = generate({
 })
 
 for (const end of ['resumes', 'closes'])
-  test(`a paused client is read ahead up to half the budget, which is free again when it ${end}`, async (t) => {
+  test(`a paused client's input is buffered up to half the read-ahead budget, which is released when it ${end}`, async (t) => {
     const budget = new ReadAheadBudget(1_000_000)
     const state = { isRead: true, isOpen: true }
     const handled: string[] = []

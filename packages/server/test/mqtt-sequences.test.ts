@@ -103,7 +103,7 @@ for (const topic of ['t', 'u'])
         }
       })
 
-test('Message Expiry 0 costs an offline session nothing', (t) => {
+test("messages with Message Expiry 0 use none of an offline session's backlog quota", (t) => {
   const { s, say } = mqttFixture({ backlogBytes: 20_000 })
   connect(s, {}, subscribe(1)).close()
   say(publish('a'))
@@ -167,7 +167,7 @@ test('new subscription options do not apply to the existing backlog', (t) => {
   t.deepEqual(connect(s, {}, subscribe(2), subscribe(2, { filter: 'u', identifier: 2 })).send(), ['b q1 #1'])
 })
 
-test('a filter keeps 64 former subscriptions, and then refuses to lower its QoS', (t) => {
+test('a filter keeps up to 64 replaced subscriptions for its backlog, after which lowering its QoS is refused', (t) => {
   const { s, say } = mqttFixture()
   const device = connect(s, {}, subscribe(1))
   for (const identifier of range(1, 70)) {
@@ -328,7 +328,7 @@ test('a shared subscription is granted only if it can be stored', (t) => {
   t.deepEqual(connect(s).send(), ['a q1'])
 })
 
-test('a malformed operation is reported, and stays out of the entry of the others', (t) => {
+test('a malformed session operation is reported and left out of the log entry, which keeps the other operations', (t) => {
   const [bodies, events]: [string[], unknown[]] = [[], []]
   const batcher = new OperationBatcher<Operation>(
     partial({

@@ -75,7 +75,7 @@ test("a PUBREL from a superseded connection does not release the new connection'
   t.false(receive(2, 7, 100))
 })
 
-test('an old CONNECT that a merge appends again does not take over the session', (t) => {
+test('an old CONNECT that is logged again after a partition heals does not take over the session', (t) => {
   const { connect, table } = projection()
   connect(2)
   connect(1)
@@ -145,7 +145,7 @@ test('QoS 2 waits for the log at each step, and resumes from the logged progress
   ])
 })
 
-test('the progress mark stays before an unacknowledged message, and a full window holds back later ones', (t) => {
+test("a session's logged position stays before an unacknowledged message, and a full window holds back later ones", (t) => {
   const { sending, deliver } = sender(undefined, 2)
   t.is(deliver(1, 11, 12, 13).length, 2)
   sending.acknowledged({ type: 'puback', id: 2 })

@@ -111,7 +111,7 @@ for (const filter of ['t', shared])
 for (const qos of [1, 2] as const)
   for (const end of ['reconnection', 'crash'])
     for (const acknowledged of qos === 1 ? [0, 100] : [0])
-      test(`2,500 retained messages at QoS ${qos} resume after ${acknowledged} and a ${end}`, (t) => {
+      test(`delivery of 2,500 retained messages at QoS ${qos} resumes after ${acknowledged} acknowledgements and a ${end}`, (t) => {
         const { s, say } = mqttFixture()
         publishAll(say, numbers(0, 2_500), qos, true)
         const first = connect(s, { receiveMaximum: 100 }, subscribe(qos, { filter: 'r/#' }))

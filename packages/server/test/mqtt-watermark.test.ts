@@ -32,7 +32,7 @@ function resumed(s: HistoryCore, k: number): string[] {
   return device.send()
 }
 
-test('idle sessions log one watermark per period, and nothing once the log is quiet', (t) => {
+test('idle sessions log one shared delivery position per period, and nothing once the log is quiet', (t) => {
   const { s, say } = fleet(50)
   say(publish('for others'))
   t.deepEqual(
@@ -45,7 +45,7 @@ test('idle sessions log one watermark per period, and nothing once the log is qu
   )
 })
 
-test('prompt acknowledgements share one watermark, and do not repeat after a crash', (t) => {
+test('sessions that acknowledge promptly share one logged position, and get no duplicates after a crash', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -58,7 +58,7 @@ test('prompt acknowledgements share one watermark, and do not repeat after a cra
   t.deepEqual([resumed(next, 2), resumed(next, 3)], [[], ['second q1']])
 })
 
-test('the watermark passes a slow session, which keeps its message', (t) => {
+test('the shared delivery position advances past a slow session, which keeps its unacknowledged message', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -71,7 +71,7 @@ test('the watermark passes a slow session, which keeps its message', (t) => {
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['first q1'], []])
 })
 
-test('the watermark waits for many slow sessions, and a faster one logs its own progress', (t) => {
+test('the shared delivery position waits if many sessions are slow, and a faster one logs its own progress', (t) => {
   const { s, say, devices } = fleet(20)
   const logged = operationsDuring(s, () => {
     say(...devices.map((_, k) => command(k, 'first')))
@@ -83,7 +83,7 @@ test('the watermark waits for many slow sessions, and a faster one logs its own 
   t.deepEqual([resumed(next, 18), resumed(next, 19)], [['first q1'], []])
 })
 
-test('an acknowledgement waits one sweep for the slower sessions, but no longer than 250 ms', (t) => {
+test('logging an acknowledgement waits one check interval for slower sessions, but no longer than 250 ms', (t) => {
   const { s, say, devices } = fleet(20)
   const loggedIfOthersAre = (arePrompt: boolean): string[] =>
     operationsDuring(s, () => {
@@ -97,7 +97,7 @@ test('an acknowledgement waits one sweep for the slower sessions, but no longer 
   t.deepEqual(loggedIfOthersAre(false), ['progress'])
 })
 
-test('the watermark does not pass a session that has gone offline', (t) => {
+test('the shared delivery position skips no message of a session that has gone offline', (t) => {
   const { s, say, devices } = fleet(2)
   devices[0]!.close()
   say(command(0, 'missed'), command(1, 'seen'))
@@ -106,7 +106,7 @@ test('the watermark does not pass a session that has gone offline', (t) => {
   t.deepEqual(resumed(s, 0), ['missed q1'])
 })
 
-test('the history keeps the message of a session that the watermark has passed', (t) => {
+test('the history keeps the unacknowledged message of a session that is behind the shared delivery position', (t) => {
   const { s, say } = fleet(2, { retentionBytes: 20_000 })
   say(command(0, 'open'))
   s.lone.pass(31_000)
@@ -115,7 +115,7 @@ test('the history keeps the message of a session that the watermark has passed',
   t.deepEqual([resumed(next, 0), resumed(next, 1)], [['open q1'], []])
 })
 
-test('resumed sessions begin to follow the watermark in steps', (t) => {
+test('resumed sessions switch to the shared delivery position in batches of 500', (t) => {
   const { s, say, devices } = fleet(600)
   for (const device of devices) device.close()
   for (const k of range(0, 600)) connect(s, { clientId: `d${k}` })

@@ -60,14 +60,14 @@ function answerIn(effects: readonly ServerEffect[]): ServerMessage | undefined {
   return sent?.type === 'send' ? sent.message : undefined
 }
 
-test('a server accepts offers for half the load difference, counting the clients already promised', (t) => {
+test('a server accepts offered clients up to half the load difference, counting the slots already reserved', (t) => {
   const server = new OfferTarget()
   t.deepEqual(server.offer(10, 3), { type: 'OFFER_RESULT', count: 3, clients: 3 })
   t.deepEqual(server.offer(10, 100), { type: 'OFFER_RESULT', count: 3, clients: 6 })
   t.deepEqual(server.offer(7, 1), { type: 'OFFER_RESULT', count: 0, clients: 6 })
 })
 
-test('a promised client is counted once when it arrives, and forgotten if it never does', (t) => {
+test('a client with a reserved slot is counted once when it arrives, and no longer if it never does', (t) => {
   const server = new OfferTarget()
   server.offer(10, 4)
   server.join(1)

@@ -34,7 +34,7 @@ function childOf({ term, origins }: Server, founder: string, time: { nowMs: numb
 }
 
 for (const name of ['first', 'restarted'])
-  test(`a new log with a slow clock is junior to that of the ${name} server, also at their children`, (t) => {
+  test(`a newer log founded with a slow wall clock ranks below that of the ${name} server, also at their children`, (t) => {
     const time = { nowMs: 0 }
     const real = server(name, 'first', time)
     real.origins.becameRoot()

@@ -52,7 +52,7 @@ test('each callback runs once, when its own entry is applied', (t) => {
   t.deepEqual(fixture.applied, ['b at 8'])
 })
 
-test('a skip entry counts as applying the own entries that it covers, and makes the server announce its users again', (t) => {
+test("if the log skips this server's sequence numbers, their callbacks run and the server announces its users again", (t) => {
   const fixture = new Fixture()
   for (const name of ['a', 'b', 'c']) fixture.publishNamed(name)
   fixture.applySkip([['somebody', 9]], 4)

@@ -185,7 +185,7 @@ const success: ServerMessageOf<'AUTHENTICATION_SUCCESS'> = {
   ...{ epochNumber: 1, everywhere: 0, contacts: [], clock, you: address('me') },
 }
 
-test('an orphan probes all known servers at once: ancestors, heirs and contacts', (t) => {
+test("an orphan probes all known servers at once: ancestors, the root's successors and other contacts", (t) => {
   const fixture = new Fixture({ contacts: [address('far')], disk: {} })
   const all = ['parent', 'root', 'heir', 'far']
   fixture.begin(['parent', 'root'], ['heir'], Object.fromEntries(all.map((name) => [name, silent])))
@@ -203,7 +203,7 @@ test('an orphan joins the server that accepts its probe, and closes its other li
   t.is(fixture.search.nextDeadlineMs(), undefined, 'the search is over')
 })
 
-test('an heir joins the first willing server, while a deeper orphan waits briefly for nearer ancestors', (t) => {
+test('a successor of the lost root joins the first willing server, while a deeper orphan waits briefly for nearer ancestors', (t) => {
   const heir = new Fixture()
   heir.begin(['root'], ['me', 'h'], { root: silent, h: accepts })
   t.deepEqual(heir.acceptedBy, ['h'])
@@ -217,7 +217,7 @@ test('an heir joins the first willing server, while a deeper orphan waits briefl
   t.deepEqual(below.acceptedBy, ['root'])
 })
 
-test('in strict mode, an overestimated latency does not keep an heir from its new root for a whole poll', (t) => {
+test('in strict mode, an overestimated latency does not keep a child of the lost root from its new root for a whole poll', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.links.slowestLatencyMs = () => 50
   Object.assign(fixture.search['needs'], {
@@ -234,7 +234,7 @@ test('in strict mode, an overestimated latency does not keep an heir from its ne
   t.deepEqual(fixture.acceptedBy, ['h'])
 })
 
-test('a join request may take as long as the poll of a near server with a distant root did', (t) => {
+test('the timeout of a join request allows for how long the same server took to answer the poll', (t) => {
   const fixture = new Fixture({ timing: { attachTimeoutMs: 400 } })
   fixture.begin(['near', 'root'], [], { near: silent })
   fixture.retry.timedOut(address('near'))
@@ -274,7 +274,7 @@ test('an orphan joins a nearer ancestor that answers in time', (t) => {
   t.deepEqual(fixture.acceptedBy, ['grandparent'])
 })
 
-test('an heir takes over only after two polls with the same result', (t) => {
+test('a successor of the lost root takes over only after two polls with the same result', (t) => {
   const fixture = new Fixture()
   fixture.begin(['root'], ['me', 'h'], { root: silent, h: gone })
   t.deepEqual(fixture.founded, [], 'the root is connected, and not yet given up')
@@ -313,7 +313,7 @@ test('a different result in the second poll causes a third poll', (t) => {
   )
 })
 
-test('an heir never takes over while a better-ranked orphan exists', (t) => {
+test('a successor of the lost root never takes over while a better-ranked orphan exists', (t) => {
   const fixture = new Fixture()
   fixture.begin(['root'], ['h', 'me'], { root: gone, h: orphan({ epochNumber: 1, index: 5, rank: 0 }) })
   fixture.pass(60_000)
@@ -321,7 +321,7 @@ test('an heir never takes over while a better-ranked orphan exists', (t) => {
   t.true(fixture.dialled.length > 100, 'it goes on asking')
 })
 
-test('an heir waits for another heir that is connected and silent', (t) => {
+test('a successor of the lost root waits for another successor that is connected but does not answer', (t) => {
   const fixture = new Fixture({ timing: { graceMs: 2_000 } })
   fixture.begin(['root'], ['me', 'h'], { root: gone, h: silent })
   fixture.pass(5_900)
@@ -330,7 +330,7 @@ test('an heir waits for another heir that is connected and silent', (t) => {
   t.deepEqual(fixture.founded, [{ isCertainlyAlone: false }], 'but not for ever')
 })
 
-test('an heir does not wait for far contacts whose connection does not open', (t) => {
+test('a successor of the lost root does not wait for distant servers whose connection does not open', (t) => {
   const fixture = new Fixture({ contacts: [address('far')], disk: {}, timing: { pollMinMs: 50 } })
   fixture.begin(['root'], ['me', 'h'], { root: gone, h: gone, far: dialling })
   fixture.pass(49)
@@ -339,7 +339,7 @@ test('an heir does not wait for far contacts whose connection does not open', (t
   t.deepEqual(fixture.founded, [{ isCertainlyAlone: false }], 'the far contact may still be alive')
 })
 
-test('an orphan that was not an heir becomes root only after the grace period, if no heir is left', (t) => {
+test('an orphan that was not in the line of succession becomes root only after the grace period, if no successor is left', (t) => {
   const fixture = new Fixture({ timing: { graceMs: 2_000 } })
   fixture.begin(['parent', 'root'], ['h'], { parent: gone, root: gone, h: gone })
   fixture.pass(1_999)

@@ -145,7 +145,7 @@ for (const [from, to] of [
   })
 }
 
-test('a client that moved during a partition counts as one holder, and publishes no duplicate', async (t) => {
+test('a client that changed servers during a partition does not take over its own session, and publishes no duplicate', async (t) => {
   const pair = await Pair.of(t)
   const [here, there] = pair.servers
   const observer = await logIn(t, here, {})
@@ -171,7 +171,7 @@ test('a client that moved during a partition counts as one holder, and publishes
   t.notRegex(pair.log, /lost [0-9]+ message/)
 })
 
-test('two clients without a holder name count as one: the older is closed, and a lost message is logged', async (t) => {
+test('if two clients without instance ids share a session across a partition, the older is closed and a lost message is logged', async (t) => {
   const pair = await Pair.of(t)
   const [here, there] = pair.servers
   const first = await logIn(t, here, {})

@@ -39,7 +39,7 @@ function newServer() {
   return { hashing, check }
 }
 
-test('a ticket of release 2d5258b8 spares the hash, and does not replace the password', async (t) => {
+test('a login ticket from release 2d5258b8 saves hashing the password, but does not replace it', async (t) => {
   const { check, hashing } = newServer()
   const { ok, ticket } = await check('horse', releasedTicket)
   t.true(ok)

@@ -66,7 +66,7 @@ test('the incrementally listed filters equal those from a full scan of the sessi
   t.true(listed > 1_000)
 })
 
-test('offline sessions are visited once, and not in later steps', (t) => {
+test('the archiver examines an unchanged offline session only once', (t) => {
   const { table, filters, sessions, log, connect, last } = fixture()
   for (let k = 0; k < 100; k++) {
     connect(0, `k${k}`)

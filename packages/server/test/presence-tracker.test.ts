@@ -109,7 +109,7 @@ class Fixture {
 
 const at = (index: number): unknown => [[term(1), index]]
 
-test('one delivery mark covers all connections whose login is in the log, and is not repeated', (t) => {
+test('one logged delivery position covers all connections whose login is in the log, and is not repeated', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 40)
   fixture.connect(2, 30)
@@ -121,7 +121,7 @@ test('one delivery mark covers all connections whose login is in the log, and is
   t.deepEqual(fixture.confirm(), { upTo: 2, at: at(40), behind: [] })
 })
 
-test('a lagging connection is listed separately, and does not hold back the mark', (t) => {
+test('a lagging connection is listed separately, and does not hold back the shared delivery position', (t) => {
   const fixture = new Fixture()
   fixture.connect(1, 5_000)
   fixture.connect(2, 4_500)
@@ -202,7 +202,7 @@ test('a resumed session is logged as a continuation', (t) => {
   t.deepEqual(fixture.published, [['login', { connections: [[1, 'ann']], again: true }]])
 })
 
-test('for a plain client only settled writes count as delivered, until it closes cleanly', (t) => {
+test('for a client that sends no confirmations, recent writes count as delivered only once it closes cleanly', (t) => {
   const fixture = new Fixture()
   const [plain, other] = [fixture.connect(1, 10), fixture.connect(2, 10)]
   fixture.connect(3, 10, 'resume')
@@ -226,7 +226,7 @@ test('for a plain client only settled writes count as delivered, until it closes
   )
 })
 
-test("a login beside an older connection that seems alive gets that connection's unsettled messages", (t) => {
+test("if a user's older connection still seems alive, a new login gets the messages that it may not have received", (t) => {
   const backlogOf = (
     written: number,
     settled: number,
@@ -295,7 +295,7 @@ test('a connection gets its backlog although a snapshot has both its login and t
   fixture.applyAll(8)
 })
 
-test('a connection over the limit gets no backlog, and leaves it to the next one', (t) => {
+test('a connection over the per-user limit gets no backlog, which is kept for the next connection', (t) => {
   const fixture = new Fixture()
   fixture.rows.set('user1', fullRow)
   t.plan(2)
@@ -358,7 +358,7 @@ test('a closing connection that does not end within a second counts as fully del
   t.is(fixture.tracker.nextDeadlineMs(), undefined)
 })
 
-test('a closing connection is logged out at once if its client confirms or has no unsettled writes', (t) => {
+test('a closing connection is logged out at once if its client sends confirmations or all its writes count as delivered', (t) => {
   const fixture = plainAndConfirming()
   fixture.tracker.leave(asClientId(2), { isEnding: true })
   t.deepEqual(fixture.published, [
@@ -372,7 +372,7 @@ test('a closing connection is logged out at once if its client confirms or has n
   ])
 })
 
-test('the mark of a closing connection covers only settled writes, and a truncation lowers it', (t) => {
+test('the delivery position of a closing connection excludes recent writes, and a log truncation lowers it', (t) => {
   const fixture = plainAndConfirming()
   fixture.tracker.leave(asClientId(1), { isEnding: true })
   fixture.written.delete(asClientId(1))
@@ -401,7 +401,7 @@ test('confirmations do not carry over to a restarted log', (t) => {
   t.like(fixture.confirm(), { at: at(30) })
 })
 
-test('a resumed connection over the limit also leaves the backlog to the next one', (t) => {
+test('a resumed connection over the per-user limit leaves the backlog to the next connection', (t) => {
   const fixture = new Fixture()
   fixture.rows.set('user1', fullRow)
   t.plan(1)

@@ -258,7 +258,7 @@ test('a redirected user that does not arrive goes offline at its deadline, not b
   t.deepEqual(presenceEvents(...log, login(1, 1)), [true, false, true])
 })
 
-test('an overdue report does not affect a user that has arrived, is moving again or never moved', (t) => {
+test('the timeout of a redirect does not affect a user that has arrived, is moving again or never moved', (t) => {
   t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), overdue(0, 1)), [true])
   t.deepEqual(presenceEvents(login(0, 1), moved(0, 1), login(1, 1), moved(1, 1), overdue(0, 1)), [true])
   t.deepEqual(presenceEvents(login(0, 1), overdue(0, 1)), [true])
@@ -312,7 +312,7 @@ test('a user has a limited number of named devices, and a further one is not rec
   t.true(presence.hasRoomFor('ann'))
 })
 
-test('a subscription from before the first login counts from there, also if its server was declared gone', (t) => {
+test("a durable subscription that starts before a device's first logged login moves its cursor back, also if its server was declared gone", (t) => {
   const device = 'bob\nphone'
   const activity = entryOf(1, 'activity', {})
   const login = entryOf(0, 'login', { connections: [[1, device]] })
@@ -355,7 +355,7 @@ test('the incremental index of backlogs equals a full scan of the rows', (t) => 
   )
 })
 
-test('a connected user is visited once, until old entries reach its offset', (t) => {
+test('the backlog index examines a connected user only once, until archiving reaches its offset', (t) => {
   const presence = applyAll(fresh(), [
     entryOf(0, 'login', { connections: [[1, 'ann']] }),
     entryOf(0, 'delivered', { upTo: 1, at: [[epoch, 100]], behind: [] }),

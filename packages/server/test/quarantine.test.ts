@@ -13,7 +13,7 @@ for (const [firstTerm, rules, kind] of [
   [cluster, 'incomplete', 'barrier'],
   [own, 'later', 'activity'],
 ] as const)
-  test(`a restarted root whose log begins with ${firstTerm} checks its quarantined entries against ${rules} ACLs`, (t) => {
+  test(`a restarted root whose log begins with ${firstTerm} checks the entries held back from an unrelated log in the mode "${rules}"`, (t) => {
     const queue = new OutboundQueue()
     queue.add(EntryRun.of({ publisher: asPublisherId('p'), n: 1, kind: 'activity', body: Uint8Array.of(1) }))
     const known: string[] = []

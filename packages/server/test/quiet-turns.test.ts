@@ -66,7 +66,7 @@ test('without state changes, neither a due heartbeat nor the end of a turn calls
   t.deepEqual(counts, { ticks: 0, ends: 0, linkTicks: 1 })
 })
 
-test("a state change causes a full turn, and recomputes the components' deadlines", (t) => {
+test("a state change runs all end-of-turn work, and recomputes the components' deadlines", (t) => {
   const { turn, counts, due, turnChanges } = turnWithCounts()
   t.is(turn.nextDeadlineMs(), 50)
   due.atMs = 20
@@ -78,7 +78,7 @@ test("a state change causes a full turn, and recomputes the components' deadline
   t.is(turn.nextDeadlineMs(), 20)
 })
 
-test("any component's deadline causes a full turn", (t) => {
+test("all end-of-turn work runs when any component's deadline passes", (t) => {
   const { turn, counts, due, time, turnChanges } = turnWithCounts()
   due.atMs = 20
   turnChanges.note()
@@ -89,7 +89,7 @@ test("any component's deadline causes a full turn", (t) => {
   t.deepEqual(counts, { ticks: 1, ends: 2, linkTicks: 1 })
 })
 
-test('an idle server runs a full turn when retention is due', (t) => {
+test('an idle server runs all end-of-turn work when retention is due', (t) => {
   const { turn, counts, due } = turnWithCounts()
   due.isRetentionDue = true
   turn.end()
@@ -143,7 +143,7 @@ test('a turn with a client command or an incoming link is not skipped', (t) => {
   t.true((server.core.nextDeadlineMs() ?? Infinity) < Infinity, 'the new link has an authentication deadline')
 })
 
-test('a root sends an "everywhere" acknowledgement in the turn in which the entry becomes stable', (t) => {
+test('a root sends an "everywhere" acknowledgement in the turn in which it learns that all servers have applied the entry', (t) => {
   const server = new ManualCore()
   server.turn({ type: 'start' })
   server.logIn({ ackLevel: 'everywhere' })

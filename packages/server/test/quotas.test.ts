@@ -55,13 +55,13 @@ test('after any allocations and releases, the total stays within the quota and t
   )
 })
 
-test("one user's data above the limit leaves the reserve to the others", (t) => {
+test("one user's data above the limit does not use up the quota reserved for other users", (t) => {
   const { usage, fill } = quotaOf(1_600)
   usage.add('old', 5_000)
   t.deepEqual([fill('old'), fill('new')], [5_000, 93])
 })
 
-test('a user that exceeds its share through several servers leaves the reserve too', (t) => {
+test('a user that exceeds its share through several servers does not use up the quota reserved for other users', (t) => {
   const { usage, fill, quota } = quotaOf(1_600)
   for (const user of ['a', 'b']) usage.add(user, 400)
   quota.noteExcess()
@@ -128,7 +128,7 @@ test('a full session table admits clean clients, stored sessions and other users
   await device(t, server, { ...persistent('d1'), ...ann.mqtt })
 })
 
-test('pipelined retained messages leave the reserve, and a will does not take it either', async (t) => {
+test('neither pipelined retained messages nor a retained will can use the quota reserved for other users', async (t) => {
   const server = await serve(t, { retainedBytes: 100_000 })
   const ann = await registered(t, server, 'ann')
   const payload = 'x'.repeat(2_000)
@@ -184,7 +184,7 @@ test('filters past the quota are denied with the reason, and are freed with thei
   await eventually('nothing is held', () => usedOf(server, 'connection-memory').used === 0)
 })
 
-test('--max-connections keeps a reserve once it is large enough for one', async (t) => {
+test('--max-connections reserves slots for other users once the limit is large enough', async (t) => {
   const server = await serve(t, { maxConnections: 48 })
   const logIn = (fields: object) =>
     new RawClient(t, server).ask({ command: 'LOGIN', features: ['topics'], ...fields })

@@ -70,7 +70,7 @@ for (const [title, topicOf] of [
   ['300 topics in turn', (index: number) => index % 300],
   ['scattered topics', (index: number) => (index * index) % 1_009],
 ] as const)
-  test(`messages of ${title} come in order, and one at a time at a bounded cost`, (t) => {
+  test(`archived messages of ${title} are read in order, and reading them one at a time has a bounded cost`, (t) => {
     const { store, read } = archiveOf(topicOf)
     const all = numbers(1, 2_000)
     t.deepEqual(

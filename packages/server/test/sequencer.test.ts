@@ -328,7 +328,7 @@ test("the sequencer follows a standby clock's redirect to the leader, while mess
   t.deepEqual(fixture.ordered(), ['a1'])
 })
 
-test('a skip entry unblocks the entries after the sequence numbers that it covers', (t) => {
+test("an entry that skips missing sequence numbers unblocks the publisher's later entries", (t) => {
   const fixture = new Fixture()
   fixture.queueUp('a3')
   fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
@@ -339,7 +339,7 @@ test('a skip entry unblocks the entries after the sequence numbers that it cover
   t.is(fixture.log.lastNumber(asPublisherId('a')), 3)
 })
 
-test('a skip entry is ordered after any queued entries that it covers', (t) => {
+test('an entry that skips sequence numbers is ordered after any queued entries with those numbers', (t) => {
   const fixture = new Fixture()
   fixture.arrive({ ...pending('s', 1), kind: 'skip', body: bytes(JSON.stringify([['a', 2]])) })
   fixture.queueUp('a1', 'a2')

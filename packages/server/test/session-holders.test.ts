@@ -135,7 +135,7 @@ class Fixture {
   }
 }
 
-test('the later resume keeps the session, and any resume wins against a holder that never resumed', (t) => {
+test('the client that resumed a session last keeps it, and any client that resumed wins against one that never did', (t) => {
   const fixture = new Fixture()
   fixture.begin()
   fixture.applyClaim(1, 5)
@@ -147,7 +147,7 @@ test('the later resume keeps the session, and any resume wins against a holder t
   t.false(fixture.isHeld)
 })
 
-test('with equal resume stamps, both servers choose the same holder: by holder mark, then by server id', (t) => {
+test('if two resumptions have equal timestamps, both servers choose the same client: by instance id, then by server id', (t) => {
   for (const [ours, theirs, home, isLeft] of [
     ['aaaaaaaa', 'bbbbbbbb', 'a#1', false],
     ['bbbbbbbb', 'aaaaaaaa', 'z#1', true],
@@ -162,7 +162,7 @@ test('with equal resume stamps, both servers choose the same holder: by holder m
   }
 })
 
-test('a holder that moves faster than the log stays connected, and gets no takeover notice later', (t) => {
+test('a client that changes servers before its last resumption has replicated stays connected, and gets no takeover notice later', (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume('aaaaaaaa')
   fixture.applyClaim(1, stamp + 1, 'aaaaaaaa')
@@ -173,7 +173,7 @@ test('a holder that moves faster than the log stays connected, and gets no takeo
   t.deepEqual(fixture.notices, [])
 })
 
-test('a server with a slow wall clock still issues resume stamps above those from the log or its parent', (t) => {
+test('a server with a slow wall clock still gives a resumption a timestamp above those from the log or its parent', (t) => {
   const fixture = new Fixture()
   fixture.applyClaim(1, now + 50_000)
   t.is(fixture.resume(), now + 50_001)
@@ -242,7 +242,7 @@ test('a log restart republishes all sessions held here, new or resumed', (t) => 
   ])
 })
 
-test('a skip entry for this server republishes its sessions, and one for another server does not', (t) => {
+test("a server republishes its sessions if the log reports its own entries as lost, but not another server's", (t) => {
   const fixture = new Fixture()
   const stamp = fixture.resume()
   fixture.flush()

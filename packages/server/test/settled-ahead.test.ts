@@ -3,7 +3,7 @@ import test from 'ava'
 import { Group } from '#dist/core/broker/groups/group-rows.js'
 import { SettledAhead, type SettledAheadNeeds } from '#dist/core/broker/groups/settled-ahead.js'
 
-test('each finished job frees capacity once, until its entry is applied or its term ends', (t) => {
+test("a finished job frees its worker's capacity before the commit and counts once, until its entry is applied or the term ends", (t) => {
   const settle = (outcome: string, ...indexes: number[]) =>
     Buffer.from(JSON.stringify([{ does: 'settle', group: 'g', member: 1, lease: 'l', outcome, indexes }]))
   const bodies = [settle('done', 1, 2), settle('done', 2, 9), settle('failed', 3)]

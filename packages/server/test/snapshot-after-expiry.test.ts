@@ -88,18 +88,18 @@ function skipsOf(server: ManualCore): unknown[] {
     .flatMap(({ body }) => JSON.parse(new TextDecoder().decode(body)) as unknown[])
 }
 
-test('a queued entry of a forgotten publisher is sent with a skip entry for its earlier numbers', (t) => {
+test('if a snapshot has expired a publisher, its queued entry is sent with an entry that skips its earlier sequence numbers', (t) => {
   const server = backFromSleep([])
   t.deepEqual(skipsOf(server), [[sleeper, 2], 'expired'], 'only the queued publisher is restored')
   t.false(server.effects.some((effect) => effect.type === 'report' && effect.event.event === 'history-lost'))
   t.is(server.core.inspect().lastIndex, 50)
 })
 
-test('no skip entry is sent if the snapshot still knows the publisher', (t) => {
+test('no sequence numbers are skipped if the snapshot still knows the publisher', (t) => {
   t.deepEqual(skipsOf(backFromSleep([[sleeper, 2]])), [])
 })
 
-test('no skip entry is sent if the snapshot is ahead of the queued entry', (t) => {
+test('no sequence numbers are skipped if the snapshot is ahead of the queued entry', (t) => {
   const server = backFromSleep([[sleeper, 7]])
   t.deepEqual(skipsOf(server), [])
   t.is(server.core.inspect().pendingCount, 0)

@@ -32,7 +32,7 @@ for (const [query, expected] of [
   ['?subscribe=%23', [1, 2, 5, 6]],
   ['?subscribe=quiet', [5, 6]],
 ] as const)
-  test(`${query} continues from each of its ids, at another server`, async (t) => {
+  test(`the event stream ${query} resumes from each of its event ids, at another server`, async (t) => {
     const root = await serve(t)
     const child = await serveChildOf(t, root)
     for (const [k, topic] of ['a&retain', 'b&retain', 'room', 'room'].entries()) await say(root, topic, k + 1)

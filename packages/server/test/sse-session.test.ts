@@ -38,7 +38,7 @@ function resume(lastId: string, liveFrom: number, answer: object = {}) {
   return { session, fields }
 }
 
-test('history beyond the position of a stream is not sent again as live messages', (t) => {
+test("messages replayed beyond an event stream's position are not sent again as live messages after it resumes", (t) => {
   const first = resume(`10.8.0 ${epoch}`, 20)
   first.session.message({ epoch, index: 12, publisher, n: 1, past: 'replayed' }, '12')
   t.deepEqual(first.fields('data'), ['12'])
@@ -67,7 +67,7 @@ test('history that lacks messages is reported', (t) => {
   t.deepEqual([fields('event').at(-1), fields('data').includes('{"missed":3}')], ['incomplete', true])
 })
 
-test('messages that a stream has missed before it resumes within its history are a gap', (t) => {
+test('an event stream that resumes during its replay reports the messages missed meanwhile as a gap', (t) => {
   const { fields } = resume(`10.8.5 ${epoch}`, 20, { missed: 3 })
   t.deepEqual(
     fields('event').filter((name) => name !== 'position'),

@@ -2,7 +2,7 @@
 import test from 'ava'
 import { StabilityDemand } from '#dist/core/replication/log/stability-demand.js'
 
-test('a stability demand is sent to the parent once', (t) => {
+test('a client\'s wait for an "everywhere" acknowledgement is reported to the parent once', (t) => {
   const demand = new StabilityDemand()
   t.false(demand.takePending())
   demand.ask()
@@ -11,7 +11,7 @@ test('a stability demand is sent to the parent once', (t) => {
   t.is(demand.upTo, 0, 'the entry has no index yet')
 })
 
-test('at a root, the demand follows the last ordered index until all ready entries are ordered', (t) => {
+test('at a root, the index awaited for an "everywhere" acknowledgement advances until all ready entries are ordered', (t) => {
   const demand = new StabilityDemand()
   demand.placed(4, true)
   t.is(demand.upTo, 0, 'no client waits')
@@ -23,7 +23,7 @@ test('at a root, the demand follows the last ordered index until all ready entri
   t.is(demand.upTo, 9, 'later entries are not waited for')
 })
 
-test('a demand from the parent only rises, unless the log is truncated or restarted', (t) => {
+test('the index that the parent reports as awaited for "everywhere" acknowledgements only rises, unless the log is truncated or restarted', (t) => {
   const demand = new StabilityDemand()
   demand.learned(5)
   demand.learned(3)

@@ -47,7 +47,7 @@ const resumed = (home: string, stamp: number, mark: string): LogEntry => ({
   body: bytes(JSON.stringify({ sessions: [[id, stamp, mark]] })),
 })
 
-test("a client that moves faster than the log stays connected, although its previous server's wall clock is ahead", (t) => {
+test("a client that changes servers before its last resumption has replicated stays connected, although its previous server's wall clock is ahead", (t) => {
   const { takeovers, closed } = served()
   takeovers.apply(resumed('there', aheadMs, ours), 1)
   takeovers.apply(resumed('here', hereMs, ours), 2)

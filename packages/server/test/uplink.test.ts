@@ -102,7 +102,7 @@ test('an entry that is already in the queue or the log is not queued again', (t)
   t.is(fixture.queue.size, 1)
 })
 
-test('the entries of our own clients count as held when the parent confirms their batch, each once', (t) => {
+test('local clients\' entries reach the ack level "held" once, when the parent confirms their batch', (t) => {
   const fixture = new Fixture()
   fixture.becomeChild()
   fixture.uplink.publish(EntryRun.of(pending('a', 1)))
@@ -214,7 +214,7 @@ test('truncated entries are resent to the parent unless the new log has them', (
   t.deepEqual(fixture.flush(), [[parent, 'UP', 1, 'a2']])
 })
 
-test('the confirm flag for a waiting client is sent once, and again to a new parent', (t) => {
+test("a waiting client's request for an immediate receipt is sent to the parent once, and again to a new parent", (t) => {
   const fixture = new Fixture()
   fixture.becomeChild('first')
   const isAwaited = (): (boolean | undefined)[] => {
@@ -237,7 +237,7 @@ test('the confirm flag for a waiting client is sent once, and again to a new par
   t.deepEqual(isAwaited(), [true], 'the first parent may have died before it said so')
 })
 
-test('the prompt flag for a client that waits for stability is sent once with its message', (t) => {
+test('a message that awaits an "everywhere" acknowledgement is sent to the parent with the prompt flag, and later ones are not', (t) => {
   const fixture = new Fixture()
   const parent = fixture.becomeChild()
   const isPrompt = (): (boolean | undefined)[] => {

@@ -22,7 +22,7 @@ test('large writes share memory, except those that a socket still holds', (t) =>
   t.true(Buffer.concat(chunks(2)).equals(waiting))
 })
 
-test('a copy has memory of its own size, and is made only once', (t) => {
+test("copyOut returns a buffer of exactly the data's size, and does not copy such a buffer again", (t) => {
   const buffer = new WriteBuffer()
   const copy = buffer.copyOut(buffer.join(chunks(1)))
   buffer.join(chunks(2))
