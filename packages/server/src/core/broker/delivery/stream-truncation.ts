@@ -15,11 +15,7 @@ export class StreamTruncation implements LogProjection {
     for (const stream of streams.all) {
       stream.before = Math.min(stream.before, end)
       if (stream.presenceAfter !== undefined) stream.presenceAfter = Math.min(stream.presenceAfter, end)
-      stream.skippedRanges = stream.skippedRanges
-        .filter(([from]) => from < end)
-        .map(([from, to]) => [from, Math.min(to, end)] as const)
-      if (stream.durableBacklog !== undefined)
-        stream.durableBacklog = truncateBacklog(stream.durableBacklog, end)
+      limitBacklog(stream, end)
       if (stream.cursor <= end) continue
       stream.furthest = Math.max(stream.furthest, stream.cursor)
       if (stream.format === 'plain') rememberDelivered(stream, end, truncated)
@@ -41,8 +37,7 @@ export class StreamTruncation implements LogProjection {
       stream.furthest = Math.max(stream.furthest, stream.cursor)
       stream.cursor = Math.min(stream.cursor, common)
       stream.before = Math.min(stream.before, common)
-      stream.skippedRanges = []
-      stream.durableBacklog = undefined
+      limitBacklog(stream, common)
       stream.isListDue = stream.presenceAfter !== undefined
     }
   }
@@ -56,6 +51,14 @@ export class StreamTruncation implements LogProjection {
     for (const client of clients)
       this.needs.outbox.sendToClient(client, { type: 'epoch-started', epoch, index })
   }
+}
+
+/** Up to `end` the log is unchanged, so the backlog still omits what the client has confirmed or was offline for. */
+function limitBacklog(stream: Stream, end: LogIndex): void {
+  stream.skippedRanges = stream.skippedRanges
+    .filter(([from]) => from < end)
+    .map(([from, to]) => [from, Math.min(to, end)] as const)
+  if (stream.durableBacklog !== undefined) stream.durableBacklog = truncateBacklog(stream.durableBacklog, end)
 }
 
 /** Records the delivered entries among those truncated after `end`, which `truncated` lists oldest first. */
