@@ -55,6 +55,21 @@ test('a value that a merge has yet to append again is not reported as removed', 
   t.deepEqual(removals(bench), ['b purged'])
 })
 
+test('a truncated value that no merge restores within a minute is removed, and fetched again after a late merge', (t) => {
+  const bench = watching(['a', 'b'])
+  failOver(bench, at(2))
+  bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['b'] })
+  for (let second = 0; second < 60; second++) {
+    t.deepEqual(removals(bench), [])
+    bench.say({ command: 'PONG' })
+    bench.advance(1_000)
+  }
+  bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['b'] })
+  t.deepEqual(removals(bench), ['b unknown'])
+  bench.say(value('b', 7, 3))
+  t.true(lines(bench).some(({ command }) => command === 'SUBSCRIBE'))
+})
+
 test('many watched values are checked in batches, and a refused batch is retried', (t) => {
   const bench = watching(Array.from({ length: 1_200 }, (_, k) => `t${k}`))
   bench.say({ command: 'RETAINED_STALE', cause: 'purged' })

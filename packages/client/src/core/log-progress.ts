@@ -24,7 +24,7 @@ export interface LogProgressNeeds {
 }
 
 /** A merge has appended the truncated messages again within this time. */
-const mergeWithinMs = 60_000
+export const mergeWithinMs = 60_000
 
 export class LogProgress {
   readonly #needs: LogProgressNeeds

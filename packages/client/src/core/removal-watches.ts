@@ -9,6 +9,7 @@ import { filterMatches } from '@jwp/protocol'
 import { isMemberTopic } from '@jwp/protocol/internal'
 import type { Broadcast, ClientEffect, ClientEvent, HistoryOutcome } from './effects.js'
 import type { HistoryPages } from './history-pages.js'
+import { mergeWithinMs } from './log-progress.js'
 import type { MessageId } from './openings.js'
 import type { Outbox } from './outbox.js'
 import { isCount, type Fields } from './server-lines.js'
@@ -39,6 +40,8 @@ interface Watch {
   isLive: boolean
   /** Set if all its values are to be checked: the cause to report for those that are gone. */
   suspected: Cause | undefined
+  /** A truncated value did not return in time, and may have been reported as removed. A late merge can restore it. */
+  hasLostValues?: boolean
 }
 
 /** Small enough that a batch of the longest topics fits into one line. */
@@ -57,6 +60,8 @@ export class RemovalWatches {
   #isInFlight = false
   #nextId = firstId
   #retryAtMs: number | undefined
+  /** When truncated values count as lost. No merge follows the restart of a cluster without data folders. */
+  #mergeDeadlineMs = Infinity
 
   constructor(private readonly needs: RemovalWatchesNeeds) {}
 
@@ -112,12 +117,14 @@ export class RemovalWatches {
     for (const watch of this.#watches.values()) {
       const known = watch.values.get(broadcast.topic ?? '')?.message
       if (known?.publisher === broadcast.publisher && known.n === broadcast.n) record(watch, broadcast)
+      else if (known === undefined && watch.hasLostValues === true) this.#outdated.add(watch)
     }
   }
 
   /** Call after each input, whose effects say what the subscriptions have received. */
   flush(isOnline: boolean): void {
     if (this.needs.time.nowMs >= (this.#retryAtMs ?? Infinity)) this.#retryAtMs = undefined
+    if (this.needs.time.nowMs >= this.#mergeDeadlineMs) this.#stopAwaitingMerge()
     if (this.#watches.size === 0) return
     for (const effect of this.needs.outbox.pending) this.#observe(effect)
     if (!isOnline || !this.needs.serverHasRetained()) return
@@ -128,7 +135,18 @@ export class RemovalWatches {
   }
 
   nextDeadlineMs(): number {
-    return this.#retryAtMs ?? Infinity
+    return Math.min(this.#retryAtMs ?? Infinity, this.#mergeDeadlineMs)
+  }
+
+  #stopAwaitingMerge(): void {
+    this.#mergeDeadlineMs = Infinity
+    for (const watch of this.#watches.values())
+      for (const value of watch.values.values()) {
+        if (!value.isTruncated) continue
+        value.isTruncated = false
+        watch.hasLostValues = true
+        this.#suspect(watch, 'unknown')
+      }
   }
 
   #observe(effect: ClientEffect): void {
@@ -159,6 +177,7 @@ export class RemovalWatches {
     if (event.event !== 'online' && event.event !== 'rewound' && event.event !== 'gap') return
     this.checkAll('unknown')
     if (event.event === 'online') return this.#warnIfUnsupported()
+    if (event.event === 'rewound') this.#mergeDeadlineMs = this.needs.time.nowMs + mergeWithinMs
     // A truncated message that falls into a gap does not come again.
     for (const { values } of this.#watches.values())
       for (const value of values.values())
