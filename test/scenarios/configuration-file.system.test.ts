@@ -1,5 +1,5 @@
 /** Servers and clocks that take their settings from a file and from variables, as real processes. */
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, freePortRange } from '@jwp/transport'
 import test from 'ava'
@@ -213,4 +213,44 @@ test("an autoscale command inherits the file's settings that must match in a clu
   new LineClient(t, port).send(anonymous)
   await untilPrinted(server, 'output of the new server')
   t.regex(server.printed(), /registration=closed name=\./)
+})
+
+test('SIGHUP replaces the operator token of autoscaled servers, including those that they have started', async (t) => {
+  const cluster = new RealCluster(t)
+  const { port: clockPort } = await cluster.startClock()
+  let port = await cluster.portFor('a')
+  const base = `lp: ${port}\nname: a\ndata: a\nms: aaa\nclock: ${clockPort}\nautoscale: true\nmax-clients: 1\n`
+  const path = saved(cluster, `${base}operator-token: old`)
+  await untilPrinted(cluster.start('a', port, ['server', '--config', path]), 'became root')
+  saved(cluster, 'an edit in progress must not stop new servers')
+  for (let k = 0; k < 2; k++) {
+    await new LineClient(t, port).ask(anonymous)
+    const surplus = new LineClient(t, port)
+    surplus.send(anonymous)
+    port = (await surplus.take('REDIRECT'))['port'] as number
+  }
+  saved(cluster, `${base}operator-token: new`)
+  t.is(cluster.started().length, 2)
+  for (const { pid, port } of cluster.started()) {
+    const accepts = async (token: string): Promise<boolean> =>
+      (await fetch(`http://localhost:${port}/level`, { headers: { authorization: `Bearer ${token}` } })).ok
+    t.true(await accepts('old'))
+    process.kill(pid, 'SIGHUP')
+    await eventually('the new token works', () => accepts('new'))
+    t.false(await accepts('old'))
+  }
+})
+
+test('an error in a reloaded file is written to the reopened log, not the rotated one', async (t) => {
+  const cluster = new RealCluster(t)
+  const [port, log] = [await cluster.portFor('a'), join(cluster.folder, 'a.log')]
+  const base = `lp: ${port}\nclock: ${await cluster.portFor('clock')}\nlog-file: a.log\n`
+  const server = cluster.start('a', port, ['server', '--config', saved(cluster, base)])
+  const logFile = { printed: () => (existsSync(log) ? readFileSync(log, 'utf8') : '') }
+  await untilPrinted(logFile, 'became root')
+  saved(cluster, `${base}anonymus: deny`)
+  renameSync(log, `${log}.1`)
+  server.child.kill('SIGHUP')
+  await untilPrinted(logFile, 'reloaded the log file')
+  t.regex(logFile.printed(), /configuration not reloaded: .*anonymus/)
 })

@@ -5,9 +5,10 @@ import { CliFailure } from '../failure/cli-failure.js'
 import { isPipe } from '../reload/renewals.js'
 import { printWarning } from '../terminal/print.js'
 import type { GivenValues } from './given-value.js'
+import { withoutOwnSettings, type InheritedFile } from './inheritance.js'
 import { mergeSources, valuesOf, type FlagRecord } from './merge-sources.js'
 import { serviceOptions, type Service } from './services.js'
-import { settingsIn, unknownVariables, type Environment } from './variables.js'
+import { inheritedFileVariable, settingsIn, unknownVariables, type Environment } from './variables.js'
 
 export interface Configuration<Flags = FlagRecord> {
   readonly service: Service
@@ -21,6 +22,8 @@ export interface Configuration<Flags = FlagRecord> {
    * @throws CliFailure
    */
   readonly reread: (() => Configuration<Flags>) | undefined
+  /** The file that `reread` reads. */
+  readonly path: string | undefined
 }
 
 /** @throws CliFailure */
@@ -54,15 +57,41 @@ export async function loadConfiguration<Flags extends FlagRecord>(
       flags: valuesOf(given) as Flags,
       warnings,
       reread: isRereadable ? read : undefined,
+      path: isRereadable ? path : undefined,
     }
   }
   try {
-    return read()
+    const inherited =
+      service === 'server' && path === undefined ? variables.get(inheritedFileVariable) : undefined
+    return inherited === undefined
+      ? read()
+      : await withInheritedFile(read(), JSON.parse(inherited) as InheritedFile, typed, variables)
   } catch (error) {
     // A misspelt variable may be the cause.
     unknownVariables(variables.keys(), allOptions, (flag) => typed[flag] !== undefined).forEach(printWarning)
     throw error
   }
+}
+
+/**
+ * An autoscaled server starts with the settings in force, which it gets as variables, since the file may have been edited
+ * meanwhile. On SIGHUP the file replaces those variables, so that a rotated token stops working there too.
+ */
+async function withInheritedFile<Flags extends FlagRecord>(
+  first: Configuration<Flags>,
+  { path, variables: fromFile }: InheritedFile,
+  flags: Flags,
+  allVariables: ReadonlyMap<string, string>,
+): Promise<Configuration<Flags>> {
+  const { readConfigFile } = await import('./config-file.js')
+  const variables = new Map([...allVariables].filter(([name]) => !fromFile.includes(name)))
+  const merged = (file: GivenValues): Configuration<Flags> => {
+    const given = mergeSources({ command: 'server', options: serviceOptions.server, flags, variables, file })
+    const reread = (): Configuration<Flags> => merged(withoutOwnSettings(readConfigFile(path, 'server')))
+    return { ...first, given, flags: valuesOf(given) as Flags, reread, path }
+  }
+  const inForce = [...first.given].filter(([, { origin }]) => fromFile.includes(origin))
+  return merged(new Map(inForce.map(([key, { value }]) => [key, { value, source: 'file', origin: path }])))
 }
 
 function variablesFor(service: Service, environment: Environment): ReadonlyMap<string, string> {

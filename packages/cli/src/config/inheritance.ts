@@ -1,9 +1,10 @@
 /** Which settings reach the servers that a server, `jwp up`, `jwp demo` or `jwp chaos` starts. */
+import { resolve } from 'node:path'
 import type { Option } from '@jwp/protocol/options'
 import { ownServerOptions, sharedServerOptions } from '@jwp/server/options'
 import type { GivenValues } from './given-value.js'
 import { serviceOptions } from './services.js'
-import { variableOf, type Environment } from './variables.js'
+import { inheritedFileVariable, variableOf, type Environment } from './variables.js'
 
 const { operatorToken, httpToken } = ownServerOptions
 
@@ -32,6 +33,32 @@ export function sharedVariables(given: GivenValues): Environment {
     }),
   )
 }
+
+/** The configuration file behind an autoscaled server's variables. The server rereads it on SIGHUP. */
+export interface InheritedFile {
+  readonly path: string
+  /** The variables whose values came from the file. */
+  readonly variables: readonly string[]
+}
+
+/** @param path the configuration file that this server would reread, if it has one */
+export function inheritedFileEnvironment(given: GivenValues, path: string | undefined): Environment {
+  const variables = serviceOptions.server
+    .filter((option) => !isOwn(option) && given.get(option.flag)?.source === 'file')
+    .map(variableOf)
+  return {
+    [inheritedFileVariable]:
+      path && JSON.stringify({ path: resolve(path), variables } satisfies InheritedFile),
+  }
+}
+
+/** Removes the settings that are specific to the server for which a file was written. */
+export const withoutOwnSettings = (file: GivenValues): GivenValues =>
+  new Map(
+    [...file].filter(([key]) =>
+      serviceOptions.server.some((option) => option.flag === key && !isOwn(option)),
+    ),
+  )
 
 /** For `--autoscale-command`: the file's settings that must match in a cluster, as if they had been variables. */
 export function matchingVariables(given: GivenValues): Environment {

@@ -7,9 +7,12 @@ export type Environment = Readonly<Record<string, string | undefined>>
 export const variableOf = ({ env, flag }: Pick<Option, 'env' | 'flag'>): string =>
   env ?? `JWP_${flag.toUpperCase().replaceAll('-', '_')}`
 
+/** Set by a server for those that it starts. Its value is an `InheritedFile` as JSON. */
+export const inheritedFileVariable = 'JWP_INHERITED_FILE'
+
 /** Variables that are not server or clock options, but are read by other commands or the deployment files. */
 const otherVariables = [
-  ...['JWP_RUNTIME_DIR', 'JWP_DEBUG', 'JWP_PARENT_WATCH', 'JWP_FLAGS'],
+  ...['JWP_RUNTIME_DIR', 'JWP_DEBUG', 'JWP_PARENT_WATCH', 'JWP_FLAGS', inheritedFileVariable],
   ...['JWP_CLIENT_SECRET', 'JWP_CLIENT_TOKEN', 'JWP_NEW_SECRET', 'JWP_AS'],
 ]
 

@@ -38,10 +38,11 @@ export class LiveConfiguration {
 
   #reload(log: ProcessLog, reloadables: readonly Reloadable[]): void {
     let changes: Changes = { applied: new Map(), pending: [] }
+    let fileError: string | undefined
     try {
       changes = this.#adoptFile(reloadables) ?? changes
     } catch (error) {
-      log.warn(`SIGHUP: the configuration not reloaded: ${withAdvice(error)}`)
+      fileError = withAdvice(error)
     }
     const flags = valuesOf(this.#given)
     const renewed: string[] = []
@@ -54,6 +55,8 @@ export class LiveConfiguration {
         log.warn(`SIGHUP: ${part.what} not reloaded: ${(error as Error).message}`)
       }
     }
+    // Only now has the log file been reopened. An earlier warning would go to the rotated file.
+    if (fileError !== undefined) log.warn(`SIGHUP: the configuration not reloaded: ${fileError}`)
     if (changes.pending.length > 0) log.warn(`SIGHUP: restart to apply ${changes.pending.join(', ')}`)
     log.note(`SIGHUP: ${renewed.length === 0 ? 'nothing changed' : `reloaded ${renewed.join(', ')}`}`)
   }

@@ -2,7 +2,12 @@
 import { checkPort, startServer, type RunningServer, type ServerProcessOptions } from '@jwp/server'
 import { isLoopbackHost } from '@jwp/protocol'
 import { withOrigins, type Configuration } from '../config/configuration.js'
-import { matchingVariables, ownVariables, sharedVariables } from '../config/inheritance.js'
+import {
+  inheritedFileEnvironment,
+  matchingVariables,
+  ownVariables,
+  sharedVariables,
+} from '../config/inheritance.js'
 import { CliFailure } from '../failure/cli-failure.js'
 import { settingsOf } from '../flags/flags-from.js'
 import { logOptions } from '../options/server-command-options.js'
@@ -32,9 +37,10 @@ export async function runServer(configuration: Configuration, argv: readonly str
   // No process that this server starts may inherit its data folder, its ports or its configuration file.
   for (const name of ownVariables) delete process.env[name]
   const live = new LiveConfiguration(configuration, (next) => checkServerSettings(serverSettingsOf(next)))
-  const program = autoscaleProgram(argv, flags['data'] as string | undefined, () =>
-    sharedVariables(live.given),
-  )
+  const program = autoscaleProgram(argv, flags['data'] as string | undefined, () => ({
+    ...sharedVariables(live.given),
+    ...inheritedFileEnvironment(live.given, configuration.path),
+  }))
   try {
     const { json, logFile } = settingsOf(logOptions, flags)
     const log = { json, stream: openLogFile(logFile) }
