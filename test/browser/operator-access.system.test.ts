@@ -13,45 +13,48 @@ import { button, go, link, openPage, region, startCluster } from './operator-pag
 const loginUrlOf = (process: { printed: () => string }): Promise<string> =>
   eventually('the URL is printed', () => /http:\S+#code=[\w-]+/.exec(process.printed())?.[0])
 
-test.serial('status access shows only the tree, and the operator token is traded for a pass', async (t) => {
-  const { cluster, a } = await startCluster(t)
-  const flags = [...operatorFlags, '--http-token', 'status-only']
-  const { port: c } = await cluster.startServer('c', 'a', flags)
-  await mqttAt(t, a, 'lamps/#', { clientId: 'lamp' })
-  const browser = await startChromium(t)
+test.serial(
+  'status-only access shows just the server tree, and the page exchanges an operator token for its own access pass',
+  async (t) => {
+    const { cluster, a } = await startCluster(t)
+    const flags = [...operatorFlags, '--http-token', 'status-only']
+    const { port: c } = await cluster.startServer('c', 'a', flags)
+    await mqttAt(t, a, 'lamps/#', { clientId: 'lamp' })
+    const browser = await startChromium(t)
 
-  const local = await openPage(browser, `http://localhost:${a}/tree#clients`)
-  await local.page.getByText('jwp dashboard --operator --open').waitFor()
-  await local.page.getByText('Healthy').waitFor()
-  t.deepEqual(local.requests, [], 'without a credential it does not ask')
-  const { code } = await callApi<{ code: string }>(a, '/tree/code', { operator: true })
-  await go(local.page, `#code=${code}`)
-  await region(local.page, 'All servers').waitFor()
-  await link(local.page, 'Clients').click()
-  await link(local.page, 'lamp').waitFor()
+    const local = await openPage(browser, `http://localhost:${a}/tree#clients`)
+    await local.page.getByText('jwp dashboard --operator --open').waitFor()
+    await local.page.getByText('Healthy').waitFor()
+    t.deepEqual(local.requests, [], 'without a credential it does not ask')
+    const { code } = await callApi<{ code: string }>(a, '/tree/code', { operator: true })
+    await go(local.page, `#code=${code}`)
+    await region(local.page, 'All servers').waitFor()
+    await link(local.page, 'Clients').click()
+    await link(local.page, 'lamp').waitFor()
 
-  const { page, requests } = await openPage(browser, `http://localhost:${c}/tree`)
-  await page.getByLabel('Token').fill('status-only')
-  await button(page, 'Show the tree').click()
-  await page.getByText('Healthy').waitFor()
-  for (const view of ['Groups', 'Topics', 'Clients']) {
-    await link(page, view).click()
-    await page.getByText("The server refused this tab's credential").waitFor()
-  }
-  await page.getByLabel('Operator token').fill('status-only')
-  await button(page, 'Log in').click()
-  await page.getByRole('alert').getByText('wrong operator token').waitFor()
-  t.deepEqual(requests, ['/groups'], 'a refused credential is not tried again')
-  await page.getByLabel('Operator token').fill(operatorToken)
-  await button(page, 'Log in').click()
-  await link(page, 'lamp').waitFor()
-  t.false(
-    (await page.evaluate<string>('JSON.stringify([sessionStorage, localStorage])')).includes(operatorToken),
-  )
-  await page.reload()
-  await link(page, 'lamp').waitFor()
-  await page.getByText('Healthy').waitFor()
-})
+    const { page, requests } = await openPage(browser, `http://localhost:${c}/tree`)
+    await page.getByLabel('Token').fill('status-only')
+    await button(page, 'Show the tree').click()
+    await page.getByText('Healthy').waitFor()
+    for (const view of ['Groups', 'Topics', 'Clients']) {
+      await link(page, view).click()
+      await page.getByText("The server refused this tab's credential").waitFor()
+    }
+    await page.getByLabel('Operator token').fill('status-only')
+    await button(page, 'Log in').click()
+    await page.getByRole('alert').getByText('wrong operator token').waitFor()
+    t.deepEqual(requests, ['/groups'], 'a refused credential is not tried again')
+    await page.getByLabel('Operator token').fill(operatorToken)
+    await button(page, 'Log in').click()
+    await link(page, 'lamp').waitFor()
+    t.false(
+      (await page.evaluate<string>('JSON.stringify([sessionStorage, localStorage])')).includes(operatorToken),
+    )
+    await page.reload()
+    await link(page, 'lamp').waitFor()
+    await page.getByText('Healthy').waitFor()
+  },
+)
 
 test.serial('a hidden tab does not poll, and catches up when it is shown', async (t) => {
   const { a } = await startCluster(t)

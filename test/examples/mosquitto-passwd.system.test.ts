@@ -11,7 +11,7 @@ import { RealCluster } from '../support/real-cluster.js'
 const run = promisify(execFile)
 const example = fileURLToPath(new URL('../../../examples/mosquitto/passwd.mjs', import.meta.url))
 
-test('both kinds of hash log in, however the file is saved, and changes apply at once', async (t) => {
+test('users with either Mosquitto hash format can log in, however the password file is saved, and edits apply at once', async (t) => {
   const cluster = new RealCluster(t)
   const file = join(cluster.folder, 'passwd')
   await run('mosquitto_passwd', ['-c', '-b', file, 'ann', 'pä:ss word'])

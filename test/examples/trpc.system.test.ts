@@ -139,7 +139,7 @@ test('a forged lastEventId is a bad request, and harms no other client', async (
   await other.return()
 })
 
-test('a cursor whose successors have expired gives an error instead of the rest', async (t) => {
+test('a tRPC client gets an error instead of a partial replay if messages after its cursor have expired', async (t) => {
   const { port, publisher } = await startAll(t, ['--retention-bytes', '1MiB'])
   const { cursor } = await publisher.send({ text: 'had' }, { topic: 'news' })
   await overflowLog(publisher)

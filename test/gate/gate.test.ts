@@ -88,7 +88,7 @@ test('of several named files, only the failed one runs again', (t) => {
   t.like(run, { status: 0, verdicts: ['FLAKY test/dist/flaky.test.js › heals'] })
 })
 
-test('unit, simulator and property tests run once, and a second failure counts', (t) => {
+test('failed unit, simulator and property tests are not rerun, and a test that also fails its rerun is reported as failed', (t) => {
   const run = runTests(t, {
     ...testFile('unit', failsOnce),
     ...testFile('world', startsProcesses + failsOnce, 'packages/simulator/test'),

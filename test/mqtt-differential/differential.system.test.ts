@@ -85,7 +85,7 @@ async function forEach<Item>(
   await Promise.all(Array.from({ length: atOnce }, work))
 }
 
-test(`${count} sequences from seed ${first} differ only by named rules`, async (t) => {
+test(`${count} MQTT packet sequences from seed ${first} give the same results on JWP and Mosquitto, apart from known differences`, async (t) => {
   t.timeout(900_000 + 2_000 * count)
   const targets = await startTargets(t)
   const failures: Failure[] = []

@@ -11,7 +11,7 @@ async function run(cluster: RealCluster, ...argv: string[]): Promise<string> {
 }
 
 test.serial(
-  'the CLI sends no rule of level 4 to an older server, and doctor names that server',
+  'the CLI sends an older server no ACL rule that needs feature level 4, and jwp doctor names that server',
   async (t) => {
     const cluster = new RealCluster(t)
     await cluster.startServer('a', undefined, [], { program: (await buildOf('2d5258b8')).jwp })
@@ -26,7 +26,7 @@ test.serial(
 )
 
 test.serial(
-  'an emptied server with the longer log joins an older cluster, whose rules filter its entries',
+  "a wiped server joins a cluster on an older release despite having the longer log, and the cluster's ACLs filter its entries",
   async (t) => {
     const cluster = new RealCluster(t)
     const released = { program: (await buildOf('2d5258b8')).jwp }

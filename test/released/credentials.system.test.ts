@@ -26,7 +26,7 @@ function keyFlags({ folder }: RealCluster): string[] {
   return ['--auth-jwt-key', file]
 }
 
-test('at a server of cc1a9ffd the library reconnects when its token expires, even past an expired one', async (t) => {
+test('with a server of release cc1a9ffd, the client reconnects when its token expires, even if the next token has expired too', async (t) => {
   const { jwp } = await buildOf('cc1a9ffd')
   const cluster = new RealCluster(t)
   const { port } = await cluster.startServer('a', undefined, keyFlags(cluster), { program: jwp })
@@ -40,7 +40,7 @@ test('at a server of cc1a9ffd the library reconnects when its token expires, eve
   t.is(reasons[0], 'not decided: your login has ended, log in again')
 })
 
-test('tickets cross a rolling upgrade from 2d5258b8 in both directions', async (t) => {
+test('login tickets work in both directions during a rolling upgrade from release 2d5258b8', async (t) => {
   const { jwp, client } = await buildOf('2d5258b8')
   const released = (await import(client)) as { connect: typeof connect }
   const cluster = new RealCluster(t)

@@ -6,7 +6,7 @@ import { buildOf } from '../support/releases.js'
 const advice = /no protocol version in common: .*release fe26327.*stop all servers/
 const wrongHints = /--name|new token|-s <secret>|--tls/
 
-test.serial("today's server refuses one of fe26327", async (t) => {
+test.serial('a current server refuses a server of release fe26327', async (t) => {
   const { jwp: program } = await buildOf('fe26327')
   const cluster = new RealCluster(t)
   await cluster.startClock()

@@ -63,16 +63,24 @@ test.serial('sessions and groups at level 4 survive a move to 885565d1, and a ro
   t.is(await eventually('the job runs', () => jobs[0]), 'ann')
 })
 
-test.serial('885565d1 refuses a strict cluster, its folder and its backup', async (t) => {
-  const { released, cluster, data, run } = await setUp(t)
-  const { port } = await cluster.startServer('a', undefined, ['--strict', '--min-in-sync', '1', ...data('a')])
-  const backup = join(cluster.folder, 'backup')
-  await eventually('a serves', async () => (await cluster.status('a'))?.strict?.service === 'on')
-  t.regex(await run(['backup', backup, '-rp', String(port)]), /^0 /)
-  t.regex(await run(['restore', backup, ...data('restored')], released), /^[1-9].*a newer version of JWP/s)
+test.serial(
+  'release 885565d1 refuses to join a strict cluster, or to use its data folder or backup',
+  async (t) => {
+    const { released, cluster, data, run } = await setUp(t)
+    const { port } = await cluster.startServer('a', undefined, [
+      '--strict',
+      '--min-in-sync',
+      '1',
+      ...data('a'),
+    ])
+    const backup = join(cluster.folder, 'backup')
+    await eventually('a serves', async () => (await cluster.status('a'))?.strict?.service === 'on')
+    t.regex(await run(['backup', backup, '-rp', String(port)]), /^0 /)
+    t.regex(await run(['restore', backup, ...data('restored')], released), /^[1-9].*a newer version of JWP/s)
 
-  const own = ['server', '-lp', String(await cluster.portFor('b')), '-ms', 'bbb']
-  t.regex(await run([...own, '-rp', String(port), '-s', 'aaa'], released), /^4 /)
-  await cluster.kill('a')
-  t.regex(await run([...own, ...data('a')], released), /^[1-9].*written by another version of JWP/s)
-})
+    const own = ['server', '-lp', String(await cluster.portFor('b')), '-ms', 'bbb']
+    t.regex(await run([...own, '-rp', String(port), '-s', 'aaa'], released), /^4 /)
+    await cluster.kill('a')
+    t.regex(await run([...own, ...data('a')], released), /^[1-9].*written by another version of JWP/s)
+  },
+)

@@ -45,7 +45,7 @@ test('entries are packed into column blocks and back', (t) => {
     t.throws(() => protocol.unpackLog({ ...block, ...damage }), malformed)
 })
 
-test('messages with entries make the round trip, but no server accepts one', (t) => {
+test('deprecated LOG and UP messages with `entries` still encode and decode, but servers reject them', (t) => {
   const log = { type: 'LOG', from: 1, commit: 0, ack: false, entries } as const
   for (const message of [log, { type: 'UP', batch: 1, entries: pending } as const]) {
     const raw = protocol.toWire(message)

@@ -128,29 +128,32 @@ test.serial('kicks, bans and expiry end a login by certificate', async (t) => {
   t.regex(String(await new Promise((resolve) => brief.once('closed', resolve))), /has expired/)
 })
 
-test.serial('the ban of a certificate outlasts "add" and "delete" of its name', async (t) => {
-  const { logIn, users } = await start(t)
-  for (const commands of [
-    ['ban', 'add', 'delete'],
-    ['add', 'ban', 'delete', 'add'],
-  ]) {
-    const name = `${commands[0]}-first`
-    const tls = tlsOf(name)
-    for (const [k, command] of commands.entries()) {
-      const printed = await users(command, name)
-      if (k < commands.indexOf('ban')) continue
-      if (command !== 'ban') t.regex(printed, / stays banned/)
-      await t.throwsAsync(logIn({ tls }), { code: 'banned' }, commands.slice(0, k + 1).join())
+test.serial(
+  "a certificate's user stays banned when an account of that name is added or deleted",
+  async (t) => {
+    const { logIn, users } = await start(t)
+    for (const commands of [
+      ['ban', 'add', 'delete'],
+      ['add', 'ban', 'delete', 'add'],
+    ]) {
+      const name = `${commands[0]}-first`
+      const tls = tlsOf(name)
+      for (const [k, command] of commands.entries()) {
+        const printed = await users(command, name)
+        if (k < commands.indexOf('ban')) continue
+        if (command !== 'ban') t.regex(printed, / stays banned/)
+        await t.throwsAsync(logIn({ tls }), { code: 'banned' }, commands.slice(0, k + 1).join())
+      }
+      await users('unban', name)
+      await (await logIn({ tls })).close()
     }
-    await users('unban', name)
-    await (await logIn({ tls })).close()
-  }
-  // At this point, the certificate login has taken over the deleted username.
-  const secret = /password for \S+ (\S+)/.exec(await users('add', 'ban-first'))![1]
-  t.is((await logIn({ tls: { ca }, username: 'ban-first', secret })).username, 'ban-first')
-  await users('delete', 'ban-first')
-  t.is((await logIn({ tls: tlsOf('ban-first') })).username, 'ban-first')
-})
+    // At this point, the certificate login has taken over the deleted username.
+    const secret = /password for \S+ (\S+)/.exec(await users('add', 'ban-first'))![1]
+    t.is((await logIn({ tls: { ca }, username: 'ban-first', secret })).username, 'ban-first')
+    await users('delete', 'ban-first')
+    t.is((await logIn({ tls: tlsOf('ban-first') })).username, 'ban-first')
+  },
+)
 
 test.serial('the library and the commands switch to a renewed certificate at the expiry', async (t) => {
   const { cluster, port, logIn } = await start(t)

@@ -118,7 +118,7 @@ test.serial('lists are filtered, sorted and paged, and name the servers that did
     t.regex(`${code} ${stderr}`, /^0 warning: b did not answer/)
 })
 
-test.serial('a client is shown, explained and kicked, whatever its id', async (t) => {
+test.serial('jwp clients show, why and kick work for a client with an unusual id', async (t) => {
   const { b, run, jwp, json } = await setUp(t)
   const id = '-hall lamp'
   const will = { topic: 'gone', payload: Buffer.from('bye\u001b[2J\n\u202e'), qos: 1, retain: false } as const
@@ -204,25 +204,28 @@ test.serial(
   },
 )
 
-test.serial('a server without the new routes gets a clear error, and still lists its users', async (t) => {
-  const cluster = new RealCluster(t)
-  await cluster.startClock()
-  const real = await cluster.startServer('a', undefined, operatorFlags)
-  const answers: Record<string, object> = {
-    '/users': await fetch(`http://127.0.0.1:${real.port}/users`, {
-      headers: { authorization: `Bearer ${operatorFlags[1]}` },
-    }).then((response) => response.json() as object),
-    '/tree/code': { code: 'abc' },
-  }
-  const older = createServer(({ url = '' }, response) => {
-    if (url in answers) response.end(JSON.stringify(answers[url]))
-    else response.writeHead(404).end('try /healthz, /status or /metrics\n')
-  })
-  const port = await freePort()
-  await once(older.listen(port, 'localhost'), 'listening')
-  t.teardown(() => void older.close())
-  const { jwp } = commandsAt(cluster, port)
-  for (const line of ['clients', 'topics', 'dashboard --operator'])
-    t.regex(await jwp(line), new RegExp(`^5 error: the server does not support "jwp ${line}"`))
-  t.is(await jwp('users'), '0 no users online\n')
-})
+test.serial(
+  'with a server too old for the client routes, the CLI gives a clear error and can still list users',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    const real = await cluster.startServer('a', undefined, operatorFlags)
+    const answers: Record<string, object> = {
+      '/users': await fetch(`http://127.0.0.1:${real.port}/users`, {
+        headers: { authorization: `Bearer ${operatorFlags[1]}` },
+      }).then((response) => response.json() as object),
+      '/tree/code': { code: 'abc' },
+    }
+    const older = createServer(({ url = '' }, response) => {
+      if (url in answers) response.end(JSON.stringify(answers[url]))
+      else response.writeHead(404).end('try /healthz, /status or /metrics\n')
+    })
+    const port = await freePort()
+    await once(older.listen(port, 'localhost'), 'listening')
+    t.teardown(() => void older.close())
+    const { jwp } = commandsAt(cluster, port)
+    for (const line of ['clients', 'topics', 'dashboard --operator'])
+      t.regex(await jwp(line), new RegExp(`^5 error: the server does not support "jwp ${line}"`))
+    t.is(await jwp('users'), '0 no users online\n')
+  },
+)

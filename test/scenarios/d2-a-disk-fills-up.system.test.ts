@@ -45,7 +45,7 @@ test('D2: a server whose disk is full leaves gracefully, and its clients lose no
   })
 })
 
-test('D2: a root whose disk is full hands over to its heirs', async (t) => {
+test('D2: a root whose disk is full hands over to an in-sync child', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   await cluster.startServer('a', undefined, ['--data', join(cluster.folder, 'data-a')], { fileLimitKib })

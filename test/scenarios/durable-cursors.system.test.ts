@@ -72,24 +72,30 @@ test.serial('cursors survive a failover, a restart from disk and a restore', asy
   await check(2)
 })
 
-test.serial('a released client gets the backlog of an unopened filter exactly once', async (t) => {
-  const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
-  const cluster = new RealCluster(t)
-  await cluster.startClock()
-  await cluster.startServer('a')
-  const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'a'))
-  t.deepEqual(await read('b', 600, released), range(0, 600))
-  t.deepEqual(await read('b', 500, released), range(600, 1_100))
-  await publish('b', [1_100])
-  await publish('a', [1])
-  t.deepEqual([await read('b', 1), await read('a', 1)], [[1_100], [1]])
-})
+test.serial(
+  'a client of an earlier release gets the backlog of a durable filter that was left unread exactly once',
+  async (t) => {
+    const released = (await import((await buildOf('cc1a9ffd')).client)) as typeof current
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    await cluster.startServer('a')
+    const { publish, read } = await deviceAt(t, await addressesOf(cluster, 'a'))
+    t.deepEqual(await read('b', 600, released), range(0, 600))
+    t.deepEqual(await read('b', 500, released), range(600, 1_100))
+    await publish('b', [1_100])
+    await publish('a', [1])
+    t.deepEqual([await read('b', 1), await read('a', 1)], [[1_100], [1]])
+  },
+)
 
-test.serial('at a released server, an unopened filter neither stalls nor loses its backlog', async (t) => {
-  const { jwp: program } = await buildOf('cc1a9ffd')
-  const cluster = new RealCluster(t)
-  await cluster.startClock()
-  await cluster.startServer('a', undefined, [], { program })
-  const { read } = await deviceAt(t, await addressesOf(cluster, 'a'))
-  t.deepEqual(await read('b', 1_100), range(0, 1_100))
-})
+test.serial(
+  'at a server of an earlier release, a durable filter that is left unread neither stalls delivery nor loses its backlog',
+  async (t) => {
+    const { jwp: program } = await buildOf('cc1a9ffd')
+    const cluster = new RealCluster(t)
+    await cluster.startClock()
+    await cluster.startServer('a', undefined, [], { program })
+    const { read } = await deviceAt(t, await addressesOf(cluster, 'a'))
+    t.deepEqual(await read('b', 1_100), range(0, 1_100))
+  },
+)

@@ -104,7 +104,7 @@ async function publish(client: LineClient, ...topics: string[]): Promise<void> {
 }
 
 test.serial(
-  "only an emptied server's permitted entries are merged, and publishers of the others are notified",
+  'when a wiped server rejoins, only its entries that the ACLs permit are merged, and publishers of the others are notified',
   async (t) => {
     const fixture = new Fixture(t)
     const { cluster } = fixture

@@ -112,7 +112,7 @@ test('a token that has expired or predates a change of roles is replaced without
   t.notRegex(cluster.logs(), /not a usable etcd endpoint/)
 })
 
-test('a clock gives up a token that a restored etcd has not issued yet', async (t) => {
+test('a clock replaces its etcd token after etcd is restored from a snapshot', async (t) => {
   const etcd = await startEtcd(t)
   await etcdctl(etcd, 'auth enable')
   const cluster = new RealCluster(t)

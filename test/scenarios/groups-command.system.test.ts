@@ -73,7 +73,7 @@ test('groups are listed, measured and deleted at a server that has none of their
   t.regex(await jwp(), /MISSED\nx"/)
 })
 
-test('groups beyond the first hundred names share one label', async (t) => {
+test('consumer groups beyond the first hundred share one metrics label', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startClock()
   const { port } = await cluster.startServer('a', undefined)

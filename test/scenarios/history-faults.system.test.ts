@@ -33,27 +33,33 @@ async function startCluster(t: ExecutionContext, ...others: string[]) {
   return { cluster, chat, start, corruptIndex }
 }
 
-test.serial('a running server sets a corrupt index aside, and its readers wait for the copy', async (t) => {
-  const { cluster, chat, start, corruptIndex } = await startCluster(t, 'b')
-  corruptIndex('b')
-  t.deepEqual(await chat.read('b'), { numbers: all })
-  t.regex(cluster.server('b').printed(), /history index in .* is unusable \(.*checksum\): moved the history/)
+test.serial(
+  'a running server moves a corrupt history index aside, and its readers wait until the history is copied from a peer',
+  async (t) => {
+    const { cluster, chat, start, corruptIndex } = await startCluster(t, 'b')
+    corruptIndex('b')
+    t.deepEqual(await chat.read('b'), { numbers: all })
+    t.regex(
+      cluster.server('b').printed(),
+      /history index in .* is unusable \(.*checksum\): moved the history/,
+    )
 
-  corruptIndex('b')
-  const reader = await connect({ servers: [`localhost:${cluster.server('b').port}`] })
-  t.teardown(() => reader.close({ now: true }))
-  const replayed: unknown[] = []
-  for await (const { activity } of reader.subscribe('chat/#', { from: { last: all.length } }))
-    if (replayed.push(activity['n']) && activity['n'] === all.at(-1)) break
-  t.deepEqual(replayed, all)
-  t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 2)
+    corruptIndex('b')
+    const reader = await connect({ servers: [`localhost:${cluster.server('b').port}`] })
+    t.teardown(() => reader.close({ now: true }))
+    const replayed: unknown[] = []
+    for await (const { activity } of reader.subscribe('chat/#', { from: { last: all.length } }))
+      if (replayed.push(activity['n']) && activity['n'] === all.at(-1)) break
+    t.deepEqual(replayed, all)
+    t.is(readdirSync(join(cluster.folder, 'b')).filter((name) => name.startsWith('aside-')).length, 2)
 
-  await chat.publish('b', numbers(600, 900))
-  await chat.untilArchived('b', 750)
-  await cluster.kill('a', 'b')
-  await start('b')
-  t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
-})
+    await chat.publish('b', numbers(600, 900))
+    await chat.untilArchived('b', 750)
+    await cluster.kill('a', 'b')
+    await start('b')
+    t.deepEqual(await chat.read('b'), { numbers: numbers(0, 900) })
+  },
+)
 
 test.serial('without a peer, flipped bits cost only the messages of a damaged chunk', async (t) => {
   const { cluster, chat } = await startCluster(t)
@@ -77,17 +83,20 @@ test.serial('without a peer, flipped bits cost only the messages of a damaged ch
   t.regex(cluster.server('a').printed(), /0000000001\.segment is corrupt/)
 })
 
-test.serial('a source with a corrupt index sends no incomplete copy, and the loss is a gap', async (t) => {
-  const { cluster, chat, start, corruptIndex } = await startCluster(t)
-  corruptIndex('a')
-  await start('b', 'a')
-  await until('a has noticed', () => cluster.server('a').printed().includes('is unusable'))
-  for (const letter of ['a', 'b']) {
-    const { numbers: left, gap } = await chat.read(letter)
-    t.is(gap, 'removed')
-    t.deepEqual(left, all.slice(-left.length))
-  }
-})
+test.serial(
+  'a server with a corrupt history index gives a peer no silently incomplete copy, and both report a gap',
+  async (t) => {
+    const { cluster, chat, start, corruptIndex } = await startCluster(t)
+    corruptIndex('a')
+    await start('b', 'a')
+    await until('a has noticed', () => cluster.server('a').printed().includes('is unusable'))
+    for (const letter of ['a', 'b']) {
+      const { numbers: left, gap } = await chat.read(letter)
+      t.is(gap, 'removed')
+      t.deepEqual(left, all.slice(-left.length))
+    }
+  },
+)
 
 test.serial(
   'a purge survives an immediate kill -9, and also applies at a server that missed it',

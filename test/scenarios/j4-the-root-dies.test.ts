@@ -7,7 +7,7 @@ import { eventually } from '@jwp/transport'
 import { Workload } from '../support/workload.js'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('J4: under load the root is killed, an heir takes over, the others attach', async (t) => {
+test('J4: when the root is killed under load, an in-sync child takes over and the others attach to it', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startSix()
   const workload = new Workload(t, cluster)
@@ -21,7 +21,7 @@ test('J4: under load the root is killed, an heir takes over, the others attach',
   await workload.assertDelivery()
 })
 
-test('J4: on a tie the first of the heirs takes over', async (t) => {
+test("J4: if the root's children have equal logs, the first in the order of succession takes over", async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startSix()
   const heirs = await eventually('a has two heirs', async () => {

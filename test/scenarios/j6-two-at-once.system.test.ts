@@ -17,7 +17,7 @@ test('J6: a server and its parent die together', async (t) => {
   await workload.assertDelivery()
 })
 
-test('J6: the root and its first heir die together', async (t) => {
+test('J6: the cluster recovers when the root and its designated successor die together', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startSix()
   const workload = new Workload(t, cluster)

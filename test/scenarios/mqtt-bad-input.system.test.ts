@@ -146,7 +146,7 @@ test.serial(
   },
 )
 
-test.serial('seeded conversations, some of them damaged, leave the server working', async (t) => {
+test.serial('random MQTT packet sequences, some of them corrupted, leave the server working', async (t) => {
   const { port, assertUnaffected } = await setUp(t)
   const random = new Random(28)
   const qos = () => random.pick([0, 1, 2] as const)

@@ -51,7 +51,7 @@ for (const [version, isClean, up, down, topic] of [
   ['mqttv50', false, '', '', 'topic # both 1'],
 ] as const)
   test.serial(
-    `a bridge in ${version} has no echo, retains both ways, and its state is readable`,
+    `a bridge using ${version} echoes no messages, forwards retained ones both ways, and publishes its state`,
     async (t) => {
       const cluster = new RealCluster(t)
       const a = await cluster.startServer('a')

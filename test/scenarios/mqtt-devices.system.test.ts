@@ -140,7 +140,7 @@ test.serial(
 )
 
 test.serial(
-  '$SYS needs rules of its own in a closed cluster, and a denied state locks no bridge out',
+  'with --access closed, $SYS topics need their own ACL rules, and a bridge can connect even if its state topic is denied',
   async (t) => {
     const cluster = new RealCluster(t)
     const a = await cluster.startServer('a', undefined, ['--access', 'closed'])
@@ -177,7 +177,7 @@ test.serial(
 )
 
 test.serial(
-  "Zigbee2MQTT's 1.3 MB are retained by default, and a larger packet names its limit",
+  'a 1.3 MB Zigbee2MQTT message is retained by default, and the error for a larger packet names the limit',
   async (t) => {
     const cluster = new RealCluster(t)
     const a = await cluster.startServer('a')
@@ -211,7 +211,7 @@ test.serial(
 )
 
 test.serial(
-  'an unregistered name is anonymous on request, and a registered one needs its password',
+  'with --mqtt-unknown-as-anonymous, an unregistered name logs in as anonymous, and a registered one needs its password',
   async (t) => {
     const cluster = new RealCluster(t)
     const flags = ['--mqtt-unknown-as-anonymous', '--max-failed-logins', '3']

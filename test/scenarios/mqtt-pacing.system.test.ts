@@ -36,7 +36,7 @@ test('Paho stays connected with minutes of its messages queued, and each PINGRES
   t.false(watcher.packets.some((it) => it.cmd === 'publish' && it.payload.toString() === 'will'))
 })
 
-test('a paced client keeps receiving, since its acknowledgements overtake its messages', async (t) => {
+test('a rate-limited client keeps receiving, since its acknowledgements are handled before its queued messages', async (t) => {
   const { port, watcher } = await start(t, 10)
   const client = new RawMqtt(t, port, 5)
   await client.connect({ properties: { receiveMaximum: 1 } })

@@ -58,7 +58,7 @@ test('an abandoned CONNECT neither takes over the live connection nor publishes 
   t.is(await live.publish('state', 'still online'), 0)
 })
 
-test('messages that were resent elsewhere do not come again, and all others arrive', async (t) => {
+test('a paused server that resumes discards messages which clients resent elsewhere, and publishes all others', async (t) => {
   const { connect, pause, wake } = await startCluster(t)
   const clients = new Map<string, RawMqtt>()
   for (const clientId of ['closed', 'silent', 'staying', 'disconnecting'])

@@ -4,7 +4,7 @@ import { eventually, freePort } from '@jwp/transport'
 import { join } from 'node:path'
 import { RealCluster } from '../support/real-cluster.js'
 
-test('servers with the same -s and no -ms become one tree, without a keyring in common', async (t) => {
+test('servers given the same parent secret (-s) and no secret of their own form one tree without a shared keyring', async (t) => {
   const cluster = new RealCluster(t)
   const [first, second] = [await freePort(), await freePort()]
   const start = (letter: string, port: number, argv: string[]) => {

@@ -131,7 +131,7 @@ test.serial(
 )
 
 test.serial(
-  'a shutdown and a crash have their own reasons, also for a client that returns at once',
+  "disconnect events distinguish a server's shutdown from its crash, even if the client reconnects at once",
   async (t) => {
     const { cluster, a, b, c } = await setUp(t)
     await new RawMqtt(t, c, 5).connect({ clientId: 'stopped' })

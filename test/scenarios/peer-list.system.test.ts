@@ -26,36 +26,39 @@ async function doctor(t: ExecutionContext, cluster: RealCluster, letter: string)
     .join('\n')
 }
 
-test.serial('no peer founds a cluster while another may have one', async (t) => {
-  const cluster = new RealCluster(t)
-  const a = await startPeer(cluster, 'a', 'abc')
-  await startPeer(cluster, 'b', 'abc')
-  const waitsForC = `waiting for the cluster: 127.0.0.1:${await cluster.portFor('c')} (connection refused)`
-  await until('a says what it waits for', () => a.printed().includes(waitsForC))
-  t.is((await fetch(`http://localhost:${a.port}/healthz`)).status, 503)
-  t.is((await fetch(`http://localhost:${a.port}/livez`)).status, 200)
-  for (const command of ['LOGIN', 'REGISTER'])
-    t.like(await new LineClient(t, a.port).ask({ command, username: 'ann', secret: 'x' }), {
-      command: `${command}_FAILED`,
-      code: 'unavailable',
-    })
-  await startPeer(cluster, 'c', 'abc')
-  t.is(await cluster.untilOneTree('a', 'b', 'c'), 'a')
-  t.is(cluster.logs().match(/became root/g)?.length, 1)
-  t.is(await doctor(t, cluster, 'b'), '')
+test.serial(
+  'a server with a peer list starts no new cluster while an unreachable peer may already have one',
+  async (t) => {
+    const cluster = new RealCluster(t)
+    const a = await startPeer(cluster, 'a', 'abc')
+    await startPeer(cluster, 'b', 'abc')
+    const waitsForC = `waiting for the cluster: 127.0.0.1:${await cluster.portFor('c')} (connection refused)`
+    await until('a says what it waits for', () => a.printed().includes(waitsForC))
+    t.is((await fetch(`http://localhost:${a.port}/healthz`)).status, 503)
+    t.is((await fetch(`http://localhost:${a.port}/livez`)).status, 200)
+    for (const command of ['LOGIN', 'REGISTER'])
+      t.like(await new LineClient(t, a.port).ask({ command, username: 'ann', secret: 'x' }), {
+        command: `${command}_FAILED`,
+        code: 'unavailable',
+      })
+    await startPeer(cluster, 'c', 'abc')
+    t.is(await cluster.untilOneTree('a', 'b', 'c'), 'a')
+    t.is(cluster.logs().match(/became root/g)?.length, 1)
+    t.is(await doctor(t, cluster, 'b'), '')
 
-  // An empty server needs only one peer that has the cluster.
-  await cluster.kill('a', 'c')
-  const emptied = await startPeer(cluster, 'a', 'abc')
-  t.is(await cluster.untilOneTree('a', 'b'), 'b')
-  t.notRegex(emptied.printed(), /became root/)
-  t.regex(await doctor(t, cluster, 'a'), new RegExp(`127.0.0.1:${cluster.server('c').port} is unreachable`))
+    // An empty server needs only one peer that has the cluster.
+    await cluster.kill('a', 'c')
+    const emptied = await startPeer(cluster, 'a', 'abc')
+    t.is(await cluster.untilOneTree('a', 'b'), 'b')
+    t.notRegex(emptied.printed(), /became root/)
+    t.regex(await doctor(t, cluster, 'a'), new RegExp(`127.0.0.1:${cluster.server('c').port} is unreachable`))
 
-  // If all data and one peer are gone, recovery needs a shorter peer list.
-  await cluster.kill('a', 'b')
-  for (const letter of ['a', 'b']) await startPeer(cluster, letter, 'ab')
-  t.is(await cluster.untilOneTree('a', 'b'), 'a')
-})
+    // If all data and one peer are gone, recovery needs a shorter peer list.
+    await cluster.kill('a', 'b')
+    for (const letter of ['a', 'b']) await startPeer(cluster, letter, 'ab')
+    t.is(await cluster.untilOneTree('a', 'b'), 'a')
+  },
+)
 
 test.serial('a peer list without a secret, or with a bad address, is a usage error', async (t) => {
   const cluster = new RealCluster(t)

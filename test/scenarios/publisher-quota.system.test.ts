@@ -67,7 +67,7 @@ test("restarts do not reset a user's publisher quota, and refusals are definite"
   await t.notThrowsAsync((await open('modest', 'a')).send({}))
 })
 
-test("both entries of an Idempotency-Key count towards its user's quota, also at other servers", async (t) => {
+test("both log entries written for an Idempotency-Key count towards the user's quota, also at other servers", async (t) => {
   const cluster = new RealCluster(t)
   const flags = ['--quota-memory', '1MiB', '--level', 'keep', '--trusted-address', '127.0.0.1']
   const a = await cluster.startServer('a', undefined, flags)

@@ -36,7 +36,7 @@ async function startCluster(t: ExecutionContext, more: readonly string[] = []) {
 }
 
 test.serial(
-  'every stored table is filled; others go on, a new server joins, and an operator frees it all',
+  'after one user exhausts every quota, other users still work, a new server can join, and an operator can free the space',
   async (t) => {
     const { cluster, start, port, jwp, greedy, modest } = await startCluster(t)
     t.is(await greedy.sessions(100, 20_000), '0x97')

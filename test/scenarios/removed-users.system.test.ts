@@ -106,7 +106,7 @@ test('a ban drops the wills at a lost server, also if it is lifted before they a
   t.deepEqual(await watcher.messagesUntil('last'), [])
 })
 
-test('a deletion frees the sessions of the account, and names what stays', async (t) => {
+test('deleting an account frees its MQTT sessions, and the command reports what data remains', async (t) => {
   const { cluster, jwp, device, add } = await start(t, '--mqtt-max-sessions', '32')
   const ids = Array.from({ length: 20 }, (_, k) => `${k}`.padEnd(k === 0 ? 300 : 5, 'x'))
   await Promise.all([add('fleet'), add('other')])

@@ -67,7 +67,7 @@ test('ACL rules are exported, edited, previewed and applied once', async (t) => 
   t.is(await jwp('access export'), `0 ${edited}`)
 })
 
-test('an apply stops at a concurrent change, and a killed one is finished by the next', async (t) => {
+test('jwp access apply stops at a concurrent change, and running it again completes an interrupted apply', async (t) => {
   const { cluster, port, start, jwp } = await startCluster(t)
   const deny = (filter: string): object => ({ verdict: 'deny', may: 'publish', filter, who: 'everyone' })
   const file = JSON.stringify({ rules: numbers(0, 800).map((k) => deny(`t/${k}`)) })

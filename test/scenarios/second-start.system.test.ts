@@ -7,7 +7,7 @@ import { RealCluster, type JwpProcess } from '../support/real-cluster.js'
 
 const sixServers = 'a b<a c<a d<b e<d f<d'
 
-test('the six-server tree has its named parents at the second start, too, whichever comes up first', async (t) => {
+test('six restarted servers reattach to their configured parents, whichever starts first', async (t) => {
   const cluster = new RealCluster(t)
   await cluster.startSix()
   await cluster.untilShape(sixServers)

@@ -97,7 +97,7 @@ withMount(
 )
 
 withMount(
-  'a folder that 873154ce has filled starts without a free byte, and keeps its newest history',
+  'a server starts on a disk that release 873154ce has completely filled, and keeps its newest history',
   async (t) => {
     const { chat, start, keepForAMonth, leaveFree, publish } = await onDiskOf(t, '128m')
     const old = await start((await buildOf('873154ce')).jwp)

@@ -219,7 +219,7 @@ async function drainOnlyCopy(t: ExecutionContext) {
   return { cluster, drain, onlyCopy }
 }
 
-test('a drain stops no server that alone has waiting jobs, until they have run', async (t) => {
+test('a drain does not stop a server with the only copy of pending jobs until they have run', async (t) => {
   const { cluster, drain } = await drainOnlyCopy(t)
   t.deepEqual(await work(await connectTo(t, cluster, 'b'), 500), numbers(500))
   await until('a is safe to stop', async () => (await drain('a'))[1] === 'safe to stop')

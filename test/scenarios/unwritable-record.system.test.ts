@@ -41,33 +41,36 @@ async function assertGuarded(
   await workload.assertDelivery()
 }
 
-test.serial('with etcd at NOSPACE, the unwritable record is reported and a drain is refused', async (t) => {
-  const etcd = await EtcdProcess.start()
-  t.teardown(() => etcd.end())
-  const cluster = new RealCluster(t)
-  await ClockGroup.start(cluster, etcd.url, 1)
-  const setWritable = async (isWritable: boolean): Promise<void> => {
-    const body = JSON.stringify({
-      action: isWritable ? 'DEACTIVATE' : 'ACTIVATE',
-      memberID: '1',
-      alarm: 'NOSPACE',
+test.serial(
+  'with etcd at NOSPACE, servers report that the cluster record cannot be written, and refuse a drain',
+  async (t) => {
+    const etcd = await EtcdProcess.start()
+    t.teardown(() => etcd.end())
+    const cluster = new RealCluster(t)
+    await ClockGroup.start(cluster, etcd.url, 1)
+    const setWritable = async (isWritable: boolean): Promise<void> => {
+      const body = JSON.stringify({
+        action: isWritable ? 'DEACTIVATE' : 'ACTIVATE',
+        memberID: '1',
+        alarm: 'NOSPACE',
+      })
+      t.true((await fetch(`${etcd.url}/v3/maintenance/alarm`, { method: 'POST', body })).ok)
+    }
+    await assertGuarded(t, cluster, setWritable, /NOSPACE/, async () => {
+      await eventually(
+        'the clock gives no timestamps',
+        async () => (await cluster.status('a'))?.clock.refusal !== undefined,
+      )
+      const doctor = cluster.start('doctor', 0, ['doctor', '-rp', String(cluster.server('a').port)])
+      t.is(await doctor.ended, 1)
+      t.regex(doctor.printed(), /NOSPACE[^]*a clock is running but gives no usable timestamps/)
+      t.notRegex(doctor.printed(), /is unreachable|jwp clock/)
     })
-    t.true((await fetch(`${etcd.url}/v3/maintenance/alarm`, { method: 'POST', body })).ok)
-  }
-  await assertGuarded(t, cluster, setWritable, /NOSPACE/, async () => {
-    await eventually(
-      'the clock gives no timestamps',
-      async () => (await cluster.status('a'))?.clock.refusal !== undefined,
-    )
-    const doctor = cluster.start('doctor', 0, ['doctor', '-rp', String(cluster.server('a').port)])
-    t.is(await doctor.ended, 1)
-    t.regex(doctor.printed(), /NOSPACE[^]*a clock is running but gives no usable timestamps/)
-    t.notRegex(doctor.printed(), /is unreachable|jwp clock/)
-  })
-})
+  },
+)
 
 test.serial(
-  'with a clock that cannot create files, the unwritable record is reported and a drain is refused',
+  'with a clock that cannot create files, servers report that the cluster record cannot be written, and refuse a drain',
   async (t) => {
     const cluster = new RealCluster(t)
     await cluster.startClock()

@@ -34,7 +34,7 @@ for (const [path, text] of wrong) {
   })
 }
 
-test('imports that point down are fine', (t) => {
+test('imports from a lower layer are allowed', (t) => {
   const files = [
     {
       path: 'packages/server/src/core/tree/a.ts',

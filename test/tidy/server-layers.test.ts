@@ -35,7 +35,7 @@ for (const [root, order] of [
   ['', layers],
   ['broker/', brokerFolders],
 ] as const)
-  test(`imports between the folders of core/${root} point down`, (t) => {
+  test(`folders of core/${root} import only from lower layers`, (t) => {
     const heightOf = (path: string): number => {
       const [folder, ...rest] = path.slice(root.length).split('/')
       return rest.length === 0 ? order.length : order.indexOf(folder!)
@@ -69,7 +69,7 @@ test('the protocols see the broker only through services.ts and common/, and not
   )
 })
 
-test('no command of the JSON protocol is named below protocols/', (t) => {
+test('layers below protocols/ mention no command of the JSON protocol', (t) => {
   const sources = readPackages().flatMap((each) => each.sources)
   const { text } = sources.find((file) => file.text.includes('export type ServerCommand ='))!
   const names = new Set(text.match(/(?<=readonly command: [^;\n]*')[A-Z_]+(?=')/g))

@@ -5,7 +5,7 @@ import { chooseExtras } from '#dist/chaos/choose-extras.js'
 import { drawExtras, extras, withDependencies } from '#dist/chaos/extra.js'
 import { drawRegions, longestRoundTripMs, oneWayMs } from '#dist/chaos/regions.js'
 
-test('a seed always selects the same extras, and each extra is on for some seeds and off for others', (t) => {
+test('a seed always selects the same optional chaos features, and each is on for some seeds and off for others', (t) => {
   const drawn = Array.from({ length: 40 }, (_, seed) => drawExtras(seed))
   t.deepEqual(
     drawn,
@@ -17,7 +17,7 @@ test('a seed always selects the same extras, and each extra is on for some seeds
   }
 })
 
-test('selecting an extra also selects the extras that it depends on', async (t) => {
+test('selecting an optional chaos feature also selects those that it depends on', async (t) => {
   t.deepEqual(withDependencies(['devices']), ['topics', 'devices'])
   t.deepEqual(withDependencies(['tokens']), ['users', 'tokens'])
   t.deepEqual(withDependencies(['web']), ['web'])

@@ -100,13 +100,13 @@ test("describeFault names a fault's action, target and duration", (t) => {
   t.is(describeFault({ kind: 'clock', how: 'cut', whom: 1, forMs: 900 }), 'cut clock 2 for 0.90 s')
 })
 
-test('every drill runs before any repeats, and its last fault outlasts its limit', (t) => {
+test('every scripted fault scenario runs once before any repeats, and its last fault outlasts its recovery limit', (t) => {
   const rounds = drawSchedule({ ...options, families: ['failover', 'disk'] }).rounds.slice(0, 10)
   t.is(new Set(rounds.map(({ drill }) => drill!.name)).size, 10)
   for (const { drill, strikes } of rounds) t.true(durationOf(strikes.at(-1)!.fault) > drill!.limitMs)
 })
 
-test('drills alternate with random rounds', (t) => {
+test('scripted fault scenarios alternate with rounds of random faults', (t) => {
   const rounds = drawSchedule({ ...options, families: ['kill', 'failover'] }).rounds.slice(0, 4)
   t.deepEqual(
     rounds.map(({ strikes }) => strikes[0]!.fault.kind),

@@ -61,24 +61,27 @@ test.serial('strict mode keeps total order through every fault', async (t) => {
   t.is(withoutOrder, 0)
 })
 
-test.serial('commits resume in time in every drill, and a slow disk moves no server', async (t) => {
-  t.timeout(900_000)
-  const few = ['--seed', '1', '--seconds', '90', '--servers', '3', '--clients', '4', '--rate', '60']
-  const ended = await runJwp([
-    'chaos',
-    ...few,
-    '--strict',
-    '--faults',
-    'failover,disk',
-    '--with',
-    'none',
-    '--json',
-  ])
-  t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
-  const { rounds } = JSON.parse(ended.stdout) as ChaosReport
-  t.is(rounds.length, 10)
-  for (const { drill } of rounds) t.true(drill!.commitGapMs > 400, `"${drill!.name}" has delayed commits`)
-})
+test.serial(
+  'commits resume in time in every scripted fault scenario, and a slow disk makes no server change its parent',
+  async (t) => {
+    t.timeout(900_000)
+    const few = ['--seed', '1', '--seconds', '90', '--servers', '3', '--clients', '4', '--rate', '60']
+    const ended = await runJwp([
+      'chaos',
+      ...few,
+      '--strict',
+      '--faults',
+      'failover,disk',
+      '--with',
+      'none',
+      '--json',
+    ])
+    t.is(ended.exitCode, 0, ended.stdout + ended.stderr)
+    const { rounds } = JSON.parse(ended.stdout) as ChaosReport
+    t.is(rounds.length, 10)
+    for (const { drill } of rounds) t.true(drill!.commitGapMs > 400, `"${drill!.name}" has delayed commits`)
+  },
+)
 
 test('unknown faults are usage errors', async (t) => {
   const ended = await runJwp(['chaos', '--faults', 'kill,earthquake'])

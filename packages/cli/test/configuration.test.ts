@@ -225,7 +225,7 @@ test('the variables of Kubernetes Services are ignored without a warning', async
   t.deepEqual([flags, warnings], [{}, []])
 })
 
-test('the variables of an autoscale command apply only as the flags that it passes', async (t) => {
+test('environment variables set for an autoscale command do not configure a server by themselves, except for the secret', async (t) => {
   const env = {
     ...{ JWP_HOST: 'a', JWP_PORT: '2', JWP_PARENT_HOST: 'a', JWP_PARENT_PORT: '1', JWP_CLOCK: 'a:3' },
     ...{ JWP_MAX_CLIENTS: '1', JWP_AUTOSCALE_MAX: '4', JWP_END_WHEN_IDLE: '5', JWP_SECRET: 's' },
@@ -263,7 +263,7 @@ test('started servers inherit no variable that names a folder, a port or a confi
     t.false(ownVariables.includes(name) || plannedVariables.includes(name), name)
 })
 
-test('a limit whose default is unlimited accepts that word from a file or a variable', async (t) => {
+test('a limit that is unlimited by default accepts "unlimited" from a file or an environment variable', async (t) => {
   const file = 'max-rate: unlimited\nmax-clients: 5'
   t.true(new Ajv().validate(jsonSchemaOf('server'), parseYaml(file)))
   t.deepEqual(await valuesOf({ file }), { 'max-clients': 5 })

@@ -5,7 +5,7 @@ import { silentServer, status } from './support/statuses.js'
 
 const levels = { level: 5, speaks: 5, newest: 6 }
 
-test('jwp level trusts statuses over level reports, except for servers that do not answer', (t) => {
+test("jwp level takes a server's feature level from its own status, and relies on other servers only if it does not answer", (t) => {
   const view = {
     servers: [
       { ...status('b', { parents: 'a' }), version: '0.2.0', speaks: 6 },

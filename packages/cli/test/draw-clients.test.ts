@@ -40,7 +40,7 @@ const light: TopicReport = {
   },
 }
 
-test('the client table marks an upper bound, and has a state only if a client is not connected', (t) => {
+test('the client table marks an estimated lag with ≤, and has a STATE column only if a client is not connected', (t) => {
   t.deepEqual(drawClients([lamp, { ...lamp, lag: 3, isLagUpperBound: true }], nowMs, 100).split('\n'), [
     'ID    USER  PROTO  ADDRESS   SERVER  AGE  SUBS  IN FLIGHT    LAG',
     'lamp  ann   mqtt   10.0.0.7  b       10m     1         24  1,976',
@@ -89,7 +89,7 @@ test('an age is rounded down, and never negative', (t) => {
   t.deepEqual([-5_000, 119_999, 120_000, 7_200_000, 172_800_000].map(ageOf), ['0s', '119s', '2m', '2h', '2d'])
 })
 
-test('a client with more filters than the answer lists says how many are missing', (t) => {
+test("a client's details say how many filters were omitted if the server's list is truncated", (t) => {
   t.regex(
     drawClient({ ...lamp, subscriptions: 3 }, nowMs),
     /\nfilters +home\/# \(QoS 1, durable\)\n +and 2 more\n/,

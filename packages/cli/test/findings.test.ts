@@ -14,7 +14,7 @@ test('a healthy tree has no findings', (t) => {
   t.deepEqual(whats([root, child]), [])
 })
 
-test('a retention that differs is a risk, and so is a server whose options are unknown', (t) => {
+test("jwp doctor reports a risk if servers differ in retention, or a server's options cannot be compared", (t) => {
   const keeping = (value: string) => ({ settings: [{ flag: '--retention-age', value, isAdvisory: true }] })
   const first = { ...root, ...keeping('1min') }
   t.deepEqual(whats([first, { ...child, ...keeping('2min') }]), [

@@ -17,7 +17,7 @@ const flags = Object.entries(COMMANDS).flatMap(([command, { flags }]) =>
   Object.entries(flags).map(([name, flag]) => ({ command, name, flag, option: optionOf(flag) })),
 )
 
-test('every flag of every command is made from an option, and has its name', (t) => {
+test('every flag of every command comes from an option definition with the same name', (t) => {
   t.true(flags.length > 100)
   t.deepEqual(
     flags

@@ -16,7 +16,7 @@ for (const [name, role] of [
   ['a', 'the root'],
   ['b', 'an inner server'],
 ]) {
-  test.serial(`pausing ${role} for 0.6 s moves no server`, async (t) => {
+  test.serial(`pausing ${role} for 0.6 s makes no server change its parent`, async (t) => {
     t.timeout(900_000)
     const six = await FleetUnderTest.startSix(t)
     await six.startClients('c', 'd', 'e', 'f')

@@ -6,7 +6,7 @@ const server = (name: string, used: number, limit: number) =>
   ({ name, quotas: [{ name: 'connection-memory', unit: 'bytes', used, limit, refusals: 0 }] }) as never
 const found = (...servers: never[]) => quotaFindings(servers).map(({ what }) => what)
 
-test('a quota is reported from 80%, where it is fullest', (t) => {
+test('jwp doctor reports a quota that is at least 80% full, and names the server where it is fullest', (t) => {
   t.deepEqual(found(server('a', 799, 1_000), { name: 'old' } as never), [])
   t.regex(
     found(server('a', 800, 1_000), server('b', 900, 1_000)).join(),

@@ -100,7 +100,7 @@ function ruleSets(kinds: readonly AclRule['may'][]): fc.Arbitrary<RuleSet<AclRul
 }
 
 for (const kinds of [['subscribe'], ['group'], accessKinds] as const)
-  test(`an ACL plan stays within the old or the new rules, even if resumed: ${kinds.join(', ')}`, (t) => {
+  test(`each step of applying an ACL file allows no more than the old or the new rules do, even after an interruption: ${kinds.join(', ')}`, (t) => {
     const property = fc.property(ruleSets(kinds), fc.boolean(), fc.nat(), ([old, next], isOpen, stop) => {
       const bounds = [allowedBy(old!, isOpen), allowedBy(next!, isOpen)]
       const whole = statesOf(old!, planAcl(old!, next!))
@@ -137,7 +137,7 @@ test('widening or narrowing an allow rule never denies what both versions allow'
         t.true(isWithin(allowedBy(pair[0]!, false), allowedBy(state, false)))
 })
 
-test('replacing unrelated ACL rules needs no free slot, and widening one needs one', (t) => {
+test('applying an ACL file temporarily needs one extra rule to widen a rule, and none to replace it with an unrelated one', (t) => {
   const old = allowing('publish a users')
   t.is(peakSize(1, planAcl(old, allowing('publish b users')).flat()), 1)
   t.is(peakSize(1, planAcl(old, allowing('publish # users')).flat()), 2)
@@ -156,7 +156,7 @@ function keepsAsMuch(state: RuleSet<Policy>, bound: RuleSet<Policy>): boolean[] 
   )
 }
 
-test('a retention plan keeps of each topic what its old or its new policy keeps, even if resumed', (t) => {
+test('each step of applying a retention file keeps as much of a topic as its old or new policy does, even after an interruption', (t) => {
   const policies = fc
     .array(fc.record({ filter: fc.constantFrom(...filters), bytes: fc.constantFrom(1, 2) }))
     .map((all) => setOf<Policy>(all, ({ filter }) => filter))

@@ -71,7 +71,7 @@ test.serial(
 )
 
 test.serial(
-  'a damaged, missing or rolled-back record gives no root until an operator promotes one',
+  "if the clock's cluster record is damaged, missing or rolled back, no root is elected until an operator promotes one",
   async (t) => {
     t.timeout(300_000)
     const under = await FleetUnderTest.start(t, strict)

@@ -79,7 +79,7 @@ test('didYouMean suggests a name for a typo or a prefix', (t) => {
   t.is(didYouMean('x', known), undefined)
 })
 
-test('only numbers that parsing changes are inexact', (t) => {
+test('a number is reported as inexact only if JSON parsing changes its value', (t) => {
   const inexactIn = (json: string) => inexactNumberIn(json, JSON.parse(json) as never)
   for (const number of [
     '1234567890123456789',

@@ -1,4 +1,4 @@
-/** A loop whose connection is ended from outside must not handle what the next run gets again. */
+/** After a close or abort, a `for await` loop must not handle messages that the next connection will receive again. */
 import test from 'ava'
 import { deviceWith, range, take } from './support/device.js'
 
@@ -21,7 +21,7 @@ for (const how of ['close', 'close now', 'abort'])
     t.deepEqual(await take((await run()).subscribe('jobs', { durable: true }), rest.length), rest)
   })
 
-test("close ends a named user's loop over broadcasts, and the next run gets the rest", async (t) => {
+test("close ends a named user's loop over broadcasts, and the user's next connection gets the unread ones", async (t) => {
   const { run, publisher } = await deviceWith(t, [])
   const connection = await run()
   await Promise.all(range(0, 100).map((k) => publisher.send({ k })))

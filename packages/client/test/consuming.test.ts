@@ -1,4 +1,4 @@
-/** What a consumer decides when its membership changes under running handlers. */
+/** How a consumer behaves when it loses or rejoins its group while job handlers are running. */
 import test from 'ava'
 import { ClientCore, defaultClientLimits, type ClientEffect, type ClientInput } from '@jwp/client/core'
 import { broadcastLine, welcomeLine } from './support/core-bench.js'
@@ -87,7 +87,7 @@ test('handlers that have lost their jobs count against the concurrency, and thei
 })
 
 for (const lease of ['first', 'another'])
-  test(`a job that comes again while it runs is settled by that handler: ${lease} lease`, (t) => {
+  test(`a job redelivered while its handler runs is settled by that handler: ${lease} lease`, (t) => {
     const { jobs, hear, reconnect, finish } = joined()
     jobs(1, 1, 1, 50)
     reconnect()
@@ -96,7 +96,7 @@ for (const lease of ['first', 'another'])
     t.deepEqual(finish(1, 1), [{ command: 'SETTLE', id: 2, done: [9] }])
   })
 
-test('results that a connection has lost are settled again, and only a new attempt runs', (t) => {
+test('job results lost with a connection are resent, and the handler runs again only for a new attempt', (t) => {
   const { jobs, reconnect, finish, fail } = joined()
   jobs(1, 1, 2, 50)
   finish(1, 1)
@@ -109,7 +109,7 @@ test('results that a connection has lost are settled again, and only a new attem
   t.deepEqual(jobs(2, 7, 1, 51, 'second'), ['run 2.7'])
 })
 
-test('a consumer that stops during a move resumes to settle its jobs', (t) => {
+test('a consumer that stops during a reconnect rejoins its group to settle its jobs', (t) => {
   const { jobs, hear, stop, reconnect, finish } = joined()
   jobs(1, 1, 1, 50)
   stop()
@@ -129,7 +129,7 @@ test('a stopped consumer does not wait long for a connection', (t) => {
   t.deepEqual(at(3_000), ['ended: undefined'])
 })
 
-test('each missed job is reported once, also one that was missed during a move', (t) => {
+test('each missed job is reported once, including one missed during a reconnect', (t) => {
   const { hear, reconnect } = joined()
   const counts = (id: number, total: number, known: number) =>
     hear({ command: 'JOBS_MISSED', id, total, known }).map((info) => /\d+/.exec(String(info))?.[0])
@@ -147,13 +147,13 @@ test('stopping returns unstarted jobs at once, and ends when the server has conf
   t.deepEqual(hear({ command: 'UNCONSUMED', id: 1 }), ['ended: undefined'])
 })
 
-test('a temporary failure is followed by a pause and a new membership', (t) => {
+test('after a temporary failure, a consumer waits and then rejoins its group', (t) => {
   const { hear, at } = joined()
   t.deepEqual([...hear(timeout), ...at(999)], [])
   t.deepEqual(at(1_000), [resume(2, 2)])
 })
 
-test('a resize that crosses the end of a membership leaves no member behind', (t) => {
+test('a consumer sends UNCONSUME if its concurrency update raced with the server ending its membership', (t) => {
   const { jobs, stop, hear } = joined()
   jobs(1, 1, 1)
   stop()
@@ -167,7 +167,7 @@ test('a deleted group ends the consumer after its running handlers', (t) => {
   t.deepEqual(finish(1, 1), ['ended: group-deleted'])
 })
 
-test('an unreadable job fails alone', (t) => {
+test('an unreadable job is reported as failed, and the connection stays open', (t) => {
   const { hear, give } = joined()
   hear({ command: 'JOBS', id: 1, first: 5, count: 1, attempt: 1 })
   t.deepEqual(give({ type: 'unreadable', place: undefined, info: 'too long' }), [

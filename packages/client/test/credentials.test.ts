@@ -41,7 +41,7 @@ function troubleOf(connection: Connection): string[] {
   return trouble
 }
 
-test('a session resumes without a hash at a server that never saw it, also after a password change', async (t) => {
+test('a session resumes at a new server without hashing the password, even after a password change', async (t) => {
   const [root, leaf] = (await startTree(2)) as [RunningServer, RunningServer]
   t.teardown(() => root.kill())
   const connections: Connection[] = []
@@ -59,7 +59,7 @@ test('a session resumes without a hash at a server that never saw it, also after
   await t.throwsAsync(old, { instanceOf: LoginFailed })
 })
 
-test('a session resumes without a hash at a server that joined after its login had left the log', async (t) => {
+test('a session resumes without hashing the password at a server that joined after the login was dropped from the log', async (t) => {
   const first = await start(undefined, { retentionBytes: 1_048_576 })
   const login = { servers: addressOf(first), username: 'ann', secret: 'horse' }
   await register(login)
@@ -159,7 +159,7 @@ test('renew applies a new token at once, also to a login that does not expire', 
   await t.throwsAsync(ann.renew(), { instanceOf: LoginFailed, message: /closed/ })
 })
 
-test('renew outlasts a failover, and has nothing to do for anonymous', async (t) => {
+test('renew completes across a failover, and is a no-op for an anonymous client', async (t) => {
   const root = await start(undefined, { authJwtKey })
   t.teardown(() => root.kill())
   const leaf = await start(root, { authJwtKey })
@@ -200,7 +200,7 @@ test("a failover after renew does not bring back another server's cached permiss
   await t.throwsAsync(ann.send({}, { topic: 'old' }), { message: /may not publish/ })
 })
 
-test('renew is answered behind messages that the program has not read', async (t) => {
+test('renew completes even if its response is queued behind unread messages', async (t) => {
   const servers = await serve(t)
   const ann = await join(t, { servers, token: () => tokenFor(600), maxBuffered: 2 })
   const room = ann.subscribe('room')
@@ -218,17 +218,20 @@ test('a locked cluster refuses anonymous clients and registrations permanently',
   await t.throwsAsync(register({ servers, username: 'ann', secret: 'horse' }), { code: 'forbidden' })
 })
 
-test.serial("a provider's login with a lifetime is renewed, past the server's cache", async (t) => {
-  const authCommand = `while read -r question; do echo '{"allowed":true,"seconds":2}'; done`
-  let calls = 0
-  const secret = (): string => (calls++, 'horse')
-  const ann = await join(t, { servers: await serve(t, { authCommand }), username: 'ann', secret })
-  const trouble = troubleOf(ann)
-  await until(() => calls > 4, 'the first lifetime is over')
-  t.deepEqual(trouble, [])
-})
+test.serial(
+  "an expiring login from an authentication provider is renewed, bypassing the server's cache",
+  async (t) => {
+    const authCommand = `while read -r question; do echo '{"allowed":true,"seconds":2}'; done`
+    let calls = 0
+    const secret = (): string => (calls++, 'horse')
+    const ann = await join(t, { servers: await serve(t, { authCommand }), username: 'ann', secret })
+    const trouble = troubleOf(ann)
+    await until(() => calls > 4, 'the first lifetime is over')
+    t.deepEqual(trouble, [])
+  },
+)
 
-test('an expired token from a function is replaced; a fixed one, or only expired ones, fail', async (t) => {
+test('an expired token is fetched again from the token function, and login fails if the token is fixed or always expired', async (t) => {
   const servers = await serve(t)
   let calls = 0
   const ann = await join(t, { servers, token: () => tokenFor(++calls < 3 ? -60 : 600) })
@@ -240,7 +243,7 @@ test('an expired token from a function is replaced; a fixed one, or only expired
   t.is(calls, 6)
 })
 
-test('a connection that has worked outlasts any number of expired tokens, with backoff', (t) => {
+test('a client that has been online retries expired tokens indefinitely, with backoff', (t) => {
   const retries = new TokenRetries()
   retries.loggedIn()
   const pauses = Array.from({ length: 2_000 }, () =>

@@ -9,7 +9,7 @@ const open = (connection: Connection, filters: string | string[]): Subscription 
   connection.subscribe(filters, { durable: true })
 
 for (const window of [undefined, 8])
-  test(`a run that opens one filter leaves the other's backlog alone, window ${window}`, async (t) => {
+  test(`a connection that subscribes to one durable filter keeps the other filter's backlog, window ${window}`, async (t) => {
     const { run, publish } = await deviceWith(t, ['a', 'b'])
     await publish('b', range(0, 1_100))
     for (const k of [0, 1]) {
@@ -29,7 +29,7 @@ for (const window of [undefined, 8])
   })
 
 for (const reader of ['the next run', 'the run that was there first'])
-  test(`a filter that a second run creates keeps its backlog for ${reader}`, async (t) => {
+  test(`a durable filter created by a device's second connection keeps its backlog for ${reader}`, async (t) => {
     const { run, publish } = await deviceWith(t, ['a'])
     const first = await run()
     const a = open(first, 'a')
@@ -64,7 +64,7 @@ test('a filter that is opened late gets its backlog, then live messages', async 
   t.deepEqual(await take(b, 1_100), range(1, 1_101))
 })
 
-test('a subscription without a loop does not block the others', async (t) => {
+test('a durable subscription that is not being read does not block the others', async (t) => {
   const { run, publish } = await deviceWith(t, ['a', 'b'])
   await publish('b', range(0, 300))
   const connection = await run({ maxBuffered: 16 })
@@ -81,7 +81,7 @@ test('a subscription without a loop does not block the others', async (t) => {
   t.deepEqual(await take(open(next, 'b'), 100), range(200, 300))
 })
 
-test('a subscription that is ahead of another does not repeat in the next run', async (t) => {
+test('a durable subscription that is ahead of another gets no duplicates after a client restart', async (t) => {
   const { run, publish } = await deviceWith(t, ['a', 'b'])
   await publish('b', [0, 1])
   await publish('a', [0, 1])
@@ -115,7 +115,7 @@ test('overlapping filters each get a message once', async (t) => {
   t.deepEqual([await take(narrow, 1), await take(wide, 3)], [[2], [0, 1, 2]])
 })
 
-test('below feature level 3 nothing stalls or is lost, and the level stays', async (t) => {
+test('below feature level 3, durable subscriptions neither stall nor lose messages, and the level is not raised', async (t) => {
   const { run, publish, server } = await deviceWith(t, ['a', 'b'], { level: 'keep' })
   await publish('b', range(0, 1_100))
   await publish('a', [0])
@@ -126,7 +126,7 @@ test('below feature level 3 nothing stalls or is lost, and the level stays', asy
   t.is(server.status().levels?.log, 1)
 })
 
-test('a held subscription keeps its backlog beyond the retention while the device is online', async (t) => {
+test("an unread durable subscription keeps its backlog beyond the log's retention while the device is online", async (t) => {
   const { run, publish, publisher, server } = await deviceWith(t, ['a', 'b'], {
     retentionMs: 1_000,
   })
@@ -174,7 +174,7 @@ test('a failover during the backlog of one filter repeats nothing that another f
   t.deepEqual(await take(a, 1), [5])
 })
 
-test('a watcher gets a value that an earlier run confirmed ahead of the device', async (t) => {
+test("a restarted subscriber gets a retained message that its filter had confirmed ahead of the device's cursor", async (t) => {
   const { publisher, run, publish } = await deviceWith(t, ['a', 'b'])
   const first = await run()
   const fast = open(first, 'a')

@@ -72,7 +72,7 @@ function texts(subscription: Subscription): string[] {
   return heard
 }
 
-test("a device's next run gets its durable filters back, and each missed message once", async (t) => {
+test('a restarted device gets its durable filters back, and each missed message once', async (t) => {
   const server = await start()
   t.teardown(() => server.kill())
   const device = { servers: [addressOf(server)], ...phone }

@@ -189,7 +189,7 @@ test('an unreadable line without a log position makes the client leave the serve
   t.true(bench.take().some(({ type }) => type === 'disconnect'))
 })
 
-test('a slow provider causes no warning, unless its answer is a refusal', (t) => {
+test('a slow authentication provider causes no renewal warning unless it refuses the renewal', (t) => {
   const bench = new CoreBench()
   const unavailable = (why: string) => ({ command: 'RENEW_FAILED', code: 'unavailable', info: why })
   const warnings = () => eventsIn(bench.take()).flatMap((it) => (it.event === 'warning' ? [it.info] : []))

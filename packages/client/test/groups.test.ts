@@ -51,7 +51,7 @@ test('members over TCP and WebSocket share the jobs, beside a subscription', asy
   t.deepEqual(streamed, numbers(500))
 })
 
-test('a throw is retried, and the dead letter keeps its payload', async (t) => {
+test('a job whose handler throws is retried, and its dead letter keeps the payload', async (t) => {
   const { open, producer } = await setUp(t)
   const worker = await open()
   const [attempts, warnings, dead]: [number[], string[], Job[]] = [[], [], []]
@@ -136,7 +136,7 @@ test('a responder skips the requests whose callers have timed out', async (t) =>
   await until(() => jobs.length === 1, 'the first request')
   const late = numbers(30).map((n) => producer.request('slow', { n: n + 2 }, { withinMs: 50 }))
   await Promise.allSettled(late)
-  // The cluster counts from the timestamp, which is later than the call.
+  // The cluster measures a request's timeout from its log timestamp, which is later than the call.
   await producer.send({})
   await t.throwsAsync(producer.request('nobody', {}, { withinMs: 100 }))
   const fresh = producer.request('slow', { n: 1 }, { withinMs: 60_000 })
@@ -186,7 +186,7 @@ test('consume fails with a clear error if the server does not support groups', a
   t.deepEqual(server.heardCommands('CONSUME'), [])
 })
 
-test('a membership that the server ends is a warning, and rejects `ended`', async (t) => {
+test('a consumer that the server removes from its group emits a warning and rejects `ended`', async (t) => {
   const server = await ScriptedServer.start(({ command, id, group }, line) => {
     if (command === 'LOGIN') line.writeCommand({ ...welcomeLine({}), features: ['topics', 'groups'] })
     if (command !== 'CONSUME') return
@@ -208,7 +208,7 @@ test('a membership that the server ends is a warning, and rejects `ended`', asyn
   t.deepEqual(warnings, ['a consumer has ended: group g: no'])
 })
 
-test('a full quota refuses a subscription as it does a group, with a code', async (t) => {
+test('a full memory quota refuses both subscriptions and consumer groups with an error code', async (t) => {
   const server = await start(undefined, { quotaMemoryBytes: 1_048_576 })
   t.teardown(() => server.kill())
   const connection = await join(t, { servers: [addressOf(server)] })

@@ -5,7 +5,7 @@ import { until } from '@jwp/transport'
 import { broadcastLine } from './support/core-bench.js'
 import { answerNormally, ScriptedServer } from './support/scripted-server.js'
 
-test('a line of 4.4 MB is one gap, and what follows it arrives', async (t) => {
+test('an over-long line of 4.4 MB is reported as one gap, and later messages still arrive', async (t) => {
   const server = await ScriptedServer.start(answerNormally)
   const connection = await connect({ servers: [server.address] })
   const got: unknown[] = []

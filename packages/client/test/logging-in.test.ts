@@ -135,7 +135,7 @@ test("a refusal's code takes precedence over its text", (t) => {
   t.deepEqual(stopsAfter('banned', 'not decided is banned'), ['banned'])
 })
 
-test('an undecided login is tried again', (t) => {
+test('a login that the server could not decide is retried at the next server', (t) => {
   const bench = new CoreBench()
   bench.give({ type: 'start' })
   bench.give({ type: 'connected' })

@@ -4,7 +4,7 @@ import test from 'ava'
 import { register } from '@jwp/client'
 import { addressOf, join, start } from './support/real-tree.js'
 
-test('in a closed cluster, presence brings a warning and no names', async (t) => {
+test('where ACLs deny access by default, a client that requests presence gets a warning and no usernames', async (t) => {
   const server = await start(undefined, { access: 'closed' })
   t.teardown(() => server.kill())
   const ann = { servers: addressOf(server), username: 'ann', secret: 'horse' }

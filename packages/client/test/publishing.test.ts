@@ -64,7 +64,7 @@ test('the message id that the next server expects acknowledges all earlier messa
   )
 })
 
-test('every message settles at level everywhere, however far logging runs ahead', (t) => {
+test('every message settles at ack level `everywhere`, however far the `logged` acknowledgements run ahead', (t) => {
   const bench = new CoreBench({ ackLevel: 'everywhere', limits: { windowSize: 100, keptAfterLogged: 10 } })
   bench.logIn()
   for (let n = 1; n <= 300; n++) {
@@ -76,7 +76,7 @@ test('every message settles at level everywhere, however far logging runs ahead'
   t.is(bench.takeAll('settled').length, 300)
 })
 
-test('every message settles though nothing is kept after it is logged', (t) => {
+test('every message settles even with keptAfterLogged set to 0', (t) => {
   const bench = new CoreBench({ limits: { keptAfterLogged: 0 } })
   bench.logIn()
   for (let i = 0; i < 5; i++) bench.publish({ i })

@@ -40,29 +40,32 @@ test.serial('nothing is lost or doubled while servers are killed', async (t) => 
   t.true(c.port > 0)
 })
 
-test.serial('a lone server that comes back at its port gets what was published meanwhile', async (t) => {
-  const first = await start()
-  const port = first.port
-  const connection = await connect({ servers: [addressOf(first)] })
-  const heard = collectTexts(connection)
-  await connection.send({ text: 'before' })
-  first.kill()
-  await until(() => connection.server === undefined, 'the loss')
-  const receipt = connection.send({ text: 'meanwhile' })
-  const second = await startServer({
-    listenPort: port,
-    bindHost: '127.0.0.1',
-    advertisedHost: '127.0.0.1',
-    secret: 'test',
-    clock: noClock,
-    log: quiet,
-  })
-  t.teardown(() => second.kill())
-  await receipt
-  await until(() => heard.includes('meanwhile'), 'the broadcast')
-  t.deepEqual(heard, ['before', 'meanwhile'])
-  await connection.close()
-})
+test.serial(
+  'a single server that restarts on its port receives the messages that the client queued meanwhile',
+  async (t) => {
+    const first = await start()
+    const port = first.port
+    const connection = await connect({ servers: [addressOf(first)] })
+    const heard = collectTexts(connection)
+    await connection.send({ text: 'before' })
+    first.kill()
+    await until(() => connection.server === undefined, 'the loss')
+    const receipt = connection.send({ text: 'meanwhile' })
+    const second = await startServer({
+      listenPort: port,
+      bindHost: '127.0.0.1',
+      advertisedHost: '127.0.0.1',
+      secret: 'test',
+      clock: noClock,
+      log: quiet,
+    })
+    t.teardown(() => second.kill())
+    await receipt
+    await until(() => heard.includes('meanwhile'), 'the broadcast')
+    t.deepEqual(heard, ['before', 'meanwhile'])
+    await connection.close()
+  },
+)
 
 test.serial('a server that leaves gracefully moves its clients to another server', async (t) => {
   const servers = await startTree(3)
@@ -131,7 +134,7 @@ test.serial('a secret may be fetched for each login; while that fails, the clien
   await connection.close()
 })
 
-test.serial('messages settle at every level', async (t) => {
+test.serial('sends are acknowledged at every ack level', async (t) => {
   const servers = await startTree(3)
   t.teardown(() => {
     for (const server of servers) server.kill()

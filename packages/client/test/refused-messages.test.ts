@@ -61,7 +61,7 @@ test('the next server gets WITHDRAW instead of the refused message, and a server
   t.deepEqual(numbers(bench), [-2, 3])
 })
 
-test('a refused message that an earlier server also got settles if it has a log position, and is otherwise in doubt', (t) => {
+test('a refused message that was also sent to an earlier server succeeds if it was logged, and otherwise has an unknown outcome', (t) => {
   for (const isPublished of [true, false]) {
     const bench = benchWith(1)
     failOver(bench, { features, expect: 1 })
@@ -75,7 +75,7 @@ test('a refused message that an earlier server also got settles if it has a log 
   }
 })
 
-test('an acknowledged message that servers lack and refuse is never withdrawn: others may have it', (t) => {
+test('the client never withdraws an acknowledged message that a lagging server refuses, since other servers may have it', (t) => {
   const bench = benchWith(1)
   bench.say(acknowledgement(1))
   bench.take()

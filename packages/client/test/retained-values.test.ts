@@ -35,7 +35,7 @@ test('a removal notice is delivered once, and not for a value that is newer', (t
   t.deepEqual(removals(bench), ['a expired'])
 })
 
-test('a check after a gap removes absent values, except one that was written meanwhile', (t) => {
+test('after a gap, retained messages that the server lacks are reported as removed, unless they were rewritten meanwhile', (t) => {
   const bench = watching(['a', 'b', 'c'])
   bench.say({ command: 'GAP', from: 5, to: 9, missed: 0, lineage: [[epoch, 9]] })
   const { id } = checkOf(bench)
@@ -44,7 +44,7 @@ test('a check after a gap removes absent values, except one that was written mea
   t.deepEqual(removals(bench), ['a unknown'])
 })
 
-test('a value that a merge has yet to append again is not reported as removed', (t) => {
+test('a retained message that was truncated in a partition merge is not reported as removed while it may be appended again', (t) => {
   const bench = watching(['a', 'b'])
   failOver(bench, at(2))
   bench.say({ command: 'RETAINED_END', id: checkOf(bench).id, absent: ['a', 'b'] })
@@ -84,7 +84,7 @@ test('many watched values are checked in batches, and a refused batch is retried
   t.deepEqual([batches.length, new Set(batches.flat()).size], [3, 1_200])
 })
 
-test('after a failover, a read names the acknowledged message that the next server lacks', (t) => {
+test("after a failover, a retained read asks the new server to wait for the client's last acknowledged message", (t) => {
   const bench = new CoreBench({ ackLevel: 'held' })
   bench.logIn(at(1))
   bench.publish({ a: 1 })
@@ -97,7 +97,7 @@ test('after a failover, a read names the acknowledged message that the next serv
   ])
 })
 
-test('an older server is never sent an expiry or a raw condition, which it would ignore', (t) => {
+test('an older server is never sent an expiry, or a raw payload with ifLast, since it would ignore those options', (t) => {
   const older = { ...at(1), features: features.slice(0, -1), strict: true }
   for (const options of [{ expirySeconds: 5 }, { isRaw: true, ifLast: null }]) {
     const publish = {

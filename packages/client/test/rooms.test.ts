@@ -146,7 +146,7 @@ test('a state that exceeds the quota is refused, and the former one stays', asyn
   t.deepEqual(events, ['update "also small"'])
 })
 
-test("clearing a user's retained messages leaves its members alone", async (t) => {
+test("clearing a user's retained messages does not remove the user from rooms", async (t) => {
   const { server, servers } = await one(t)
   const connection = await join(t, { servers })
   await connection.presence('room').set({})
@@ -155,7 +155,7 @@ test("clearing a user's retained messages leaves its members alone", async (t) =
   t.like(await answer.json(), { count: 1 })
 })
 
-test('a ban and the leave of a resumed session take effect at once, whatever the grace period', async (t) => {
+test('a room member is removed without a grace period when it is banned, or leaves from a resumed session', async (t) => {
   const { server, servers } = await one(t)
   await register({ servers, ...ann })
   const [named, guest] = await Promise.all([join(t, { servers, ...ann }), join(t, { servers })])
@@ -222,7 +222,7 @@ test('rooms and filters share the limit of a connection', async (t) => {
   await connection.presence('another').set({})
 })
 
-test('a device with a backlog sees the current members, and misses no message of their server', async (t) => {
+test("a device with a backlog sees a room's current members, and misses no HTTP message published by the same server", async (t) => {
   const { servers } = await one(t)
   await register({ servers, ...ann })
   const phone = { servers, ...ann, device: 'phone', window: 4 }

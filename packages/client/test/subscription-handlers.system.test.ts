@@ -14,7 +14,7 @@ const firstOrderOf = async (connection: Connection): Promise<unknown> =>
   (await take(connection.subscribe('orders', durable), 1))[0]
 
 for (const source of ['backlog', 'live stream'])
-  test(`the next run starts with the message of the ${source} whose handler threw`, async (t) => {
+  test(`a restarted device first gets the message of the ${source} whose handler threw`, async (t) => {
     const { run, publish } = await deviceWith(t, ['orders'])
     if (source === 'backlog') await publish('orders', [1, 2, 3])
     const connection = await run()
@@ -27,7 +27,7 @@ for (const source of ['backlog', 'live stream'])
     t.is(await firstOrderOf(await run()), 2)
   })
 
-test('the next handler or loop of the same run starts with the failed message', async (t) => {
+test('after a handler throws, the next handler or loop on the same connection starts with the failed message', async (t) => {
   const { run, publish } = await deviceWith(t, ['orders'])
   await publish('orders', [1, 2, 3])
   const orders = (await run()).subscribe('orders', durable)

@@ -60,7 +60,7 @@ async function alone(t: ExecutionContext): Promise<Connection> {
   return connect({ servers: addressOf(server), maxBuffered: 10 })
 }
 
-test('a subscription ends with its loop, and the loop with its subscription', async (t) => {
+test('leaving a loop ends its subscription, and unsubscribing ends its loop', async (t) => {
   const connection = await alone(t)
   const [first, second] = [connection.subscribe('a'), connection.subscribe(['a', 'b'])]
   await connection.send({ text: '1' }, { topic: 'a' })

@@ -102,7 +102,7 @@ function afterOneMessage(welcome = {}): CoreBench {
 const redirect = { command: 'REDIRECT', ...serverAt(2) }
 
 for (const when of ['before', 'after'])
-  test(`a close confirms at the next server if a redirect arrives ${when} it`, (t) => {
+  test(`close confirms the read position at the next server if a redirect arrives ${when} the call`, (t) => {
     const bench = afterOneMessage()
     if (when === 'before') bench.say(redirect)
     bench.give({ type: 'close', gracefully: true })

@@ -106,7 +106,7 @@ test('a stalled disk gets one write, and the queue of waiting requests is bounde
   t.is(core.state.waiting, 0)
 })
 
-test('the next ceiling is written before the present one is used up', (t) => {
+test('the clock persists a higher timestamp ceiling before it reaches the current one', (t) => {
   const core = new ClockCore({ ...defaultClockCoreOptions, ceiling: 0 })
   ask(core, time(1, 1), someday)
   let waited = 0

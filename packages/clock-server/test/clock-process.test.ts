@@ -94,7 +94,7 @@ function say(port: number, bytes: string | Buffer): Promise<string> {
   })
 }
 
-test('servers get batches that never overlap, over several links', async (t) => {
+test('timestamp ranges granted over several links never overlap', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const links = await Promise.all([dial(t, clock.port), dial(t, clock.port)])
   const requests = [1, 2, 3].map((nonce) => ({ type: 'TIME', nonce, count: 100, atLeast: 0 }))
@@ -138,7 +138,7 @@ test('a symlinked clock file is written at its target, and a dangling symlink is
   t.like(JSON.parse(readFileSync(elsewhere, 'utf8')), { ceiling: 5 })
 })
 
-test('GET_TIME is answered to any client, in both dialects', async (t) => {
+test('the clock answers GET_TIME from any client, whether newline-terminated or length-prefixed', async (t) => {
   const clock = await start(t, join(folder(t), 'clock.json'))
   const line = '{"command":"GET_TIME"}\n'
   const framed = Buffer.concat([Buffer.from([0, line.length]), Buffer.from(line)])
@@ -236,7 +236,7 @@ test('a peer that keeps sending requests without reading the answers is disconne
   t.is(grant!.type, 'GRANT')
 })
 
-test('a file that holds no ceiling stops the clock: it must not begin at zero again', async (t) => {
+test('the clock refuses to start if its file has no valid timestamp ceiling, instead of restarting from zero', async (t) => {
   const file = join(folder(t), 'clock.json')
   for (const content of ['', '{}', '{"ceiling":-1}', '{"ceiling":"5"}', 'garbage']) {
     writeFileSync(file, content)

@@ -103,7 +103,7 @@ test('without the store, the leader serves until its lease expires and reports t
   t.deepEqual(clocks.violations, [])
 })
 
-test('a request that waits for the ceiling gets NOT_LEADER when the lease expires', (t) => {
+test('a request that waits for a new timestamp ceiling to be stored gets NOT_LEADER when the lease expires', (t) => {
   const core = new SharedClock({ id: 'a', place: { host: 'a', port: 1 }, leaseMs })
   const at = (ms: number): { steadyMs: number; unixMs: number } => ({
     steadyMs: ms,
@@ -404,7 +404,7 @@ test('an idle leader stays the leader with two writes a minute, and serves after
   t.is(clocks.grants.length, granted + 1)
 })
 
-test('a standby that is asked replaces an idle leader at once, which then serves nothing', (t) => {
+test('a standby clock that gets a request takes over from an idle leader at once, and the old leader grants nothing more', (t) => {
   const clocks = new SimulatedClocks(equal, true)
   clocks.run(2 * leaseMs)
   const leader = clocks.leaders()[0]!

@@ -67,7 +67,7 @@ test('WriteUtfSplitter handles any messages and any chunking', (t) => {
   )
 })
 
-test('writeUTF: lengths that look like line ends or braces', (t) => {
+test('writeUTF framing handles length prefixes whose bytes look like newlines or braces', (t) => {
   for (const length of [0x0a, 0x0d, 0x7b, 0x0a0a, 0x0d0a, 0x7b22, 0xffff]) {
     const message = Buffer.alloc(length, 'x')
     const splitter = new WriteUtfSplitter(100_000)

@@ -24,7 +24,7 @@ class Busy implements TurnReader {
   }
 }
 
-test('a reader with much to do waits for its next turn, and the others have their turns between', async (t) => {
+test('a busy reader yields to the event loop, so that other readers are served in between', async (t) => {
   const order: string[] = []
   const turns = new TurnShare({ turnMs: 4, readerMs: 1, readerPieces: 3 })
   const flood = new Busy('flood', 300, order)

@@ -12,7 +12,7 @@ function page(newest: number, oldest: number, hasOlder = false): MessagePage {
   }
 }
 
-test('the tail marks a gap only where a poll skipped messages', (t) => {
+test('the live message list marks a gap only where a poll skipped messages', (t) => {
   const list = withNewer(withNewer(withNewer(undefined, page(3, 2, true)), page(5, 4)), page(9, 8, true))
   t.deepEqual(
     list.messages.map(({ cursor, followsGap }) => (followsGap ? `${cursor} gap` : cursor)),

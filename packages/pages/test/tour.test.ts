@@ -2,7 +2,7 @@ import test from 'ava'
 import { scenarioOfStep, tour, tourStateOf } from '#dist/play/plan/tour.js'
 import { seenInThePage } from './support/world-in-the-page.js'
 
-test("the tour's violation also appears if the user acts while the step is still fast-forwarding", async (t) => {
+test('the guided tour still shows its guarantee violation if the user acts while the step is fast-forwarding', async (t) => {
   const step = tour.find(({ without }) => without !== undefined)!
   const { scene, without, atMs } = scenarioOfStep(tour.indexOf(step) + 1)
   const { does, to } = step.tasks[0]!

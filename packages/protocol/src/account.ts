@@ -139,7 +139,8 @@ function missingHeads<Value>(
 ): (Required<Change> & { readonly value: Value })[] {
   const known = new Map(theirs?.knows)
   const heads = ours?.heads ?? []
-  // Heads are concurrent, so a repeated one must not claim to have seen the others: it would supersede them.
+  // The remaining changes (heads) are concurrent, so a republished one must not list the others as seen: it would
+  // supersede them.
   const knows = (ours?.knows ?? []).filter(([by]) => !heads.some(([publisher]) => publisher === by))
   return heads
     .filter(([by, n]) => (known.get(by) ?? 0) < n)

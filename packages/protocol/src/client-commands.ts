@@ -94,7 +94,7 @@ export type ReplayStart =
  */
 export type HistoryGap = 'removed' | 'catching-up'
 
-/** The commands that a client sends. "With `x`" means that a field or command needs the feature or field `x`. */
+/** The commands that a client sends. Some commands and fields require a feature, which the client requests in LOGIN. */
 export type ClientCommand =
   | {
       readonly command: 'LOGIN'
@@ -103,40 +103,47 @@ export type ClientCommand =
       readonly secret?: string | null
       /** Replaces the password when authentication is external. */
       readonly token?: string
-      /** A provider's cached answer serves this login only if it is younger than this. */
+      /** The maximum age of an authentication provider's cached response that this login may use. */
       readonly maxAgeMs?: number
-      /** With the secret: the last ticket that a server has issued for it. Any server then skips the password hash. */
+      /**
+       * The last login ticket issued for this password. Sent along with `secret`, it lets any server skip the password
+       * hash.
+       */
       readonly ticket?: string
       readonly features?: readonly Feature[]
-      /** With any feature: the protocol versions that the client supports (default: version 1). */
+      /** The protocol versions that the client supports (default: version 1). Requires at least one feature. */
       readonly versions?: VersionRange
       /** With the feature `ack`: when messages are acknowledged (default: `logged`). */
       readonly ackLevel?: AckLevel
       /** With the feature `resume`: the session to continue. */
       readonly resume?: Resume
       /**
-       * With `ack` and `places`: the client knows the log positions of its messages up to this id (default: all logged
-       * ones).
+       * The client knows the log positions of its messages up to this id (default: all logged ones). Requires the `ack`
+       * and `places` features.
        */
       readonly placedUpTo?: number
       /**
-       * With `ack` or `resume`: an id for the process that holds the session, different for each process that may
-       * resume it.
+       * An id for the process that holds the session, different for each process that may resume it. Requires the `ack`
+       * or `resume` feature.
        */
       readonly holder?: string
-      /** With `topics`: filters to subscribe to from the start of delivery. */
+      /** Filters to subscribe to from the start of delivery. Requires the `topics` feature. */
       readonly subscribe?: readonly string[]
       /**
-       * With `cursors`: the durable filters in `subscribe` that earlier runs have handled beyond the resumed position.
+       * The durable filters in `subscribe` that earlier client processes have handled beyond the resumed position.
+       * Requires the `cursors` feature.
        */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
-      /** With `topics`: whether the client receives messages without a topic (default: true). */
+      /** Whether the client receives messages without a topic (default: true). Requires the `topics` feature. */
       readonly broadcasts?: boolean
-      /** With `topics`: the device whose backlog to use. By default, the one that the user's unnamed devices share. */
+      /**
+       * The device whose backlog to use (default: the backlog that the user's unnamed devices share). Requires the
+       * `topics` feature.
+       */
       readonly device?: string
       /**
-       * With `topics`: the most ACTIVITY_BROADCAST lines that may be sent without credit from RECEIVED (default:
-       * unlimited).
+       * The most ACTIVITY_BROADCAST lines that may be sent without credit from RECEIVED (default: unlimited). Requires
+       * the `topics` feature.
        */
       readonly window?: number
     }
@@ -148,7 +155,7 @@ export type ClientCommand =
     }
   /** Changes the logged-in user's password, effective from the change's position in the log. */
   | { readonly command: 'PASSWD'; readonly secret: string; readonly newSecret: string }
-  /** With `renewal`: extends a login that expires. The fields are those of LOGIN, for the same user. */
+  /** Extends a login that expires. The fields are those of LOGIN, for the same user. Requires the `renewal` feature. */
   | {
       readonly command: 'RENEW'
       readonly username?: string
@@ -161,22 +168,25 @@ export type ClientCommand =
       readonly username?: string
       readonly secret?: string | null
       readonly activity: Activity
-      /** With `ack`: the client's own counter, 1, 2, 3… */
+      /** The client's sequence number for the message: 1, 2, 3… Used with the `ack` feature. */
       readonly id?: number
-      /** With `topics`: only this topic's subscribers get the message. If absent, all clients do. */
+      /** Only this topic's subscribers get the message. If absent, all clients do. Requires the `topics` feature. */
       readonly topic?: string
       /** With a topic: store the message as the topic's retained message. An empty activity clears it. */
       readonly retain?: boolean
-      /** With a topic: marks a request, which no responder gets later than this after its timestamp. */
+      /** Marks the message as a request, which is not given to responders once it is this old. Requires a topic. */
       readonly timeoutMs?: number
       /** MQTT 5 message properties. They need the feature `properties` and a topic. */
       readonly properties?: MessageProperties
-      /** With `retain`, `ack` and `places`, in strict mode: only if this is the retained message's cursor; null: if there is none. */
+      /**
+       * Compare-and-set: publish only if the topic's retained message has this cursor or, for null, if there is none.
+       * Requires `retain`, strict mode, and the `ack` and `places` features.
+       */
       readonly ifLast?: string | null
       /** With the feature `retained` and a topic: MQTT's Message Expiry Interval. */
       readonly expirySeconds?: number
     }
-  /** With `raw` and `topics`: publishes any bytes. An empty payload clears a retained message. */
+  /** Publishes any bytes. An empty payload clears a retained message. Requires the `raw` and `topics` features. */
   | {
       readonly command: 'RAW_MESSAGE'
       readonly id?: number
@@ -189,9 +199,12 @@ export type ClientCommand =
       readonly ifLast?: string | null
       readonly expirySeconds?: number
     }
-  /** With `refusals` and `ack`: gives up a message id, in response to NOT_PUBLISHED. */
+  /** Gives up a message id, in response to NOT_PUBLISHED. Requires the `refusals` and `ack` features. */
   | { readonly command: 'WITHDRAW'; readonly id: number }
-  /** With `topics`. Answered by SUBSCRIBED, and by REPLAYED after any retained or replayed messages. */
+  /**
+   * Subscribes to filters. Answered by SUBSCRIBED, and by REPLAYED after any retained or replayed messages. Requires
+   * the `topics` feature.
+   */
   | {
       readonly command: 'SUBSCRIBE'
       readonly filters: readonly string[]
@@ -204,9 +217,12 @@ export type ClientCommand =
       /** A request id, echoed in SUBSCRIBED and REPLAYED. */
       readonly id?: number
     }
-  /** With `topics`. Answered by UNSUBSCRIBED. */
+  /** Unsubscribes from filters. Answered by UNSUBSCRIBED. Requires the `topics` feature. */
   | { readonly command: 'UNSUBSCRIBE'; readonly filters: readonly string[] }
-  /** With `history`. Answered by the page's messages, oldest first, and HISTORY_END; or by HISTORY_FAILED. */
+  /**
+   * Requests a page of stored messages. Answered by the messages, oldest first, and HISTORY_END; or by HISTORY_FAILED.
+   * Requires the `history` feature.
+   */
   | {
       readonly command: 'HISTORY'
       readonly id: number
@@ -219,8 +235,8 @@ export type ClientCommand =
       readonly limit?: number
     }
   /**
-   * With `retained`. Answered by the topic's retained message, if any, and RETAINED_END; or by HISTORY_FAILED. The server
-   * first waits for this session's messages up to `afterId`.
+   * Reads a topic's retained message. Answered by the message, if any, and RETAINED_END; or by HISTORY_FAILED. The
+   * server first waits for this session's messages up to `afterId`. Requires the `retained` feature.
    */
   | {
       readonly command: 'READ_RETAINED'
@@ -228,11 +244,14 @@ export type ClientCommand =
       readonly topic: string
       readonly afterId?: number
     }
-  /** With `retained`: asks which of these topics have no retained message. Answered by RETAINED_END or HISTORY_FAILED. */
+  /**
+   * Asks which of these topics have no retained message. Answered by RETAINED_END or HISTORY_FAILED. Requires the
+   * `retained` feature.
+   */
   | { readonly command: 'CHECK_RETAINED'; readonly id: number; readonly topics: readonly string[] }
   /**
-   * With `groups`: joins a consumer group until UNCONSUME or the end of the connection. Answered by CONSUMING or
-   * CONSUME_FAILED. Repeated with the same id, it changes only `concurrency`; 0 stops new jobs.
+   * Joins a consumer group until UNCONSUME or the end of the connection. Answered by CONSUMING or CONSUME_FAILED.
+   * Repeated with the same id, it changes only `concurrency`; 0 stops new jobs. Requires the `groups` feature.
    */
   | {
       readonly command: 'CONSUME'
@@ -245,7 +264,7 @@ export type ClientCommand =
       readonly backoffMs?: number
       /** A member that holds jobs and sends no SETTLE for this long loses them, and its membership. */
       readonly leaseMs?: number
-      /** A group that only such members have joined ends 10 s after the last one has left. */
+      /** A group that only transient members have joined is deleted 10 s after the last one has left. */
       readonly transient?: boolean
       /**
        * The client's number for this member within its session. A CONSUME that repeats it with a higher `id`, at any
@@ -255,7 +274,10 @@ export type ClientCommand =
       /** With `consumer`: up to this many of the member's unsettled jobs are delivered again before CONSUMING. */
       readonly resumes?: number
     }
-  /** Ends jobs by their numbers, and renews the lease on all others. A returned job costs no attempt. */
+  /**
+   * Reports the outcomes of jobs by number, and renews the lease on all others. A returned job does not count as an
+   * attempt.
+   */
   | {
       readonly command: 'SETTLE'
       readonly id: number
@@ -268,8 +290,8 @@ export type ClientCommand =
   /** Leaves the group and returns all unsettled jobs. Answered by UNCONSUMED once that is committed. */
   | { readonly command: 'UNCONSUME'; readonly id: number }
   /**
-   * With `rooms` and a session: joins the room of a topic, or changes the member's state. Answered by ROOM_UPDATED or
-   * ROOM_FAILED. It must be repeated after each login.
+   * Joins the room of a topic, or changes the member's state. Answered by ROOM_UPDATED or ROOM_FAILED. It must be
+   * repeated after each login. Requires a session and the `rooms` feature.
    */
   | {
       readonly command: 'JOIN_ROOM'
@@ -280,19 +302,22 @@ export type ClientCommand =
       readonly graceMs?: number
     }
   | { readonly command: 'LEAVE_ROOM'; readonly id: number; readonly topic: string }
-  /** With `window`: returns flow-control credit for this many ACTIVITY_BROADCAST lines. */
+  /** Returns flow-control credit for this many ACTIVITY_BROADCAST lines, if LOGIN set a `window`. */
   | { readonly command: 'RECEIVED'; readonly count: number }
-  /** With `resume`: everything up to `index`, which is of this `epoch`, has been handled. */
+  /** Confirms that the client has handled the log up to `index`, an entry of `epoch`. Requires the `resume` feature. */
   | {
       readonly command: 'DELIVERED'
       readonly index: LogIndex
       readonly epoch?: Epoch
-      /** With `cursors`: durable filters that are at another position. One beyond `index` needs its epoch. */
+      /**
+       * Durable filters whose position differs from `index`. A position beyond it needs its epoch. Requires the
+       * `cursors` feature.
+       */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex, epoch?: Epoch])[]
     }
-  /** With any feature: answered by PONG. */
+  /** A liveness check, answered by PONG. Requires at least one feature. */
   | { readonly command: 'PING'; readonly nonce?: number }
-  /** With any feature: the answer to the server's PING. */
+  /** The answer to the server's PING. Requires at least one feature. */
   | { readonly command: 'PONG'; readonly nonce?: number }
   | { readonly command: 'INVALID_MESSAGE'; readonly info?: string }
 
@@ -304,29 +329,35 @@ export type ServerCommand =
       /** With external authentication: the user's name in this cluster. */
       readonly username?: string
       readonly features?: readonly Feature[]
-      /** With `tickets`, for a registered user: opaque, and as confidential as the secret. */
+      /**
+       * An opaque ticket that lets a registered user's next login skip the password hash. It is as confidential as the
+       * password. Requires the `tickets` feature.
+       */
       readonly ticket?: string
-      /** With `renewal`: the login expires after this time, unless it is renewed. */
+      /** The login expires after this time, unless it is renewed. Requires the `renewal` feature. */
       readonly expiresInMs?: number
-      /** With any feature: the cluster is in strict mode, and so supports `ifLast`. */
+      /** The cluster is in strict mode, and so supports `ifLast`. Sent to clients that use at least one feature. */
       readonly strict?: boolean
-      /** With any feature: the version of the protocol that is spoken. */
+      /** The agreed protocol version. Sent to clients that use at least one feature. */
       readonly version?: number
-      /** With `ack` or `resume`: the secret session token. */
+      /** The secret session token. Requires the `ack` or `resume` feature. */
       readonly session?: SessionToken
       /** The client's publisher id: the public session id, plus a suffix if it named a `holder`. */
       readonly publisher?: PublisherId
       /** The next message id that the server expects. All lower ones are logged. */
       readonly expect?: number
-      /** With `places`: the known log positions of the messages after `placedUpTo` and below `expect`. */
+      /**
+       * The known log positions of the client's messages after `placedUpTo` and below `expect`. Requires the `places`
+       * feature.
+       */
       readonly places?: readonly MessagePlace[]
-      /** With `resume`: delivery starts after this index. */
+      /** The log index after which delivery starts. Requires the `resume` feature. */
       readonly at?: LogIndex
-      /** With `resume`: the log up to `at`. */
+      /** The log's epochs up to index `at`. Requires the `resume` feature. */
       readonly lineage?: Lineage
       /** With the feature `servers`: the failover addresses. */
       readonly servers?: readonly Endpoint[]
-      /** With `presence`: the users that are online anywhere in the cluster. */
+      /** The users that are online anywhere in the cluster. Requires the `presence` feature. */
       readonly online?: readonly string[]
       /** The `online` list is truncated. */
       readonly onlineMore?: boolean
@@ -334,53 +365,62 @@ export type ServerCommand =
       readonly presenceDenied?: boolean
       /** Activities of this user's backlog that are no longer kept. */
       readonly missed?: number
-      /** With `topics` and `device`: the device's durable filters, if any. They are already active. */
+      /**
+       * The durable filters of the device named in LOGIN, if any. They are already active. Requires the `topics`
+       * feature.
+       */
       readonly durable?: readonly string[]
-      /** With `cursors`: durable filters with a position of their own. What lies between it and `at` needs a replay. */
+      /**
+       * Durable filters with a log position of their own. Messages between that position and `at` need a replay.
+       * Requires the `cursors` feature.
+       */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
-      /** With `cursors` and `missed`: the loss lies between this index and `at`. What is before it may still be kept. */
+      /**
+       * The `missed` messages lie between this log index and `at`. Earlier ones may still be stored. Requires the
+       * `cursors` feature.
+       */
       readonly missedAfter?: LogIndex
     }
   | { readonly command: 'LOGIN_FAILED'; readonly info: string; readonly code?: RefusalCode }
-  /** With `logout`: what the client has confirmed is committed. */
+  /** Reports that the read position which the client confirmed is committed. Requires the `logout` feature. */
   | { readonly command: 'LOGOUT_SUCCESS' }
   | { readonly command: 'REDIRECT'; readonly hostname: string; readonly port: number | string }
   | { readonly command: 'REGISTER_SUCCESS'; readonly info: string }
   | { readonly command: 'REGISTER_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'RENEW_SUCCESS'; readonly expiresInMs?: number }
-  /** The login continues until it expires. */
+  /** The renewal was refused. The existing login stays valid until it expires. */
   | { readonly command: 'RENEW_FAILED'; readonly info: string; readonly code?: RefusalCode }
-  /** With `tickets`: the ticket of the new secret. */
+  /** The password has changed. Clients with the `tickets` feature also get a login ticket for the new one. */
   | { readonly command: 'PASSWD_SUCCESS'; readonly info: string; readonly ticket?: string }
   /** Unless the code is `outcome-unknown`, the old password stays valid. */
   | { readonly command: 'PASSWD_FAILED'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'AUTHENTICATION_FAIL'; readonly info: string; readonly code?: RefusalCode }
   | { readonly command: 'INVALID_MESSAGE'; readonly info: string; readonly code?: RefusalCode }
   | ActivityBroadcast
-  /** With `ack`, cumulative: every id up to this one has reached `level`. */
+  /** A cumulative acknowledgement: every message up to `id` has reached `level`. Requires the `ack` feature. */
   | {
       readonly command: 'ACTIVITY_ACK'
       readonly id: number
       readonly level: AckLevel
-      /** With `places`: the known log positions of the newly acknowledged messages. */
+      /** The known log positions of the newly acknowledged messages. Requires the `places` feature. */
       readonly places?: readonly MessagePlace[]
     }
-  /** With `refusals`: the server has refused one message, and the connection stays open. */
+  /** The server has refused one message, and the connection stays open. Requires the `refusals` feature. */
   | {
       readonly command: 'NOT_PUBLISHED'
-      /** With `ack`: the refused message's id. Later messages wait until it is withdrawn. */
+      /** The refused message's id, if the client uses the `ack` feature. Later messages wait until it is withdrawn. */
       readonly id?: number
       readonly reason: NotPublishedReason
       readonly info: string
     }
   /**
-   * With `resume`: the entry at `index` belongs to `epoch`. The client truncates its lineage to `index - 1`, extends
-   * its last pair to that index, and adds `[epoch, index]`.
+   * The entry at `index` belongs to `epoch`. The client truncates its lineage to `index - 1`, extends its last pair to
+   * that index, and adds `[epoch, index]`. Requires the `resume` feature.
    */
   | { readonly command: 'EPOCH'; readonly epoch: Epoch; readonly index: LogIndex }
   /**
-   * With `resume`: the client has missed the entries from `from` to `to`, which are no longer stored. `missed` counts
-   * the activities among them. `lineage` describes the log up to `to`, the client's new position.
+   * The client has missed the entries from `from` to `to`, which are no longer stored. `missed` counts the activities
+   * among them. `lineage` describes the log up to `to`, the client's new position. Requires the `resume` feature.
    */
   | {
       readonly command: 'GAP'
@@ -389,7 +429,7 @@ export type ServerCommand =
       readonly missed: number
       readonly lineage: Lineage
     }
-  /** With `topics`: these filters start or stop applying after this log position. */
+  /** These filters start or stop applying after this log position. Requires the `topics` feature. */
   | {
       readonly command: 'SUBSCRIBED' | 'UNSUBSCRIBED'
       readonly filters: readonly string[]
@@ -406,7 +446,10 @@ export type ServerCommand =
       readonly durable?: boolean
       /** In SUBSCRIBED: new durable filters start after this index, the device's cursor, which is beyond `index`. */
       readonly startsAfter?: LogIndex
-      /** With `cursors`: the filters that another connection of the device created earlier, each with its position. */
+      /**
+       * The filters that another connection of the device created earlier, each with its position. Requires the
+       * `cursors` feature.
+       */
       readonly cursors?: readonly (readonly [filter: string, index: LogIndex])[]
       readonly epoch?: Epoch
       readonly index: LogIndex
@@ -419,7 +462,7 @@ export type ServerCommand =
       /** Why the replay is incomplete. */
       readonly info?: string
     }
-  /** With `topics`: the replay has ended, and further messages for these filters are live. */
+  /** The replay has ended, and further messages for these filters are live. Requires the `topics` feature. */
   | {
       readonly command: 'REPLAYED'
       readonly filters: readonly string[]
@@ -446,14 +489,20 @@ export type ServerCommand =
     }
   /** `absent`: the requested topics that have no retained message. */
   | { readonly command: 'RETAINED_END'; readonly id: number; readonly absent: readonly string[] }
-  /** With `retained`, in log order: the retained message with this timestamp was removed, but not by a message. */
+  /**
+   * The retained message with this timestamp was removed other than by a publish. Sent in log order. Requires the
+   * `retained` feature.
+   */
   | {
       readonly command: 'RETAINED_REMOVED'
       readonly topic: string
       readonly timestamp: Timestamp
       readonly cause: 'expired' | 'cleared'
     }
-  /** With `retained`: some topics were `purged`, or the stream may have `skipped` changes of retained messages. */
+  /**
+   * The client's retained messages may be stale: topics were `purged`, or delivery may have `skipped` changes. Requires
+   * the `retained` feature.
+   */
   | { readonly command: 'RETAINED_STALE'; readonly cause: 'purged' | 'skipped' }
   | { readonly command: 'CONSUMING' | 'UNCONSUMED'; readonly id: number }
   /** The membership was refused or has ended. With a temporary code, the client may join again. */
@@ -463,17 +512,23 @@ export type ServerCommand =
       readonly info: string
       readonly code: RefusalCode
     }
-  /** Directly precedes `count` messages marked `job`, which have the numbers from `first` on. They are outside the stream. */
+  /**
+   * Announces `count` messages marked `job`, numbered from `first`, which follow directly. They do not advance the
+   * client's log position.
+   */
   | {
       readonly command: 'JOBS'
       readonly id: number
       readonly first: number
       readonly count: number
       readonly attempt: number
-      /** With `consumer`. A job that comes again under the same lease is the same run, not a new one. */
+      /** The lease id, sent if CONSUME set `consumer`. A job redelivered under the same lease is not a new attempt. */
       readonly lease?: string
     }
-  /** With `consumer`: the group has missed up to `total` jobs. Earlier members were told of `known` of them. */
+  /**
+   * The group has missed up to `total` jobs, of which `known` were reported to earlier members. Sent if CONSUME set
+   * `consumer`.
+   */
   | { readonly command: 'JOBS_MISSED'; readonly id: number; readonly total: number; readonly known: number }
   /** This JOIN_ROOM or LEAVE_ROOM is committed. Earlier ones for the same topic get no answer of their own. */
   | { readonly command: 'ROOM_UPDATED'; readonly id: number }
@@ -484,13 +539,16 @@ export type ServerCommand =
       readonly info: string
       readonly code: RefusalCode
     }
-  /** With `rooms`: a merge has changed members without a message. Subscribe again to get the current ones. */
+  /**
+   * A merge after a partition has changed room members without a message. Subscribe again to get the current ones.
+   * Requires the `rooms` feature.
+   */
   | { readonly command: 'ROOMS_RESET' }
-  /** With `topics` and `resume`: the client has been sent all its messages up to this log position. */
+  /** The client has been sent all its messages up to this log position. Requires the `topics` and `resume` features. */
   | { readonly command: 'AT'; readonly epoch: Epoch; readonly index: LogIndex }
-  /** With `servers`, on change: where to go when this server dies, nearest first. */
+  /** The failover addresses, nearest first, sent whenever they change. Requires the `servers` feature. */
   | { readonly command: 'SERVERS'; readonly servers: readonly Endpoint[] }
-  /** With `presence`: a user has gone online or offline. With `resume`, it includes the log position. */
+  /** A user has gone online or offline. Requires the `presence` feature; the `resume` feature adds the log position. */
   | {
       readonly command: 'PRESENCE'
       readonly username: string
@@ -499,7 +557,10 @@ export type ServerCommand =
       readonly epoch?: Epoch
       readonly index?: LogIndex
     }
-  /** With `presence`: the users connected now, after a gap, a merge or an ACL change. Like the list in LOGIN_SUCCESS. */
+  /**
+   * Replaces the list of online users from LOGIN_SUCCESS after a gap, a merge or an ACL change. Requires the `presence`
+   * feature.
+   */
   | {
       readonly command: 'ONLINE'
       readonly online: readonly string[]
@@ -507,16 +568,16 @@ export type ServerCommand =
       readonly presenceDenied?: boolean
     }
   | { readonly command: 'PONG'; readonly nonce?: number }
-  /** With any feature: a liveness check after a long silence. */
+  /** A liveness check after a long silence. Sent to clients that use at least one feature. */
   | { readonly command: 'PING' }
 
 export interface ActivityBroadcast {
   readonly command: 'ACTIVITY_BROADCAST'
-  /** With `resume`: the message was published to replace or clear its topic's retained message. */
+  /** The message was published to replace or clear its topic's retained message. Requires the `resume` feature. */
   readonly retain?: 'keep' | 'clear'
-  /** With `authenticated_user` set by the server. */
+  /** The published JSON object, with `authenticated_user` set by the server. */
   readonly activity: Activity
-  /** With `topics`: the message's topic; absent for a broadcast to all clients. */
+  /** The message's topic; absent for a broadcast to all clients. Requires the `topics` feature. */
   readonly topic?: string
   /** The message predates the subscription, and is part of a replay. */
   readonly replayed?: boolean

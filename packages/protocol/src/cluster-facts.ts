@@ -12,7 +12,7 @@ export interface LogAge {
 
 export const logAgeShape = record({ ms: finite, isExact: flag })
 
-/** Logs that begin with different terms share no history. */
+/** Identifies a cluster's log by its first term. Logs that begin with different terms share no history. */
 export interface Origin {
   readonly term: Epoch
   /** The cluster has accounts or ACLs, or has had a second term or server. */

@@ -1,4 +1,7 @@
-/** Strict mode: the record that the clock keeps for a cluster, and what servers say about it. */
+/**
+ * In strict mode, the clock server stores a record of the cluster's term, root and in-sync members. This file defines
+ * that record and the messages about it.
+ */
 import type { ServerId } from './ids.js'
 import { count, flag, list, maybe, oneOf, port, record, text, type Check } from './shape.js'
 
@@ -22,7 +25,10 @@ export interface ClusterRecord {
    * until a promotion.
    */
   readonly members: readonly MemberId[]
-  /** The last term that an operator began. What was committed before it may be missing from its log. */
+  /**
+   * The last term that an operator started by a forced promotion. Entries committed before it may be missing from its
+   * log.
+   */
   readonly promotedTerm: number
 }
 
@@ -31,7 +37,7 @@ export interface RecordWrite {
   /** The expected version, or 0 if the record must not exist yet. */
   readonly ifVersion: number
   readonly record: ClusterRecord
-  /** With `ifVersion` 0: `recordProofText` of the server's secret, hashed. */
+  /** Authorises creating the record (`ifVersion` 0): the hash of `recordProofText` for the server's secret. */
   readonly proof?: string | undefined
 }
 
@@ -54,7 +60,10 @@ export interface RecordResult {
   readonly info?: string | undefined
 }
 
-/** `paused`: logins are refused. `off`: clients are disconnected too. */
+/**
+ * Whether a strict cluster serves clients. While `paused`, logins are refused; while `off`, clients are also
+ * disconnected.
+ */
 export type Service = 'on' | 'paused' | 'off'
 
 /** The strict-mode state that a parent sends to its children. */
@@ -66,7 +75,7 @@ export interface Standing {
   readonly trouble?: string | undefined
   /** The root has too few children to fill its in-sync set. */
   readonly wantsChildren: boolean
-  /** The root has fewer than `--max-children`. Absent in releases before feature level 6. */
+  /** The root has fewer children than `--max-children` allows. Absent in releases before feature level 6. */
   readonly hasFreeSlot?: boolean | undefined
 }
 
@@ -88,7 +97,7 @@ export interface StrictStatus extends Pick<Standing, 'service' | 'trouble'> {
   readonly isNeeded?: boolean | undefined
   readonly minInSync: number
   readonly term: number
-  /** Server names, as far as this server knows. */
+  /** The names of the in-sync members, as far as this server knows them. */
   readonly members: readonly string[]
 }
 

@@ -6,7 +6,7 @@ import { visibleText } from './visible-text.js'
 export const deadReasons = ['failed', 'lease-expired', 'member-lost', 'unknown'] as const
 export const maxErrorLength = 512
 
-/** Bounded, and fit for a terminal and for an MQTT string. */
+/** Truncates and escapes a handler's error text, so that it is safe for a terminal and valid as an MQTT string. */
 export const errorTextOf = (text: string): string =>
   Array.from(visibleText(text.slice(0, maxErrorLength)).replace(/\p{Noncharacter_Code_Point}/gu, '?'))
     .slice(0, maxErrorLength)

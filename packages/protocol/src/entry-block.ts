@@ -240,7 +240,10 @@ export function unpackLog(bytes: Uint8Array, maxEntries = Infinity): LogRun[] {
   return unpackBlock(bytes, viewOf(bytes), 0, true, maxEntries) as LogRun[]
 }
 
-/** As `unpackLog`, but its short runs are joined into mixed ones. @throws MalformedBytes */
+/**
+ * Like `unpackLog`, but joins short runs of entries even if their topics or publishers differ.
+ * @throws MalformedBytes
+ */
 export function unpackMixedLog(bytes: Uint8Array): LogRun[] {
   return unpackRuns(bytes, viewOf(bytes), 0, true, Infinity, true) as LogRun[]
 }
@@ -373,7 +376,7 @@ class UnpackedRuns {
     const open = this.#open!
     if (!this.#mayGrow || epoch !== this.#epoch) return false
     if (!open.hasOnePublisher || (publisher === open.publisher && n === open.firstN + open.count)) return true
-    // A long run of one publisher is smaller without the columns for several.
+    // A long run of one publisher's entries stays separate, since storing a publisher per entry would take more memory.
     return epoch !== undefined && open.count <= maxJoinedMixedCount
   }
 

@@ -43,7 +43,10 @@ export class EntryRun {
     return new EntryRun(publisher, kind, n, body, 0, Uint32Array.of(body.length), topic, retain)
   }
 
-  /** Turns a uniform run that was truncated from the log back into a pending run. */
+  /**
+   * Turns entries that were truncated from the log back into pending ones. They must share a publisher, topic and
+   * retain flag.
+   */
   static cut({ publisher, kind, firstN, bytes, start, ends, topic, retain }: LogRun): EntryRun {
     return new EntryRun(publisher, kind, firstN, bytes, start, ends, topic, retain, true)
   }
@@ -57,7 +60,10 @@ export class EntryRun {
     return EntryRun.joined(bodies.map((body, k) => EntryRun.of({ publisher, n: firstN + k, kind, body })))
   }
 
-  /** @param runs uniform ones that continue one another; their bodies are copied, unless there is only one run */
+  /**
+   * Joins runs into one, copying their bodies unless there is only one run.
+   * @param runs consecutive runs with the same publisher, topic and retain flag
+   */
   static joined(runs: readonly EntryRun[]): EntryRun {
     const first = runs[0]!
     if (runs.length === 1) return first

@@ -67,7 +67,11 @@ export function activityOfLine(
   return line.length - from < mostBytes ? text.replace(/\}\n$/, '') : `${text}…`
 }
 
-/** @param members from `readClientLine`; @param ending from `endingFor` */
+/**
+ * Builds the ACTIVITY_BROADCAST line for one published activity.
+ * @param members the activity's raw JSON members, from `readClientLine`
+ * @param ending the `authenticated_user` suffix, from `endingFor`
+ */
 export function finishLine(members: Uint8Array, ending: Uint8Array): Uint8Array {
   const isEmpty = members.length === 0
   const line = new Uint8Array(opening.length + members.length + (isEmpty ? 0 : 1) + ending.length)
@@ -84,7 +88,10 @@ export interface FinishedLines {
   readonly ends: Uint32Array
 }
 
-/** @param ending from `endingFor` */
+/**
+ * Builds the ACTIVITY_BROADCAST lines for a batch of published activities.
+ * @param ending the `authenticated_user` suffix, from `endingFor`
+ */
 export function finishLines({ bytes, spans }: ActivityLines, ending: Uint8Array): FinishedLines {
   const ends = new Uint32Array(spans.length / 2)
   let length = 0
@@ -116,7 +123,7 @@ export type PastMark = 'replayed' | 'retained'
 export const openLine = (run: LogRun, k: number): Uint8Array =>
   run.bytes.subarray(run.bodyStart(k), run.ends[k]! - 2)
 
-/** The topic of an activity, for readers with `topics`: it follows `openLine`. */
+/** The JSON `topic` field to append after `openLine`, for clients with the `topics` feature. */
 export function topicAfter(topic: string | undefined, past?: PastMark | 'history' | 'job'): string {
   return `${topicFieldsOf(topic, past)}}\n`
 }

@@ -4,7 +4,10 @@ import { isTimestamp } from './timestamp.js'
 
 export interface Cursor {
   readonly timestamp: Timestamp
-  /** Removals up to here preceded the cursor, so they do not make it stale. At least `timestamp`. */
+  /**
+   * Messages up to this timestamp were removed before the cursor was issued, so they do not make it stale. At least
+   * `timestamp`.
+   */
   readonly goneUpTo: Timestamp
 }
 

@@ -14,7 +14,7 @@ interface Range {
 
 type Positions = readonly (readonly [string, { readonly index: LogIndex; readonly timestamp: Timestamp }])[]
 
-/** What a server has kept of a range, and what it knows to be gone. */
+/** The messages that a server stores for a log range, and those that it knows to be removed. */
 interface Part {
   readonly range: Range
   /** Each chunk holds consecutive messages of one topic. */
@@ -28,11 +28,14 @@ interface Part {
   /** Removals by range of topic names; `unnamed` covers the rest. Older servers ignore it. */
   readonly byName?:
     { readonly ranges: readonly NamedLoss[]; readonly unnamed: Positions[number][1] } | undefined
-  /** Where the newest removed message above QoS 0 precedes that in `removed`. Older servers ignore it. */
+  /**
+   * For each topic, the log index of the newest removed QoS 1 or 2 message, if it is older than the one in `removed`.
+   * Older servers ignore it.
+   */
   readonly removedReliable?: readonly (readonly [topic: string, LogIndex])[] | undefined
   readonly untracked: Timestamp
   readonly skips: readonly { index: LogIndex; publisher: PublisherId; from: number; to: number }[]
-  /** The ranges whose messages the skip at each index stands for. Older servers ignore it. */
+  /** For each `skip` entry's index, the log ranges of the messages that it replaces. Older servers ignore it. */
   readonly skipOrigins?: readonly (readonly [LogIndex, readonly Range[]])[] | undefined
   readonly ages: readonly (readonly [upTo: Timestamp, ageMs: number])[]
 }
@@ -45,14 +48,21 @@ type NamedLoss = Loss & Readonly<Record<'low' | 'high', string> & Record<'reliab
 type Intervals = readonly (readonly [from: LogIndex, to: LogIndex])[]
 
 export type HistoryMessage =
-  /** Flooded: there may be new sources. `foreign`: ranges that a merge has left outside the log's lineage. */
+  /**
+   * Flooded through the tree when more history may be available to copy. `foreign` lists ranges that a merge has left
+   * outside the log's lineage.
+   */
   | {
       readonly type: 'HISTORY_NEWS'
       readonly foreign: readonly Range[]
-      /** From a parent to its new child only. Older servers ignore it. */
+      /**
+       * The ages of stored messages, by timestamp. Sent only from a parent to its new child. Older servers ignore it.
+       */
       readonly ages?: readonly (readonly [upTo: Timestamp, ageMs: number])[] | undefined
     }
-  /** Flooded: which ranges does your branch have? Every hop has its own nonces. */
+  /**
+   * Flooded through the tree: asks which ranges of history the receiver's branch stores. Each hop uses its own nonces.
+   */
   | { readonly type: 'HISTORY_QUERY'; readonly nonce: number }
   | {
       readonly type: 'HISTORY_RANGES'
@@ -60,7 +70,10 @@ export type HistoryMessage =
       readonly disk: readonly Range[]
       readonly memory: readonly Range[]
     }
-  /** Forwarded to a server that has the range's end in this medium. `omit`: topics to leave out. */
+  /**
+   * Requests a range of history. Forwarded to a server that has the range's end on disk or in memory, as `disk`
+   * selects. `omit` lists topics to leave out.
+   */
   | {
       readonly type: 'HISTORY_FETCH'
       readonly nonce: number
@@ -68,22 +81,34 @@ export type HistoryMessage =
       readonly disk: boolean
       readonly omit: readonly string[]
     }
-  /** The newest part of the range. Absent: the source is gone, or has found damage. */
+  /**
+   * Answers HISTORY_FETCH with the newest part of the range. `part` is absent if the source server is gone or has found
+   * corruption.
+   */
   | { readonly type: 'HISTORY_PART'; readonly nonce: number; readonly part?: Part | undefined }
-  /** Level 5. What does your branch have of these messages in (`after`, `upTo`]? `epoch` is that of `upTo`. */
+  /**
+   * Asks the receiver's branch for the matching messages in the log range (`after`, `upTo`]. `epoch` is that of `upTo`.
+   * Requires feature level 5.
+   */
   | {
       readonly type: 'HISTORY_READ'
       readonly nonce: number
       readonly filters: readonly string[]
       readonly broadcasts: boolean
-      /** Those of the filters whose losses are reported separately; with `reliableOnly`, those above QoS 0. */
+      /**
+       * The filters whose lost messages are reported separately. If `reliableOnly` is set, only QoS 1 and 2 messages
+       * count.
+       */
       readonly durable: readonly string[]
       readonly reliableOnly: boolean
       readonly after: LogIndex
       readonly upTo: LogIndex
       readonly epoch: Epoch
     }
-  /** The messages up to `to`, and where all servers of the branch may have lost some, up to the request's end. */
+  /**
+   * Answers HISTORY_READ with the messages up to `to`, and the intervals of the requested range in which every server
+   * of the branch may have lost messages.
+   */
   | {
       readonly type: 'HISTORY_EXCERPT'
       readonly nonce: number
@@ -91,7 +116,7 @@ export type HistoryMessage =
       readonly messages?: Uint8Array | undefined
       readonly lost: Intervals
       readonly lostDurable: Intervals
-      /** A server has just been lost: ask again. */
+      /** The answer may be incomplete because a server has just been lost, so the request should be repeated. */
       readonly isProvisional: boolean
     }
 

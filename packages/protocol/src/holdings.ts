@@ -9,10 +9,10 @@ import { asPublisherId, type PublisherId, type SessionId, type SessionToken } fr
 import type { Platform } from './machine.js'
 import { count, hex, list, MalformedMessage, record, type Check } from './shape.js'
 
-/** Sessions that one entry names, at most: about 60 bytes each. */
+/** The most sessions in one `resumed` log entry, at about 60 bytes each. */
 export const maxHoldingsPerEntry = 1_000
 
-/** Hex digits that tell holders of one session apart. */
+/** The length in hex digits of the suffix that distinguishes processes using the same session. */
 const markDigits = 8
 
 /**
@@ -55,7 +55,7 @@ export function publisherOf(session: SessionId, mark: string | undefined): Publi
   return asPublisherId(mark === undefined ? session : `${session}.${mark}`)
 }
 
-/** Whether some holder of this session publishes under that name. */
+/** Whether this publisher id belongs to a process that uses this session. */
 export function isPublisherOf(session: SessionId, publisher: PublisherId): boolean {
   const rest = publisher.startsWith(session) ? publisher.slice(session.length) : 'x'
   return rest === '' || (rest.length === markDigits + 1 && /^\.[0-9a-f]+$/.test(rest))

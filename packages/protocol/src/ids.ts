@@ -24,7 +24,7 @@ export type LinkId = Branded<number, 'LinkId'>
 export type ClientId = Branded<number, 'ClientId'>
 /** A position in the log (1, 2, 3…), which defines the order that all clients see. */
 export type LogIndex = number
-/** See `timestamp.ts`. */
+/** Milliseconds since 2020 times 4,096, plus a counter. See `timestamp.ts`. */
 export type Timestamp = number
 
 export const asServerName = (text: string): ServerName => text as ServerName

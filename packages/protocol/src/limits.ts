@@ -9,11 +9,11 @@ export const maxLineBytes = 1_048_576
 export const maxFinishedLineBytes = 2_097_152
 /** Longest frame between servers, in bytes. Above the largest batch that we send ourselves. */
 export const maxFrameBytes = 33_554_432
-/** Bodies that one LOG or UP carries before it is split, in bytes. */
+/** The most bytes of entry bodies in one replication message (LOG or UP). Larger batches are split. */
 export const maxBatchBytes = 1_048_576
-/** Entries that one LOG or UP carries before it is split. */
+/** The most entries in one replication message (LOG or UP). Larger batches are split. */
 export const maxBatchEntries = 4_096
-/** Deepest nesting of a client's JSON: the parser's own stack is the scarce thing. */
+/** The deepest nesting allowed in a client's JSON, to bound the parser's stack. */
 export const maxJsonDepth = 128
 /** The longest username and password, in bytes of UTF-8. */
 export const maxUsernameBytes = 128
@@ -44,17 +44,17 @@ export const maxHexDigits = 1_024
 export const maxOfferedSalts = 4
 /** How far a session's message ids may run ahead of the first missing one. */
 export const maxIdWindow = 1_000
-/** The most addresses that a server remembers besides its ancestors and the heirs. */
+/** The most addresses that a server remembers besides its ancestors and the root's possible successors. */
 export const maxContacts = 64
-/** Addresses that REPORT and SOME carry. */
+/** The most server addresses in one membership sample (a REPORT or SOME message). */
 export const maxSampledMembers = 48
-/** Least loaded servers that LOADS carries. */
+/** How many of the least loaded servers a LOADS message lists. */
 export const maxAnnouncedLoads = 8
 /** The longest `holder` id in a LOGIN. */
 export const maxHolderLength = 64
 /** The most servers with connected users that one subtree lists in a roll call. */
 export const maxHomes = 100_000
-/** Addresses outside the tree that REPORT passes up. */
+/** The most addresses of servers outside the tree that a child reports to its parent. */
 export const maxReportedStrangers = 4
 /**
  * Accepted links that have not shown this server's secret yet. The oldest are closed first, since a peer that knows
@@ -88,7 +88,7 @@ export const maxMarksPerRule = 64
  * more servers' changes.
  */
 export const maxMarksPerAccount = 8
-/** Connections of one user that an operator ends at once. */
+/** The most connections of one user that a single kick closes. */
 export const maxKickedConnections = 1_000
 /** The longest operator name, or reason shown to a user, in characters. */
 export const maxOperatorWordsLength = 200
@@ -97,6 +97,6 @@ export const maxAuditRows = 1_000
 /** The most deleted accounts that a new registration of the same name lists. */
 export const maxDeletedPerName = 8
 
-/** Messages on a page of history. */
+/** The default number of messages on a page of history. */
 export const defaultHistoryLimit = 50
 export const maxHistoryLimit = 1_000

@@ -1,7 +1,10 @@
 /** MQTT encodes the Message Expiry Interval in four bytes. */
 const maxExpirySeconds = 2 ** 32 - 1
 
-/** Undefined: the value is a valid expiry. Otherwise the text completes a sentence that starts with the option's name. */
+/**
+ * Returns undefined for a valid expiry, or else an error text that continues a sentence starting with the option's
+ * name.
+ */
 export const whyNoExpiry = (seconds: unknown): string | undefined =>
   typeof seconds === 'number' && Number.isInteger(seconds) && seconds >= 1 && seconds <= maxExpirySeconds
     ? undefined

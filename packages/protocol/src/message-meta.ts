@@ -9,36 +9,44 @@ export interface MessageMeta {
   readonly qos?: number
   /** Content type, response topic, correlation data and user properties: base64 of their MQTT 5 encoding. */
   readonly props?: string
-  /** With a response topic in `props`: whether the publisher may direct a reply there. Absent: it was not checked. */
+  /** Whether the publisher may direct a reply to the response topic in `props`. Absent if that was not checked. */
   readonly mayReply?: boolean
   /** The message expires this many seconds after its timestamp. */
   readonly ttl?: number
-  /** With `ttl`: the Unix second by which it was received, since a merge gives it a later timestamp. */
+  /**
+   * For a message with a `ttl`, the Unix second by which it was received. Its timestamp cannot serve, since a merge
+   * assigns a later one.
+   */
   readonly received?: number
-  /** A request: its caller waits for this long after its timestamp. */
+  /** For a request, how long after the message's timestamp the caller waits for a reply. */
   readonly timeoutMs?: number
   /** Compare-and-set: the timestamp of the retained message that it replaces (0: none; -1: any), and its own topic and mark. */
   readonly ifLast?: readonly [timestamp: number, topic: string, retain: 'keep' | 'clear']
   /**
-   * A change of a room member: the publisher and number of the retained message that it replaces, or without one,
-   * an empty name and its server's applied index. It has no effect if the member has changed since. Feature level 6.
+   * Makes a room member's update conditional: it has no effect if the member has changed meanwhile. Holds the publisher
+   * and number of the retained message that it replaces or, if there is none, an empty name and the publishing server's
+   * applied index. Requires feature level 6.
    */
   readonly replaces?: readonly [publisher: string, n: number]
   /** A dead letter: its reason and attempts, the original's topic, publisher, number and timestamp, and the error. */
   readonly dead?: readonly (string | number)[]
   /** The publishing session, recorded only where the broker needs it. */
   readonly session?: string
-  /** With `session`: the stamp that identifies the publisher's connection. */
+  /** Identifies the connection of `session` that published the message. */
   readonly stamp?: number
   /**
-   * With `stamp`: the MQTT packet id and a content hash, for exactly-once receipt. If absent, the message is a will.
+   * The MQTT packet id and a content hash, for exactly-once receipt. A message with `stamp` but no `receipt` is a will.
    */
   readonly receipt?: readonly [id: number, hash: number]
-  /** With `receipt`: the client has sent it before, perhaps to a server that is lost. Feature level 5. */
+  /**
+   * Set beside `receipt` if the client has sent the message before, perhaps to a server that has failed. Requires
+   * feature level 5.
+   */
   readonly resent?: true
   /**
-   * With `session`, in place of `stamp`, which older servers would take for a will: the stamp of its connection, and at
-   * QoS 1 its packet id and hash if it may be resent. Feature level 5.
+   * Identifies the connection of `session` that published the message, plus the packet id and hash of a QoS 1 message
+   * that may be resent. Used instead of `stamp`, with which older servers would treat the message as a will. Requires
+   * feature level 5.
    */
   readonly origin?: readonly [stamp: number] | readonly [stamp: number, id: number, hash: number]
   /** Which member of the activity holds the payload; absent: it is the activity. */

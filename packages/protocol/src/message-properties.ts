@@ -6,9 +6,9 @@ import { utf8Length } from './utf8-length.js'
 /** The properties that a JSON client can set. */
 export interface MessageProperties {
   readonly contentType?: string | undefined
-  /** The pairs, in order. A name may repeat. */
+  /** The MQTT 5 user properties as name-value pairs, in order. A name may repeat. */
   readonly userProperties?: readonly (readonly [name: string, value: string])[] | undefined
-  /** In base64. */
+  /** The MQTT 5 Correlation Data, in base64. */
   readonly correlationData?: string | undefined
 }
 

@@ -10,7 +10,8 @@ type Text = Pick<Platform, 'decodeUtf8' | 'encodeUtf8'>
 const allocate = (length: number): Uint8Array => new Uint8Array(length)
 
 /**
- * @param ending from `endingFor`
+ * Builds the stored JSON line for a payload.
+ * @param ending the `authenticated_user` suffix, from `endingFor`
  * @returns undefined if the line would be too long for subscribers
  */
 export function buildRecord(

@@ -1,4 +1,7 @@
-/** Joins messages into mixed runs, and cuts uniform runs out of them (`run-columns.ts`). */
+/**
+ * Converts between two kinds of message batch: uniform runs, whose messages share a publisher, topic and retain flag,
+ * and mixed runs, in which these may differ (`run-columns.ts`).
+ */
 import type { EntryKind, PendingEntry } from './entry.js'
 import { EntryRun, LogRun } from './entry-run.js'
 import type { Epoch, PublisherId } from './ids.js'
@@ -14,7 +17,10 @@ import {
   uniformEnd,
 } from './run-columns.js'
 
-/** A uniform run of more messages takes less memory as an object than in columns. */
+/**
+ * The most messages with the same publisher and topic that are worth joining to a mixed batch. More take less memory on
+ * their own.
+ */
 export const maxJoinedCount = 4
 /** A mixed run with more messages than this is not worth copying into a larger one. */
 export const maxJoinedMixedCount = 32
@@ -25,7 +31,10 @@ export const isShort = ({ kind, count, columns, byteLength }: EntryRun): boolean
   (columns === undefined ? count <= maxJoinedCount : count <= maxJoinedMixedCount) &&
   byteLength <= 8_192
 
-/** The uniform run that begins at position `from`, and ends before `to` at the latest. */
+/**
+ * The longest slice from `from`, ending at `to` at the latest, of consecutive entries with one publisher, topic and
+ * retain flag.
+ */
 export function uniformFrom<Run extends EntryRun>(run: Run, from: number, to = run.count): Run {
   if (run.columns === undefined) return run.slice(from, to) as Run
   const { kind, bytes } = run
@@ -42,7 +51,7 @@ export function uniformFrom<Run extends EntryRun>(run: Run, from: number, to = r
   return part as Run
 }
 
-/** The same entries in uniform runs. */
+/** Splits the runs so that each has a single publisher, topic and retain flag. */
 export function uniformRuns<Run extends EntryRun>(runs: Iterable<Run>): Run[] {
   const parts: Run[] = []
   for (const run of runs)

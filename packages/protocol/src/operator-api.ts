@@ -48,7 +48,7 @@ export type DisconnectReason = keyof typeof disconnectReasons
 export const describeDisconnect = (reason: string): string =>
   Object.hasOwn(disconnectReasons, reason) ? disconnectReasons[reason as DisconnectReason] : reason
 
-/** The servers whose clients an answer lacks. */
+/** Part of every cluster-wide response: the servers that did not answer, whose clients are therefore missing. */
 export interface ClusterAnswer {
   readonly unanswered: readonly { readonly server: string; readonly reason: string }[]
 }
@@ -65,9 +65,9 @@ export interface ClientIdentity {
   readonly id: string
   /** The MQTT client id or the device name, abbreviated to 256 characters. */
   readonly clientId?: string | undefined
-  /** Unique in the cluster. Absent without a connection. */
+  /** The connection's id, unique in the cluster. Absent if the client is not connected. */
   readonly connection?: string | undefined
-  /** Absent before the login. */
+  /** The client's user. Absent until it has logged in. */
   readonly username?: string | undefined
   /** `unreachable`: the log says that it is connected to a server that did not answer. */
   readonly state: 'connecting' | 'connected' | 'offline' | 'unreachable'
@@ -100,7 +100,7 @@ export interface ClientPage extends Paged, ClusterAnswer {
 export interface SubscriptionReport {
   /** `$broadcast` stands for messages without a topic. */
   readonly filter: string
-  /** Only for MQTT. */
+  /** The subscription's QoS. Present only for MQTT clients. */
   readonly qos?: number | undefined
   /** The subscription keeps messages while the client is offline. */
   readonly isDurable: boolean
@@ -145,10 +145,10 @@ export interface WillReport {
 export interface MqttReport {
   /** How long the session outlives a connection; 0: it is a clean session. */
   readonly expiryMs: number
-  /** The other fields are absent without a connection. */
+  /** The MQTT version. This field and the following ones are absent while the client is not connected. */
   readonly version?: '3.1.1' | '5.0' | undefined
   readonly keepAliveSeconds?: number | undefined
-  /** Absent: no limit. */
+  /** The largest packet that the client accepts. Absent if it has set no limit. */
   readonly maximumPacketSize?: number | undefined
 }
 
@@ -229,7 +229,7 @@ export interface TopicReport {
   readonly bytes: number
   readonly last?: MessageReport | undefined
   readonly retained?: MessageReport | undefined
-  /** Absent: the default retention applies. A limit is absent if there is none. */
+  /** The topic's retention policy, or absent if the default retention applies. Limits that are not set are omitted. */
   readonly policy?:
     | {
         readonly filter: string

@@ -107,7 +107,8 @@ function packLogMessage(message: ServerMessageOf<'LOG'>): PackedMessage {
 }
 
 /**
- * @param mixes the runs may be mixed (`run-columns.ts`)
+ * Decodes a binary message between servers.
+ * @param mixes entries with different topics or publishers may be joined into one run (`run-columns.ts`)
  * @throws MalformedMessage with the reason
  */
 export function unpackMessage(bytes: Uint8Array, mixes = false): ServerMessage {

@@ -89,10 +89,10 @@ export interface CursorBody {
 
 /** The most connections in one entry, at about 40 bytes each. */
 export const maxConnectionsPerEntry = 1_000
-/** Connections that `delivered` names one by one, at most. */
+/** The most lagging connections that a `delivered` entry lists individually. */
 export const maxBehind = 64
 
-/** The end of a window that is still open. No entry has this index. */
+/** Marks the end of a log range during which a user is still connected. No entry has this index. */
 export const openEnd = 0
 
 /** One user, or one of its devices. */
@@ -136,7 +136,10 @@ export interface PresenceTable {
 
 export const emptyPresence: PresenceTable = { users: [], homes: [] }
 
-/** The most windows per row. Beyond that, the gaps between the oldest ones count as backlog. */
+/**
+ * The most undelivered log ranges stored per user or device. Beyond that, the gaps between the oldest ones count as
+ * backlog.
+ */
 export const maxWindows = 16
 /** Connections of one user at a time, at most; further ones are served and not listed. */
 export const maxConnectionsPerUser = 64

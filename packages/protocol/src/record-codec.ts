@@ -19,7 +19,7 @@ type Allocate = (length: number) => Uint8Array
 const userMember = ascii('"authenticated_user":"')
 const [wrapperHead, textHead, base64Head] = [ascii('{"activity":'), ascii('"text":"'), ascii('"base64":"')]
 
-/** As `buildRecord`. A frozen `meta` is encoded once for consecutive messages. */
+/** Like `buildRecord`, with a caller-supplied allocator. A frozen `meta` is encoded once for consecutive messages. */
 export function writeRecord(
   payload: Uint8Array,
   meta: MessageMeta,

@@ -10,7 +10,7 @@ import { whyNoFilter } from './topics.js'
 
 export const maxPolicies = 1_000
 export const maxTombstones = 10_000
-/** Publishers whose last change to a policy is remembered. */
+/** The most publishers in the version vector of one retention policy. */
 export const maxPolicyMarks = 32
 
 /** An absent limit does not apply. A policy has at least one; none at all removes the policy. */
@@ -25,7 +25,7 @@ export interface PolicyBody {
   readonly limits: PolicyLimits
   /** The earlier changes that this one supersedes. */
   readonly knows: readonly PublisherMark[]
-  /** The operator. Absent: a server republished the change after a merge. */
+  /** The operator who made the change; absent if a server republished it after a merge. */
   readonly by?: string | undefined
 }
 

@@ -5,7 +5,7 @@ import { isReservedTopic, whyNoFilter, whyNoTopic } from './topics.js'
 const longestId = 'f'.repeat(32)
 const maxRoomBytes = maxTopicBytes - memberTopicOf('', longestId).length
 
-/** Why this topic cannot have members; undefined: it can. */
+/** An error message if this topic is not a valid room name, otherwise undefined. */
 export function whyNoRoom(value: unknown): string | undefined {
   const whyNot = whyNoTopic(value)
   if (whyNot !== undefined) return whyNot

@@ -5,14 +5,14 @@
 import type { PublisherId, Timestamp } from './ids.js'
 import type { RetainMark } from './retained.js'
 
-/** One value per entry. A missing column follows from the run's own fields, as in a uniform run. */
+/** Arrays with one value per entry of a run. If an array is absent, its values follow from the run's own fields. */
 export interface Columns {
   /** The position of the run's first entry. Slices share their arrays. */
   readonly from: number
   /** Mutable only so that a topic can be replaced by an equal string. */
   readonly topics: (string | undefined)[]
   readonly marks: readonly (RetainMark | undefined)[] | undefined
-  /** Present together with `numbers`. */
+  /** Each entry's publisher. Present exactly when `numbers` is. */
   readonly publishers: readonly PublisherId[] | undefined
   readonly numbers: readonly number[] | undefined
   readonly timestamps: readonly Timestamp[] | undefined
@@ -63,7 +63,9 @@ export function publisherEnd({ columns, count }: Run, from: number): number {
   return end
 }
 
-/** The end of the entries from `from` on that could be one uniform run, at most `to`. */
+/**
+ * The end index, at most `to`, of the consecutive entries from `from` that share a publisher, topic and retain flag.
+ */
 export function uniformEnd({ columns, count }: Run, from: number, to = count): number {
   if (columns === undefined) return to
   let end = from + 1
@@ -71,7 +73,7 @@ export function uniformEnd({ columns, count }: Run, from: number, to = count): n
   return end
 }
 
-/** The first of the entries up to `k` that could be one uniform run. */
+/** The start index of the consecutive entries up to `k` that share a publisher, topic and retain flag. */
 export function uniformStart({ columns }: Run, k: number): number {
   if (columns === undefined) return 0
   let start = k
@@ -128,7 +130,7 @@ export class ColumnWriter {
     return this.#marks === undefined ? this.firstRetain : undefined
   }
 
-  /** Undefined: the run is uniform. */
+  /** The per-entry arrays, or undefined if the run's own fields describe all its entries. */
   get columns(): Columns | undefined {
     if (this.#topics === undefined) return undefined
     // Copy the arrays to drop their spare capacity, since they may live as long as the log.
@@ -142,7 +144,7 @@ export class ColumnWriter {
     }
   }
 
-  /** Adds `count` uniform entries. */
+  /** Adds `count` consecutive entries with the same publisher, topic and retain flag. */
   add(
     publisher: PublisherId,
     n: number,

@@ -103,5 +103,5 @@ export class RunTable {
   }
 }
 
-/** Numbers of one publisher: the first, and how many. */
+/** A range of one publisher's sequence numbers. */
 export type NumberRange = readonly [publisher: PublisherId, firstN: number, count: number]

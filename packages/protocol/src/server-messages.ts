@@ -18,8 +18,8 @@ import type { VersionRange } from './versions.js'
 import type { Standing, StrictJoin, StrictStatus } from './cluster-record.js'
 
 /**
- * An orphan's position in an election. The winner has the higher epoch number, then the higher log index, then the
- * earlier rank among the heirs, then the lower id.
+ * The rank of a parentless server in a root election. The winner has the higher epoch number, then the higher log
+ * index, then the earlier position in the succession list, then the lower id.
  */
 export interface Position {
   readonly epochNumber: number
@@ -27,7 +27,7 @@ export interface Position {
   /** The server's index in the last succession list that it knew, or `notAnHeir`. */
   readonly rank: number
   readonly id: ServerId
-  /** Strict mode: the newest version of the cluster's record that it has seen. */
+  /** In strict mode, the newest version of the clock's cluster record that the server has seen. */
   readonly recordVersion?: number | undefined
   /** Strict mode: the servers of its subtree, itself included. */
   readonly treeSize?: number | undefined
@@ -44,11 +44,11 @@ export type RefusalReason =
   | 'orphan'
   /** The root is just merging with another tree, or the server is leaving. */
   | 'busy'
-  /** A root asked to merge, but its tree is the senior one, so the junior side will ask instead. */
+  /** A root asked to merge, but its own log takes precedence, so the refusing tree will join it instead. */
   | 'senior'
   /** This server cannot take another child. Try `redirect`. */
   | 'full'
-  /** The name is live elsewhere in the tree. */
+  /** Another running server in the tree has the requester's name. */
   | 'taken'
   /** One log was restored from a backup and the other continues beyond it, so they are separate clusters. */
   | 'restored'
@@ -125,7 +125,7 @@ export type ServerMessage =
       /** P→C: you are my child. LOG follows at once. */
       readonly type: 'AUTHENTICATION_SUCCESS'
       readonly id: ServerId
-      /** Parent first, root last: the deadpool. */
+      /** The child's ancestors, parent first and root last. It contacts them if its parent fails. */
       readonly path: readonly Ancestor[]
       /** The root's in-sync children, in the order in which they became in sync. */
       readonly succession: readonly Ancestor[]
@@ -133,8 +133,8 @@ export type ServerMessage =
       /** Highest epoch number seen. */
       readonly epochNumber: number
       /**
-       * Highest stamp of a resumed session that the sender has heard of, if any: a session that is resumed here gets
-       * a higher one.
+       * The highest session resumption stamp that the sender has seen, if any. Sessions resumed at the child get higher
+       * ones.
        */
       readonly resumedStamp?: number | undefined
       /** All servers in the tree have applied the log up to here. */
@@ -253,7 +253,7 @@ export type ServerMessage =
     }
   /** P→C: the parent has a copy of all UP batches up to this one. */
   | { readonly type: 'HELD'; readonly batch: number }
-  /** P→C, on change: the child's ancestors, the heirs and the clock's address. */
+  /** Parent to child, on change: the child's ancestors, the root's possible successors and the clock's address. */
   | {
       readonly type: 'PATH'
       readonly path: readonly Ancestor[]
@@ -286,7 +286,9 @@ export type ServerMessage =
     }
   /** P→C: all servers in the tree have applied up to `index`. */
   | { readonly type: 'EVERYWHERE'; readonly index: LogIndex }
-  /** P→C, on change, rate limited: a sample of the tree, to be contacts. */
+  /**
+   * Parent to child, on change, rate limited: a sample of the tree's servers, for the child to remember as contacts.
+   */
   | {
       readonly type: 'SOME'
       readonly members: readonly Address[]
@@ -369,9 +371,12 @@ export type ServerMessage =
   | { readonly type: 'ROLL_CALL'; readonly number: number }
   /** C→P: the whole subtree's answer to ROLL_CALL. `homes` has the publisher ids of the servers with users. */
   | { readonly type: 'ROLL_ANSWER'; readonly number: number; readonly homes: readonly PublisherId[] }
-  /** P→C and C→P: I am going. Children of a leaving server go to `to`, or elect if there is none. */
+  /**
+   * Sent to parent and children when a server leaves. Its children attach to `to`, or hold an election if that is
+   * undefined.
+   */
   | { readonly type: 'LEAVE'; readonly to: Address | undefined; readonly hasFailed?: boolean | undefined }
-  /** Root → contact, first on a link: which tree are you in? */
+  /** Opens a link from a root to a known server, to ask which tree that server is in. */
   | {
       readonly type: 'PROBE'
       readonly secret: string
@@ -390,7 +395,7 @@ export type ServerMessage =
       readonly type: 'PROBE_RESULT'
       readonly root: Ancestor | undefined
       readonly own: { readonly length: LogIndex; readonly size: number; readonly sinceMs: number } | undefined
-      /** With `own`: the feature levels of the sender's tree. */
+      /** The feature levels of the sender's tree. Sent only if the sender is its root. */
       readonly levels?: TreeLevels | undefined
       readonly origin?: Origin | undefined
     }
@@ -471,9 +476,9 @@ export interface ServerStatus {
         readonly disk?: Readonly<Record<'free' | 'floor' | 'reserve', number>> | undefined
       })
     | undefined
-  /** Absent in releases without quotas. */
+  /** The usage of each quota. Absent in releases without quotas. */
   readonly quotas?: readonly QuotaStatus[] | undefined
-  /** Absent in releases that do not count lost messages. */
+  /** The counts of lost messages. Absent in releases that do not count them. */
   readonly losses?: readonly LossStatus[] | undefined
   /** Entries from this server and its subtree that are not in the log yet. */
   readonly pending: number
@@ -490,7 +495,7 @@ export interface ServerStatus {
   }
   /** The machine's wall clock and, once known, the log's time, both in Unix milliseconds. */
   readonly times?: { readonly machineMs: number; readonly logMs?: number | undefined } | undefined
-  /** Sent only over server links. */
+  /** Facts about the server's host. Sent only over server links. */
   readonly machine?: MachineFacts | undefined
   /** The one-way latency to the parent; absent without a parent or a measurement. */
   readonly parentLatencyMs?: number | undefined
@@ -507,7 +512,7 @@ export interface ServerStatus {
   readonly leaving: boolean
   /** The server is moving its clients and children elsewhere, so that it can be stopped. Absent in older releases. */
   readonly draining?: boolean | undefined
-  /** Its disk has exceeded `--disk-timeout`, and has not recovered. Absent: an older release. */
+  /** The server's disk has exceeded `--disk-timeout`, and has not recovered. Absent in older releases. */
   readonly diskStalled?: boolean | undefined
   readonly lastTimestamp: Timestamp
   /** The number of publishers that the log tracks; informational only. */
@@ -516,10 +521,13 @@ export interface ServerStatus {
 
 /** The messages that a server has given up for one cause since it started. */
 export interface LossStatus {
-  /** `pending` in a backlog, session or group; `history` that a policy should keep; or missed `jobs`. */
+  /**
+   * The kind of message lost: `pending` (in a backlog, session or group), `history` (which a policy should keep) or
+   * `jobs`.
+   */
   readonly kind: string
   readonly cause: string
-  /** An upper bound. */
+  /** An upper bound on the number of lost messages. */
   readonly count: number
   /** The time since the most recent loss. */
   readonly agoMs: number

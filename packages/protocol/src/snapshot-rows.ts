@@ -124,7 +124,7 @@ interface RowList {
   readonly isOptional?: true
 }
 
-/** In wire order. */
+/** The snapshot's lists of rows, in wire order. */
 const rowLists: readonly RowList[] = [
   { field: 'marks', bytesOf: rowBytes.mark },
   { field: 'others', bytesOf: rowBytes.other },

@@ -1,8 +1,8 @@
 /** Topics that only servers publish to, and only while an ACL rule that names them allows a subscriber to read them. */
 
-/** Changes of the tree. */
+/** The topic for changes to the tree of servers. */
 export const eventsTopic = '$sys/events'
-/** Clients that connect and disconnect. Feature level 6. */
+/** The topic for clients' connects and disconnects. Requires feature level 6. */
 export const clientsTopic = '$sys/clients'
 
 export const isSystemTopic = (name: string | undefined): boolean =>

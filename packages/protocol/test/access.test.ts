@@ -51,7 +51,7 @@ const outcome = (changes: readonly Change[]): unknown => {
   return row && { heads: [...row.heads].sort(), verdict: verdictOf(row) }
 }
 
-test('the order of changes does not matter', (t) => {
+test('changes to an ACL rule give the same result in any order', (t) => {
   const step = fc.record({ isLeft: fc.boolean(), meets: fc.boolean(), verdict: fc.constantFrom(...verdicts) })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 8 }), fc.infiniteStream(fc.nat()), (steps, dice) => {

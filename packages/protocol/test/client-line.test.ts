@@ -187,7 +187,7 @@ test('for any valid line, subscribers get the activity that JSON.parse would rea
   )
 })
 
-test('depth is bounded, and costs no stack', (t) => {
+test('JSON nesting is limited, and deep input cannot overflow the stack', (t) => {
   const nested = (depth: number): string => '['.repeat(depth) + ']'.repeat(depth)
   t.deepEqual(scanJson(Buffer.from(nested(maxJsonDepth))), { ok: true, activity: undefined })
   t.deepEqual(scanJson(Buffer.from(nested(maxJsonDepth + 1))), { ok: false, why: 'depth' })

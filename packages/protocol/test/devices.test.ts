@@ -7,7 +7,7 @@ import fc from 'fast-check'
 const username = fc.string({ unit: fc.constantFrom('a', 'b', '\n', '\u0000'), minLength: 1, maxLength: 4 })
 const device = fc.string({ unit: fc.constantFrom('a', 'b', ' '), maxLength: 3 })
 
-test('no two users or devices are the same recipient', (t) => {
+test('every user and device has a distinct recipient key', (t) => {
   fc.assert(
     fc.property(username, device, username, device, (ann, phone, bob, desktop) => {
       const isSame = ann === bob && phone === desktop

@@ -45,7 +45,7 @@ test('a record is one line of JSON that gives back its payload, user and meta', 
   )
 })
 
-test('pooled records with a frozen meta equal the others, and later ones do not change them', (t) => {
+test('records built in pooled memory with cached metadata equal ordinary ones, and later writes do not change them', (t) => {
   const [meta, ending] = [Object.freeze({ qos: 1 }), endingFor('ann', text)]
   fc.assert(
     fc.property(fc.array(payloads, { maxLength: 40 }), (all) => {

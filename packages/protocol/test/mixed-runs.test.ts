@@ -24,7 +24,7 @@ const epoch = asEpoch('1.a')
 /** `FUZZ_RUNS=1000000` makes the last property a fuzzing run. */
 const fuzzRuns = Number(process.env['FUZZ_RUNS'] ?? 500)
 
-/** Stretches of messages, so that neighbours are often alike. */
+/** Generates messages in groups, so that adjacent ones often share a publisher and topic. */
 const messages = fc
   .array(
     fc.record({
@@ -65,7 +65,7 @@ const shapeOf = (runs: readonly LogRun[]): unknown[] =>
     ...[publisher, firstN, count, topic, retain, firstTimestamp, columns],
   ])
 
-test('a mixed run and each of its slices hold the entries that were joined', (t) => {
+test('entries with different topics and publishers can be joined into one run, and read back from it and from any slice', (t) => {
   fc.assert(
     fc.property(messages, fc.nat(), fc.nat(), (entries, a, b) => {
       const from = a % entries.length
@@ -80,7 +80,7 @@ test('a mixed run and each of its slices hold the entries that were joined', (t)
   )
 })
 
-test('an earlier release reads a mixed run as uniform ones, and this one reads either as the same entries', (t) => {
+test('a packed batch of varied topics and publishers yields the same entries in an earlier release and in this one', (t) => {
   fc.assert(
     fc.property(messages, fc.nat(), (entries, cut) => {
       const [whole, at] = [mixed(entries), cut % entries.length]
@@ -92,7 +92,7 @@ test('an earlier release reads a mixed run as uniform ones, and this one reads e
   )
 })
 
-test('pending runs are mixed only within a publisher', (t) => {
+test('unpacking entries that are not yet logged never joins different publishers into one run', (t) => {
   fc.assert(
     fc.property(messages, (entries) => {
       const runs = logRuns(entries)
@@ -116,7 +116,7 @@ test('a thousand messages with distinct topics and publishers are unpacked as on
   t.deepEqual(entriesIn(runs), entries)
 })
 
-test("a client's lines become few runs, and a long stretch of one topic stays uniform", (t) => {
+test("a client's messages are grouped into few runs, and a long sequence on one topic gets a run of its own", (t) => {
   const publisher = asPublisherId('p')
   fc.assert(
     fc.property(fc.array(fc.constantFrom(1, 2, 33), { minLength: 1, maxLength: 12 }), (counts) => {

@@ -141,7 +141,7 @@ test('adding an overlapping run fills only the gaps, and returns them', (t) => {
   t.deepEqual(spans(table.add(runOf(p, 12, 2))), ['p13-13'])
 })
 
-test('a range takes a part of each run that it touches, and leaves the rest', (t) => {
+test('taking a range of entry numbers removes exactly those entries from each run that it overlaps', (t) => {
   const table = new RunTable()
   table.add(runOf(p, 1, 4))
   table.add(runOf(p, 6, 4))

@@ -157,7 +157,7 @@ test('a dynamic namespace is removed only when no client is joining it', async (
   t.deepEqual([[...a.io._nsps.keys()], cluster.errors], [['/'], []])
 })
 
-test('a connection that is closing behind a broadcast takes no more events', async (t) => {
+test('a connection whose close is waiting for a pending broadcast handles no more incoming events', async (t) => {
   const cluster = new Cluster(t)
   const node = await cluster.node()
   const { socket, remote, heard } = await cluster.client(node)
@@ -304,7 +304,7 @@ test('a closed connection is reported at the next broadcast or request', async (
   await t.throwsAsync(io.fetchSockets(), { message: /closed/ })
 })
 
-test('invalid arguments are named', async (t) => {
+test('the error for an invalid adapter argument names that argument', async (t) => {
   const connection = await new Cluster(t).connection()
   t.throws(() => createAdapter(Promise.resolve(connection) as unknown as Connection), {
     message: /await connect/,
@@ -314,7 +314,7 @@ test('invalid arguments are named', async (t) => {
   t.throws(() => createAdapter(connection, { requestTimeoutMs: 0 }), { message: /requestTimeoutMs/ })
 })
 
-test('a server that is removed from the others, or cannot join them, reports it and joins when it may', async (t) => {
+test('a Socket.IO server that an ACL excludes from its peers reports an error, and joins them once it is allowed', async (t) => {
   const cluster = new Cluster(t)
   const removed = await cluster.node()
   await cluster.ruleJoining('deny')
@@ -341,7 +341,7 @@ test('an idle client gets every volatile event of a batch', async (t) => {
   for (const { heard } of clients) t.deepEqual(heard, moves)
 })
 
-test('the order of calls holds across the namespaces of one connection, with the values at the call', async (t) => {
+test('emits to different namespaces of one connection arrive in call order, with their arguments as they were at the call', async (t) => {
   const cluster = new Cluster(t)
   const node = await cluster.node()
   const { socket, heard } = await cluster.client(node)
@@ -387,7 +387,7 @@ test('a disconnect handler can make requests and emit while its server closes, a
   t.regex(String(await new Promise((resolve) => a.io.serverSideEmit('late', resolve))), /closed/)
 })
 
-test('an emitter commands the servers without being one', async (t) => {
+test('an emitter sends commands to the Socket.IO servers without counting as a server', async (t) => {
   const cluster = new Cluster(t)
   const nodes = await cluster.three()
   const clients = await cluster.clients(nodes)

@@ -142,7 +142,7 @@ test('a released adapter and a current one exchange events and requests', async 
   t.deepEqual(cluster.errors, [])
 })
 
-test('sessions move between a released adapter and a current one, but never away from a running holder', async (t) => {
+test('sessions recover across a released adapter and a current one, but another user cannot take over a connected session', async (t) => {
   const { cluster, nodes } = await deploy(t)
   let client = await cluster.client(nodes[0])
   client.remote.data = { user: 'ann' }

@@ -252,7 +252,7 @@ test('a connected session is not given to another login, even if the logout has 
   t.true((await cluster.client(b, { auth: await drop(a, ann), user: 'ann, renewed' })).socket.recovered)
 })
 
-test('a handover has the latest data', async (t) => {
+test('a session taken over from a connected socket has the latest socket.data', async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const client = await cluster.client(a)
@@ -262,7 +262,7 @@ test('a handover has the latest data', async (t) => {
   t.deepEqual((await cluster.client(b, { auth: authOf(client) })).remote.data, data)
 })
 
-test("a replay selects a server's own events by the rooms at the call", async (t) => {
+test("recovery replays events from the socket's own server according to its rooms when each was emitted", async (t) => {
   const cluster = new Cluster(t, recovery)
   const [a, b] = await cluster.three()
   const client = await cluster.client(a)
@@ -279,7 +279,7 @@ test("a replay selects a server's own events by the rooms at the call", async (t
   t.deepEqual([back.heard, back.remote.rooms.has('red')], [['member'], false])
 })
 
-test('a recovering socket gets the commands that its new server has just sent', async (t) => {
+test('a recovering socket is included in the room joins and emits that its new server has just issued', async (t) => {
   const cluster = new Cluster(t, { connectionStateRecovery: { skipMiddlewares: false } })
   const [a, b] = await cluster.three()
   const auth = await drop(a, await cluster.client(a))
@@ -295,7 +295,7 @@ test('a recovering socket gets the commands that its new server has just sent', 
   t.deepEqual(back.heard, [1, 2])
 })
 
-test('a join logs the same amount however many rooms and data the session has', async (t) => {
+test("the data logged for a room join does not grow with the session's rooms or socket.data", async (t) => {
   const cluster = new Cluster(t, recovery)
   const node = await cluster.node()
   const client = await cluster.client(node)
@@ -308,7 +308,7 @@ test('a join logs the same amount however many rooms and data the session has', 
 })
 
 for (const joins of [false, true])
-  test(`a last event before a shutdown hides no ${joins ? 'room change' : 'event'} of another server`, async (t) => {
+  test(`a server's last emit before shutdown does not make a client miss another server's ${joins ? 'room change' : 'event'}`, async (t) => {
     const cluster = new Cluster(t, recovery)
     const a = await cluster.node()
     // On one connection, the log has the order of these calls.

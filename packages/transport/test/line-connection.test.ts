@@ -282,7 +282,7 @@ for (const kind of ['plain', 'tls'] as const) {
     t.deepEqual(told, ['closed'])
   })
 
-  test(`${kind}: a client that does not read: blocked once, drained when it does, nothing lost`, async (t) => {
+  test(`${kind}: a client that stops reading is reported as blocked once, then as drained when it reads, and loses nothing`, async (t) => {
     const { connection, client, told } = await serve(t, { highWaterBytes: 100_000 })
     client.socket.pause()
     const line = Buffer.from(`${JSON.stringify('y'.repeat(9_997))}\n`)

@@ -19,7 +19,7 @@ test.after.always(() => {
 const secure = (t: ExecutionContext, handlers: Partial<SharedPortHandlers> = {}) =>
   testPort(t, { onLink: echoLink, onLines: echoLines, ...handlers }, { tls: identity })
 
-test('one TLS port serves links, both line dialects and HTTP together', async (t) => {
+test('one TLS port serves server links, newline-delimited and length-prefixed JSON, and HTTP together', async (t) => {
   const { port } = await secure(t)
   const link = await dial(port, undefined, asServer(identity))
   t.is(await ask(link, 'hello'), 'hello')

@@ -25,7 +25,7 @@ const topicBytes = 2 * maxTopicBytes
 const opaqueTypes = ['ArrayBuffer', 'Blob', 'DataView', 'Map', 'Promise', 'Set']
 
 /**
- * A copy, as JSON sees it; `bytes` is the length of its JSON, exact for ASCII.
+ * Copies the activity through JSON. The result's `bytes` is the length of that JSON, exact for ASCII.
  * @param propertyBytes the size of the message's properties, which share its line and count in `bytes`
  */
 export function copyActivity(original: unknown, hasTopic: boolean, propertyBytes = 0): ActivityCopy {

@@ -1,7 +1,8 @@
 /**
- * Tracks subscriptions that started on a server whose log was behind what this client had already read elsewhere. When
- * those messages arrive again, the client discards them as duplicates, but the new subscriptions still need them. The
- * same holds for subscriptions that start during a merge, before the truncated messages are appended again.
+ * Tracks subscriptions that started on a server whose log ended before the position that this client had reached
+ * elsewhere. When the messages in between arrive again, the client discards them as duplicates, but the new
+ * subscriptions still need them. The same holds for subscriptions that start during a merge, before the truncated
+ * messages are appended again.
  */
 import { filterMatches, type LogIndex } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'

@@ -392,7 +392,7 @@ export class ClientCore implements Machine<ClientInput, ClientEffect> {
   #refused(name: string, info: string, code: RefusalCode | undefined): void {
     if (code === 'unknown-command') this.#ownSecret.unsupported(info)
     if (code === 'no-room' && this.#publishing.sessionRefused(info)) return
-    // Taking the session back would start a fight with the other program.
+    // Stop instead of resuming, or two programs would keep taking the session from each other.
     if (code === 'session-taken-over') this.#stop({ kind: 'taken-over', info, code })
     else if (name === 'REGISTER_FAILED' || !this.#retryBudget.spendOnRefusal())
       this.#stop({ kind: 'refused', info: `${name}: ${info}`, code })

@@ -1,7 +1,7 @@
 /**
- * A graceful close. What a named user has handled must be committed, or its next login repeats it. So the client waits
- * for LOGOUT_SUCCESS, and confirms again at the next server if a redirect, silence or the end of the connection comes
- * first. An older server only closes the connection.
+ * Closes the client gracefully. A named user's read position must be committed, or the next login redelivers handled
+ * messages. So the client waits for LOGOUT_SUCCESS, and confirms its position again at the next server if a redirect, a
+ * timeout or the end of the connection comes first. An older server only closes the connection.
  */
 import { isTemporary, type RefusalCode } from '@jwp/protocol'
 import type { LogProgress } from './log-progress.js'
@@ -19,7 +19,7 @@ export interface ClosingNeeds {
 }
 
 const confirmWithinMs = 5_000
-/** A server that takes longer may have stalled, and this leaves time for another. */
+/** The timeout for LOGOUT_SUCCESS. A slower server may have stalled, and this leaves time to try another. */
 const answerWithinMs = 2_000
 const refusals = ['LOGIN_FAILED', 'REGISTER_FAILED', 'AUTHENTICATION_FAIL', 'INVALID_MESSAGE']
 

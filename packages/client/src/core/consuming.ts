@@ -9,7 +9,7 @@ export interface ConsumingNeeds extends GroupMemberNeeds {
   readonly publisher: () => PublisherId | undefined
 }
 
-/** The job lines that a JOBS has announced. */
+/** The batch of jobs that follows a JOBS command, one job per line. */
 interface Announced {
   /** The receiving consumer, or undefined if its membership has ended. */
   readonly member: GroupMember | undefined

@@ -1,9 +1,10 @@
 /**
- * The position of each subscription that outlives this program: a device's durable filters, and those of a resumed session.
+ * Tracks the log position of each subscription that outlives this process: a device's durable filters, and the filters
+ * of a resumed session.
  *
- * Messages for a filter that the program has not opened are not buffered. The filter keeps the position before the first
- * of them, and catches up from there by a replay when it is opened. Such a subscription has then had other messages
- * than its client, so each one discards duplicates by itself.
+ * Messages for a filter that the program has not subscribed to yet are not buffered. The filter keeps the position
+ * before the first of them, and catches up from there by a replay once it is subscribed. Subscriptions can therefore be
+ * at different positions, so each one discards duplicates by itself.
  */
 import { filterMatches, type LogIndex } from '@jwp/protocol'
 import type { Broadcast } from './effects.js'
@@ -27,7 +28,7 @@ interface Reader {
   lastHandled: LogIndex
   /** While suspended or replaying, the log index up to which messages have been delivered. Undefined while live. */
   handedUpTo: LogIndex | undefined
-  /** For each filter, how far earlier runs have handled it. */
+  /** For each filter, the log index up to which earlier client processes have handled its messages. */
   readonly floors: Map<string, LogIndex>
   /** For each filter, where its part of the replay begins. */
   starts: Map<string, LogIndex> | undefined
@@ -49,7 +50,7 @@ export class Cursors {
   readonly #cache = new Map<string, readonly Reader[]>()
   /** Filter positions as reported by the server at the last login. */
   #loginPositions = new Map<string, LogIndex>()
-  /** The last gap that this program was told of. */
+  /** The last range of missed log indexes that was reported to the program. */
   #gap = { from: 0, to: 0 }
 
   constructor(seen: SeenLog, maxPublishers: number) {
@@ -67,7 +68,10 @@ export class Cursors {
     return Math.min(...this.#positions().values())
   }
 
-  /** The open filters that earlier runs have handled beyond this client's position, and how far. */
+  /**
+   * The subscribed filters that earlier client processes have handled beyond this client's position, each with its log
+   * index.
+   */
   get ahead(): (readonly [filter: string, index: LogIndex])[] {
     return [...this.#readers.values()].flatMap(({ floors }) =>
       [...floors].filter(([, floor]) => floor > this.#seen.end),
@@ -89,7 +93,7 @@ export class Cursors {
     this.#cache.clear()
   }
 
-  /** Another run of the device has created these filters since this one logged in. */
+  /** Records durable filters that another process of the same device has created since this client logged in. */
   learn(positions: ReadonlyMap<string, LogIndex>): void {
     for (const [filter, position] of positions) {
       this.#unopened.set(filter, position)
@@ -184,9 +188,9 @@ export class Cursors {
   }
 
   /**
-   * A live message has come.
-   * @param isNew it is delivered to every live subscription that matches
-   * @returns the subscriptions that lack it although it is not new to the client
+   * Records a live message for each subscription that matches it.
+   * @param isNew the message is no duplicate, so every matching live subscription gets it
+   * @returns the subscriptions that still need the message although the client has seen it before
    */
   passed(broadcast: Broadcast, isNew: boolean): readonly number[] {
     const { topic, index } = broadcast
@@ -247,7 +251,10 @@ export class Cursors {
     return Math.max(1, position.index - before)
   }
 
-  /** Records a gap that is reported to the program. A later run that opens a filter must learn of it too. */
+  /**
+   * Records a range of missed messages. A later process that subscribes to an unopened filter must be told of the gap
+   * too.
+   */
   missed(from: LogIndex, to: LogIndex, isOfLogin: boolean): void {
     this.#gap = { from, to }
     // At login, the server itself reports each filter's position.
@@ -271,7 +278,10 @@ export class Cursors {
     }
   }
 
-  /** The filters to report along with the device's cursor: those behind it, and those that have handled more. */
+  /**
+   * The filters whose positions must be confirmed separately, because they are behind the device's cursor or have
+   * handled messages beyond it.
+   */
   apartFrom(cursor: LogIndex): readonly (readonly [filter: string, index: LogIndex])[] {
     const ahead = new Set(
       [...this.#readers.values()].flatMap(({ lastHandled, filters }) =>
@@ -303,7 +313,7 @@ export class Cursors {
   }
 
   #catchUp(reader: Reader, starts: Map<string, LogIndex>): Position | undefined {
-    // An earlier run may have got further than this one, which does not know the epoch there.
+    // An earlier process may have read further than this one, which does not know the epochs beyond its own position.
     const lowest = Math.min(this.#seen.end, ...starts.values())
     const index = lowest >= this.#gap.from - 1 ? Math.max(lowest, this.#gap.to) : lowest
     reader.starts = starts

@@ -27,7 +27,7 @@ export interface Broadcast {
   readonly user: string
   /** The publisher: one session of one user. */
   readonly publisher: PublisherId
-  /** The publisher's own number: 1, 2, 3… without gaps. */
+  /** The message's sequence number within its publisher: 1, 2, 3… without gaps. */
   readonly n: number
   readonly timestamp: Timestamp
   /** Position in the log. */
@@ -89,7 +89,10 @@ export interface RoomMember<State = unknown> {
 }
 
 export type RoomEffect =
-  /** A watch's first `room-changed` lists all members. An undefined member has left. */
+  /**
+   * Changes to a room's members. The first `room-changed` of a watch lists all members. `undefined` marks a member that
+   * has left.
+   */
   | {
       readonly type: 'room-changed'
       readonly watch: number
@@ -209,7 +212,9 @@ export type ClientEvent =
     }
   | { readonly event: 'offline'; readonly server: Endpoint | undefined; readonly info: string }
   | { readonly event: 'redirected'; readonly to: Endpoint }
-  /** The server's log lacks what this client has read beyond `index`. */
+  /**
+   * The client's position has moved back to `index`, because the server's log lacks the later entries that it had read.
+   */
   | { readonly event: 'rewound'; readonly index: LogIndex }
   /** The client has missed activities that no server stores any more. */
   | { readonly event: 'gap'; readonly from: LogIndex; readonly to: LogIndex; readonly missed: number }

@@ -46,7 +46,7 @@ export class GroupMember {
   /** The group's last reported total of missed jobs. Undefined during the first membership until a report arrives. */
   #missed: number | undefined
   #failure: ConsumerEnd['failure']
-  /** When to renew the lease, or without a membership, to join again or to end. */
+  /** When to renew the job lease or, while the consumer is not in its group, when to rejoin or finish stopping. */
   dueMs = Infinity
 
   constructor(
@@ -103,7 +103,7 @@ export class GroupMember {
     this.#adjust(membership)
   }
 
-  /** The server retries the jobs that were not settled. */
+  /** Records that the consumer has left its group. The server retries any jobs that were not settled. */
   left(): void {
     this.#membership = this.#settlesUntilMs = undefined
     this.dueMs = Infinity
@@ -119,7 +119,7 @@ export class GroupMember {
 
   refused(info: string, code: RefusalCode | undefined): void {
     const { outbox, time } = this.needs
-    // A resize that crossed the refusal has made a new membership with this id.
+    // A capacity update sent before the refusal arrived has rejoined the group under this id, so leave again.
     if (this.#membership?.wasResized === true) outbox.send({ command: 'UNCONSUME', id: this.#membership.id })
     this.left()
     if (this.#isStopping) return
@@ -205,7 +205,7 @@ export class GroupMember {
     this.dueMs = this.#isStopping ? (this.#settlesUntilMs ?? Infinity) : Infinity
   }
 
-  /** Whether a handler runs this job or has run it. Its result then settles the delivery. */
+  /** Whether a handler is running this job or has already run it. If so, that handler's result settles the delivery. */
   #isKnown(membership: Membership, delivery: Delivery): boolean {
     const deliveries = this.#runs.attach(delivery)
     if (deliveries === 1) membership.running++

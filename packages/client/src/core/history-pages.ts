@@ -36,7 +36,7 @@ export class HistoryPages {
     this.#needs = needs
   }
 
-  /** The program waits for an answer. */
+  /** Whether the program is waiting for the response to one of its own requests. */
   get isAwaiting(): boolean {
     return this.#open.size > this.#callbacks.size
   }

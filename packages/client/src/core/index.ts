@@ -1,4 +1,4 @@
-/** The core of a client: pure, the same under TCP, in the simulator and in a browser. */
+/** The client's state machine. It does no I/O, so the same code runs in Node, in browsers and in the simulator. */
 export { ClientCore } from './compat.js'
 export * from './effects.js'
 export * from './inputs.js'

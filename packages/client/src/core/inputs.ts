@@ -112,7 +112,7 @@ export type ClientInput =
       readonly subscription?: number
       /** For `subscribe` with an id: where the replay starts (default: retained messages only). */
       readonly from?: ReplayStart | undefined
-      /** For `subscribe`: the filters that continue from an earlier run, whose messages the server sends unasked. */
+      /** For `subscribe`: filters inherited from an earlier process, whose messages the server already sends. */
       readonly ongoing?: readonly string[]
     }
   /** Precedes `subscribe`: that subscription is also told when a retained message that it has received is removed. */
@@ -134,7 +134,10 @@ export type ClientInput =
       /** With the `cursors` option, the one subscription that has handled the message. */
       readonly subscription?: number
     }
-  /** With `cursors`: a durable subscription that is not being read gets nothing, until it catches up at `resume`. */
+  /**
+   * With the `cursors` option: `suspend` stops delivery to a durable subscription that is not being read, and `resume`
+   * makes it catch up.
+   */
   | { readonly type: 'suspend' | 'resume'; readonly subscription: number }
   /**
    * `paused` means that the receive queue is full. The core answers with `pause` and `resume`, as pending

@@ -1,6 +1,6 @@
 /**
- * The handlers of one consumer, across its memberships. A server delivers a member's jobs again when it resumes, and
- * this tells them from new ones.
+ * Tracks one consumer's job handlers across reconnects. A server redelivers a member's jobs when it resumes, and this
+ * class distinguishes those from new jobs.
  */
 import type { Broadcast } from './effects.js'
 import type { JobResult } from './inputs.js'

@@ -23,7 +23,7 @@ export interface LogProgressNeeds {
   readonly onRewound: (position: LogPosition) => void
 }
 
-/** A merge has appended the truncated messages again within this time. */
+/** The time within which a merge after a partition is expected to append truncated messages again. */
 export const mergeWithinMs = 60_000
 
 export class LogProgress {
@@ -167,7 +167,9 @@ export class LogProgress {
     })
   }
 
-  /** With one cursor per device, that cursor waits for the slowest subscription. */
+  /**
+   * The log index that may be confirmed. If the server keeps one cursor per device, the slowest subscription limits it.
+   */
   get #confirmable(): LogIndex {
     return this.#serverHasCursors ? this.#handled.end : Math.min(this.#handled.end, this.cursors.lowest)
   }

@@ -19,7 +19,9 @@ export interface SubscriptionRequest {
   readonly from: ReplayStart | undefined
   /** Whether the request replays a backlog from the subscription's cursor. */
   readonly isBacklog?: boolean
-  /** The subscription has the retained messages, unless some of this replay has expired. */
+  /**
+   * The subscription already has the retained messages, and needs them again only if part of this replay has expired.
+   */
   readonly hasRetained?: boolean
   /**
    * The live subscription for which this request only refetches retained messages. `subscription` is then an internal
@@ -55,14 +57,16 @@ const firstRefresh = 2 ** 48
 
 export class Openings {
   readonly #all = new Map<number, Opening>()
-  /** Openings not yet sent to the current server. */
+  /** Subscription requests not yet sent to the current server. */
   readonly #unasked = new Set<Opening>()
-  /** The number of filters in the openings sent to the current server. */
+  /** The number of filters in the pending requests sent to the current server. */
   #askedFilters = 0
-  /** Openings that await their replay, in the order in which the server answered. Undefined marks a cancelled one. */
+  /**
+   * Subscriptions that await their replay, in the order in which the server answered. Undefined marks a cancelled one.
+   */
   #answered: (Opening | undefined)[] = []
 
-  /** The openings that only refetch retained messages. */
+  /** The requests that only refetch retained messages. */
   readonly #refreshes = new Set<Opening>()
   #nextRefresh = firstRefresh
 
@@ -101,7 +105,7 @@ export class Openings {
     return typeof subscription === 'number' ? this.#all.get(subscription) : undefined
   }
 
-  /** Cancels an ended subscription's opening and its refreshes. */
+  /** Cancels an ended subscription's pending request, and any refetches of its retained messages. */
   end(subscription: number): void {
     this.remove(subscription)
     for (const opening of this.#refreshes)
@@ -116,7 +120,7 @@ export class Openings {
     this.#unasked.add(opening)
   }
 
-  /** Removes an opening that has gone live or was cancelled. */
+  /** Removes the pending request of a subscription that has gone live or was cancelled. */
   remove(subscription: number): void {
     const opening = this.#all.get(subscription)
     if (opening === undefined) return
@@ -130,7 +134,7 @@ export class Openings {
     if (!this.#unasked.delete(opening)) this.#askedFilters -= opening.filters.length
   }
 
-  /** The number of openings, excluding refreshes, that contain this filter. */
+  /** The number of pending subscription requests that contain this filter, excluding refetches of retained messages. */
   countOf(filter: string): number {
     let count = 0
     for (const { filters, refreshes } of this.#all.values())
@@ -152,7 +156,7 @@ export class Openings {
     }
   }
 
-  /** Marks all openings as unsent for a new connection. */
+  /** Marks all pending subscription requests as unsent, for a new connection. */
   beginConnection(): void {
     this.#answered = []
     this.#askedFilters = 0
@@ -183,7 +187,7 @@ export class Openings {
     return requests
   }
 
-  /** Filters that are still to be asked for. */
+  /** The filters of requests that have not been sent to the current server yet. */
   waiting(): ReadonlySet<string> {
     return new Set([...this.#unasked].flatMap(({ filters }) => filters))
   }

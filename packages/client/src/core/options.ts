@@ -19,9 +19,12 @@ export interface ClientOptions {
   readonly presence: boolean
   /** Receive messages without a topic. */
   readonly broadcasts: boolean
-  /** The device whose backlog this client reads. Undefined: the backlog that unnamed devices share. */
+  /**
+   * The device whose backlog this client reads. If undefined, it reads the backlog shared by the user's unnamed
+   * devices.
+   */
   readonly device: string | undefined
-  /** The flow-control window, in broadcasts. Undefined: none, and the socket is paused when the buffer is full. */
+  /** The flow-control window, in messages. If undefined, the socket is paused instead when the buffer is full. */
   readonly window: number | undefined
   /** Identifies this client as the session's holder. Constant for its lifetime. */
   readonly holder: string
@@ -94,8 +97,8 @@ export interface ClientLimits {
    */
   readonly confirmEvery: number
   /**
-   * The same interval in milliseconds, from the first unconfirmed message. It applies only to named users, since others
-   * have no backlog. By default a busy client confirms twice per second.
+   * How often handled messages are confirmed, in milliseconds from the first unconfirmed message. It applies only to
+   * named users, since others have no backlog. By default a busy client confirms twice per second.
    */
   readonly confirmEveryMs: number
 }

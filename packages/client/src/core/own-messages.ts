@@ -68,7 +68,7 @@ export interface Abandoned {
 
 export class OwnMessages {
   readonly #limits: ClientLimits
-  /** `#kept[0]` has the number `#firstId`; rising without gaps. */
+  /** The stored messages, with consecutive ids starting at `#firstId`. */
   #kept: OwnMessage[] = []
   #firstId = 1
   /** The highest message id that the current server has logged. */
@@ -243,15 +243,12 @@ export class OwnMessages {
         : { ticket, bytes, activity: {}, refusal: { reason: 'conflict', info: conflict, isDoubtful: false } }
   }
 
-  /** Whether a server whose log has this client's messages below `expect` can be given the rest. */
+  /** Whether the client can resend from id `expect`, the first of its messages that the server's log lacks. */
   canResumeAt(expect: number): boolean {
     return expect >= this.#firstId && expect <= this.#everSentUpTo + 1
   }
 
-  /**
-   * A connection begins at a server whose log has this client's messages below `expect`: the rest is to be sent
-   * again.
-   */
+  /** Starts a new connection: messages below id `expect` are in the server's log, and the rest must be resent. */
   resumeAt(expect: number): void {
     this.#loggedUpTo = expect - 1
     this.#sentUpTo = expect - 1

@@ -39,7 +39,7 @@ export class ReadFlow {
     return !this.#isFull || this.areAnswersAwaited
   }
 
-  /** Broadcasts were thrown away: what follows on this connection does not count as seen. */
+  /** Whether messages were dropped on this connection. If so, later ones do not advance the client's log position. */
   get hasSkipped(): boolean {
     return this.#hasSkipped
   }

@@ -38,7 +38,7 @@ export class Receiving {
     this.#needs = needs
   }
 
-  /** `bytes`: length of the line. */
+  /** Handles a message delivered by the server. `bytes` is the length of its line. */
   broadcast(fields: Fields, bytes: number): void {
     const { search, windowCredit, readFlow, progress, outbox, publishing, subscribing, publisher } =
       this.#needs

@@ -38,7 +38,7 @@ interface Watch {
   readonly values: Map<string, Value>
   /** Whether the subscription has caught up and gets live messages. */
   isLive: boolean
-  /** Set if all its values are to be checked: the cause to report for those that are gone. */
+  /** Set if all of the watch's retained messages must be rechecked: the cause to report for any that are gone. */
   suspected: Cause | undefined
   /** A truncated value did not return in time, and may have been reported as removed. A late merge can restore it. */
   hasLostValues?: boolean
@@ -91,7 +91,10 @@ export class RemovalWatches {
     this.#watches.delete(subscription)
   }
 
-  /** RETAINED_REMOVED. It may name a later message than the subscription's, if that expired before its delivery. */
+  /**
+   * Handles RETAINED_REMOVED. It may refer to a newer message than the subscription has, if that one expired before
+   * delivery.
+   */
   removed({ topic, timestamp, cause }: Fields): void {
     if (typeof topic !== 'string' || !isCount(timestamp)) return
     for (const watch of this.#watches.values()) {
@@ -101,12 +104,15 @@ export class RemovalWatches {
     }
   }
 
-  /** Values may have been removed without a notice for each. */
+  /** Schedules a check of all watched retained messages, since some may have been removed without a notice. */
   checkAll(cause: Cause): void {
     for (const watch of this.#watches.values()) this.#suspect(watch, cause)
   }
 
-  /** Values may also have changed without a message, for example while an ACL denied their topics. */
+  /**
+   * Rechecks and refetches all watched retained messages. They may have changed unnoticed, for example while an ACL
+   * denied their topics.
+   */
   resynchronise(): void {
     this.checkAll('unknown')
     for (const watch of this.#watches.values()) this.#outdated.add(watch)

@@ -33,7 +33,7 @@ export class Renewal {
   #serverRenews = false
   /** LOGINs and RENEWs without an answer. Answers carry no id, so calls of `renew` are sent only when there is none. */
   #unanswered = 0
-  /** Calls that the next answer settles. */
+  /** The `renew` calls that the server's next response settles. */
   #sent: number[] = []
   /** Calls that need credentials which are yet to be fetched. */
   #waiting: number[] = []
@@ -44,12 +44,12 @@ export class Renewal {
     this.#needs = needs
   }
 
-  /** The program waits for an answer. */
+  /** Whether a `renew` call is pending. */
   get isAwaiting(): boolean {
     return this.#sent.length + this.#waiting.length > 0
   }
 
-  /** Time since the last renewal began. What a provider answered before then is stale. */
+  /** The time since the last renewal began. An authentication provider's cached response is stale if it is older. */
   get maxAgeMs(): number | undefined {
     return this.#renewedMs === undefined ? undefined : Math.floor(this.#needs.time.nowMs - this.#renewedMs)
   }
@@ -62,7 +62,7 @@ export class Renewal {
     this.#serveWaiting()
   }
 
-  /** LOGIN is being sent. It takes over the calls of a lost connection. */
+  /** Call when sending LOGIN. Its response also settles the `renew` calls left over from a lost connection. */
   loggingIn(): void {
     this.#sent.push(...this.#waiting.splice(0))
     this.#unanswered = 1
@@ -120,7 +120,7 @@ export class Renewal {
     else this.#needs.logInAgain('reconnecting to renew the login')
   }
 
-  /** The shell adds a token, or a secret that comes from a function. */
+  /** Sends RENEW. The driver adds the token, or the password if that comes from a function. */
   #send(): void {
     const { options, time, outbox } = this.#needs
     const { username, secret } = options

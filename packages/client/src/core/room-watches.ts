@@ -30,7 +30,7 @@ export class RoomWatches {
   readonly #byTopic = new Map<string, Watch>()
   /** Watches that need a new subscription. */
   readonly #stale = new Set<Watch>()
-  /** By subscription, the members that have come so far. */
+  /** The room members fetched so far, keyed by subscription id. */
   readonly #fetches = new Map<number, { readonly watch: Watch; readonly members: Map<string, RoomMember> }>()
   /** Subscriptions to end, with their rooms. */
   #ended: (readonly [subscription: number, topic: string])[] = []
@@ -146,7 +146,10 @@ export class RoomWatches {
   }
 }
 
-/** @returns whether anything differs. A member that moves to another server is published again as it is. */
+/**
+ * Applies a member's state, and returns whether it changed. A member that moves to another server is republished
+ * unchanged.
+ */
 function change(states: Map<string, string>, id: string, member: RoomMember | undefined): boolean {
   if (member === undefined) return states.delete(id)
   const [before, state] = [states.get(id), JSON.stringify(member.state)]

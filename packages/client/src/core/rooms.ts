@@ -148,7 +148,7 @@ export class Rooms {
     for (const topic of this.#watches.denied(filters, fields)) this.#release(topic)
   }
 
-  /** Changes of members may have been missed. */
+  /** Refetches the members of all watched rooms, since changes may have been missed. */
   reset(): void {
     this.#watches.reset()
   }

@@ -1,11 +1,11 @@
 /**
- * Which server to try next: those that the last server named, nearest first, then the configured ones, then the
- * server that named the others; the one that was just lost comes last. Each is tried once in a round, at once.
- * Between rounds is a pause that doubles, so that neither a dead network nor a server that accepts logins and then
- * closes is hammered.
+ * Chooses the next server to try: first the addresses that the last server sent, nearest first, then the seeds, then
+ * the server that sent the addresses. The server that was just lost comes last. A round tries each server once, without
+ * delay. Rounds are separated by exponential backoff, so that neither a dead cluster nor a server that accepts logins
+ * and then closes is hammered.
  *
  * A seed may be a proxy, with the servers' own addresses out of reach. So a seed that closed the connection is tried
- * first if it is a URL, and else as soon as a learned server does not answer at all.
+ * first if it is a URL, and otherwise as soon as a discovered server times out.
  */
 import type { Endpoint, Random } from '@jwp/protocol'
 import { endpointKey } from './endpoint-key.js'
@@ -24,7 +24,7 @@ export class Route {
   #learned: readonly Endpoint[] = []
   /** The server that supplied `#learned`. It does not list itself, yet may be the only one that restarts. */
   #learnedFrom: Endpoint | undefined
-  /** Tried in this round. */
+  /** The servers already tried in this round of connection attempts. */
   readonly #tried = new Set<string>()
   #lost: Endpoint | undefined
   #first: Endpoint | undefined

@@ -1,4 +1,6 @@
-/** How far this client has read the log, as a lineage that it shows to the next server. */
+/**
+ * How far this client has read the log, as a lineage (the last index of each epoch) that it sends to the next server.
+ */
 import type { Epoch, Lineage, LogIndex } from '@jwp/protocol'
 
 export class SeenLog {

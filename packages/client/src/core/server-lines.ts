@@ -206,7 +206,7 @@ export function epochOf(fields: Fields): { epoch: Epoch; index: LogIndex } | und
   return { epoch: epoch as Epoch, index }
 }
 
-/** The names that a line lists as connected; undefined: it lists none. */
+/** Parses a command's list of online users. Returns undefined if the command has no such list. */
 export function onlineListOf({ online, onlineMore, presenceDenied }: Fields): OnlineList | undefined {
   if (!Array.isArray(online) || !online.every((name) => typeof name === 'string')) return undefined
   return { names: online, isCut: onlineMore === true, ...(presenceDenied === true && { isDenied: true }) }
@@ -247,7 +247,7 @@ export function deniedOf({ denied }: Fields): readonly string[] {
   return filtersOf({ filters: denied })
 }
 
-/** The filters that a line confirms. */
+/** The valid entries of a command's `filters` field. */
 export function filtersOf({ filters }: Fields): readonly string[] {
   return Array.isArray(filters) ? filters.filter((filter) => typeof filter === 'string') : []
 }

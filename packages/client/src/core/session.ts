@@ -10,7 +10,7 @@ export interface Progress {
   readonly settledUpTo: number
   /** The filters to subscribe to. */
   readonly filters: readonly string[]
-  /** Durable filters that earlier runs have handled beyond the lineage. */
+  /** Durable filters that earlier client processes have handled beyond this client's log position. */
   readonly cursorsAhead: readonly (readonly [filter: string, index: number])[]
   /** A login ticket, which saves the server from hashing the password. */
   readonly ticket: string | undefined

@@ -190,7 +190,7 @@ export class Subscribing {
     this.#reportMissed(fields, request)
   }
 
-  /** If another run of the device created these filters, the subscription begins again, with their backlog. */
+  /** If another process of the same device created these filters, restarts the subscription to fetch their backlog. */
   #fetchesBacklog(request: SubscriptionRequest, positions: ReadonlyMap<string, LogIndex>): boolean {
     const { subscription, filters, durable } = request
     const { cursors } = this.#needs.progress
@@ -333,7 +333,7 @@ export class Subscribing {
       if (isKnown) outbox.push({ type: 'ready', subscription })
       return
     }
-    // The server already delivers these filters, from where an earlier run stopped.
+    // The server already delivers these filters, from where an earlier client process stopped.
     const running = filters.filter(
       (filter) => ongoing.includes(filter) || (hasCursor && this.#durable.isKept(filter)),
     )

@@ -14,7 +14,7 @@ export type Payload =
  */
 export interface Broadcast<T = Activity> extends MessageProperties {
   readonly activity: T
-  /** Only subscribers of this topic receive the message. Undefined: it goes to all clients. */
+  /** The message's topic, or undefined for a broadcast to all clients. */
   readonly topic: string | undefined
   /** The sender; `anonymous` for clients without a login. */
   readonly user: string

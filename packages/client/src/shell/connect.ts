@@ -32,7 +32,7 @@ export function connect(options: ConnectOptions): Promise<Connection> {
   })
 }
 
-/** The first result of a `tls` function says whether the client has a certificate, and so a name. */
+/** Makes the first call of a `tls` function. Its result shows whether a client certificate supplies the user name. */
 function firstTls(
   source: Parameters<typeof tlsOf>[0],
   withinMs: number,

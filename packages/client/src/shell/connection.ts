@@ -357,7 +357,7 @@ export class Connection extends EventEmitter<ConnectionEvents> implements AsyncI
     checkRoom(topic, options, this.#rooms.has(topic) ? 0 : this.#rooms.size + this.#readers.filters.size)
     const room = this.#rooms.open(topic, options)
     this.#backpressure.report()
-    // As in `subscribe`: unread broadcasts must not hold up the members.
+    // As in `subscribe`: unread broadcasts must not block updates of the room's members.
     this.#readers.endWait()
     return room as Room<State>
   }

@@ -18,7 +18,10 @@ export interface ConsumeOptions {
 /** A message that one member of a group is to handle. */
 export interface Job<T = Activity> extends Broadcast<T> {
   readonly topic: string
-  /** 1 at first, and one more after each throw, lease timeout or lost member. A planned move costs none. */
+  /**
+   * The attempt number, from 1. It rises after a handler throws, a lease times out or a member is lost, but not after a
+   * planned move to another server.
+   */
   readonly attempt: number
 }
 

@@ -1,4 +1,4 @@
-/** Without a bound, a page has the newest messages. */
+/** The options of `connection.history()`. Without `before` or `after`, the page holds the newest messages. */
 export interface HistoryOptions {
   /** Read backwards from a cursor or a time (a Date or Unix milliseconds, exclusive). */
   readonly before?: string | Date | number | undefined

@@ -8,7 +8,9 @@ import type { HistoryOptions } from './history-options.js'
 export interface HistoryPage<T = Activity> {
   /** Oldest first, with `past: 'replayed'`. */
   readonly messages: readonly Broadcast<T>[]
-  /** Continues in the direction of the request, at any server. It equals `before` or `after`. */
+  /**
+   * The cursor for the next page in the direction of the request, valid at any server. It equals `before` or `after`.
+   */
   readonly cursor: string
   /** The cursor for older messages. */
   readonly before: string

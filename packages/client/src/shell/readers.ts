@@ -110,7 +110,7 @@ export class Readers {
       this.#needs.handle({ type: 'subscribe', filters: [...this.#resumed.filters] })
   }
 
-  /** Starts the time in which the program is to begin reading. */
+  /** Starts the timeout within which the program must begin to read broadcasts. */
   awaitFirst(): void {
     this.#unread.begin(firstReaderLimitMs, () => this.#discardUnreadIfFull())
     if (this.#resumed.filters.size > 0) {
@@ -196,8 +196,9 @@ export class Readers {
   }
 
   /**
-   * Ends the loops whose unread messages the next run gets, and confirms what they have handled.
-   * @param hasBacklog the next run also gets those without a topic
+   * Ends the `for await` loops whose unread messages stay in the backlog, and confirms the messages that they have
+   * handled.
+   * @param hasBacklog messages without a topic also stay in the backlog
    */
   stop(hasBacklog: boolean): void {
     this.#isClosing = true

@@ -3,11 +3,11 @@ import type { ClientTls } from '@jwp/lines'
 import type { ServerAddress } from './addresses.js'
 
 export interface RegisterOptions {
-  /** Tried in order until one answers. In a browser as in `ConnectOptions`. */
+  /** The servers to try, in order, until one answers. In a browser, the default is as in `ConnectOptions`. */
   readonly servers?: ServerAddress | readonly ServerAddress[]
   readonly username: string
   readonly secret: string
-  /** As in `ConnectOptions`. */
+  /** TLS settings, as in `ConnectOptions`. */
   readonly tls?: ClientTls | (() => ClientTls | Promise<ClientTls>) | undefined
   /** The timeout for connecting to one server and for its response, in milliseconds. Default: `registerDefaults`. */
   readonly withinMs?: number

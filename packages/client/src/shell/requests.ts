@@ -49,7 +49,7 @@ interface Inbox {
 export class Requests {
   readonly #needs: RequestsNeeds
   #inbox: Inbox | undefined
-  /** Opens at the next login. */
+  /** The gate at which requests wait for the next login. */
   #login = new Gate()
   readonly #open = new Set<PendingRequest>()
   /** The program has made a request. */

@@ -35,7 +35,7 @@ export interface RoomHandle<State> {
 }
 
 export class Room<State = Activity> extends EventEmitter<RoomEvents<State>> {
-  /** By member id. Each connection is a member of its own, so one user may appear more than once. */
+  /** The room's members, by id. Each connection is a separate member, so one user may appear more than once. */
   readonly members: ReadonlyMap<string, RoomMember<State>>
   /**
    * Resolves when `members` is complete. Rejects with NotAllowed without permission, with Refused for a full quota or an

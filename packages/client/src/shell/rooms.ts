@@ -154,7 +154,10 @@ function deferred(): [Promise<void>, Settle] {
 const errorOf = ({ code, info }: Refusal): Error =>
   code === 'forbidden' ? new NotAllowed(`presence: ${info}`) : new Refused(`presence: ${info}`, { code })
 
-/** A line that is nested too deeply would end the connection, at every server. @throws BadOption */
+/**
+ * Serialises a member's state. Excessive nesting is rejected here, since any server would disconnect the client for it.
+ * @throws BadOption
+ */
 function jsonOf(state: unknown = {}): string {
   let text: string | undefined
   try {

@@ -7,7 +7,7 @@ import { shown } from './shown.js'
 type Queue = BroadcastQueue<Broadcast>
 
 export class SubscriptionHandlers {
-  /** The queues that a handler reads, each with the call that is running. That promise never rejects. */
+  /** The queues that `forEach` handlers are reading, each with a promise of the running call, which never rejects. */
   readonly #calls = new Map<Queue, Promise<unknown> | undefined>()
   #isStopped = false
 
@@ -46,7 +46,10 @@ export class SubscriptionHandlers {
     }
   }
 
-  /** A loop beside a handler would confirm the handler's message by asking for the next one. */
+  /**
+   * Rejects iteration while a `forEach` handler reads the queue, since requesting the next message would confirm the
+   * handler's current one.
+   */
   guard(queue: Queue, reader: AsyncIterator<Broadcast>): AsyncIterator<Broadcast> {
     return {
       next: () => (this.reads(queue) ? Promise.reject(alreadyRead()) : reader.next()),

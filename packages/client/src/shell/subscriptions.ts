@@ -45,7 +45,7 @@ export class Subscriptions {
   /** How many subscriptions hold each filter. */
   readonly #holders = new Map<string, number>()
   readonly #queuesByTopic = new Map<string, readonly BroadcastQueue<Broadcast>[]>()
-  /** Subscriptions whose queues hold the connection back. */
+  /** Subscriptions whose full queues apply backpressure to the connection. */
   readonly #full = new Set<number>()
   readonly #handled = new Map<number, Broadcast>()
 

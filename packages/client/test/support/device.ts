@@ -1,4 +1,4 @@
-/** A real server with a registered user, and runs of that user's device. */
+/** Starts a real server with a registered user, and connects as that user's device. */
 import { register, type Broadcast, type Connection, type ConnectOptions } from '@jwp/client'
 import type { RunningServer, ServerProcessOptions } from '@jwp/server'
 import type { ExecutionContext } from 'ava'
@@ -9,7 +9,7 @@ export const phone = { username: 'aaron', secret: 'horse', device: 'phone' }
 export interface DeviceSetup {
   readonly server: RunningServer
   readonly publisher: Connection
-  /** Starts the next run of the device. */
+  /** Opens a new connection as the device, as a restarted program would. */
   readonly run: (options?: Partial<ConnectOptions>) => Promise<Connection>
   /** Publishes `{ k }` for each number. */
   readonly publish: (topic: string, numbers: readonly number[]) => Promise<unknown>
@@ -38,7 +38,7 @@ export async function deviceWith(
 export const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from }, (_, k) => from + k)
 
-/** The `k` of the next messages. */
+/** Reads the next `count` messages and returns the `k` field of each. */
 export async function take(messages: AsyncIterable<Broadcast>, count: number): Promise<unknown[]> {
   const taken: unknown[] = []
   for await (const { activity } of messages) if (taken.push(activity['k']) === count) break

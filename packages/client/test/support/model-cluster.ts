@@ -131,7 +131,7 @@ export class ModelCluster {
     this.log.push({ epoch: this.#epoch, publisher: undefined, n: 0, text: 'marker' })
   }
 
-  /** A new root, and all servers that had the client's own entries in the tail of the log are dead. */
+  /** Simulates a root change in which every server that had the client's entries in the log's tail has died. */
   loseTail(cut: number, owner: string): void {
     this.#truncateTo(Math.max(0, this.log.length - cut), (entry) => entry.publisher !== owner)
     this.#pending.delete(owner)

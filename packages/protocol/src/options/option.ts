@@ -40,7 +40,7 @@ export interface Option<Value = unknown> {
   readonly ownOnly?: true
   /** All servers of a cluster need the same value. */
   readonly mustMatch?: true
-  /** Servers work with different values, but their clients notice. */
+  /** Servers with different values can form a cluster, but clients would see inconsistent behaviour. */
   readonly shouldMatch?: true
   /** The option's path in the core's options, such as `timing.silenceLimitMs`. */
   readonly core?: string

@@ -8,7 +8,9 @@ const checkEveryMs = 500
 const maxInputBytes = 2_097_152
 
 export class BufferWatch {
-  /** A connection's part of the buffers that it has queued, which it may share with others. */
+  /**
+   * Each connection's share of its queued output buffers, in bytes. One buffer may be queued for several connections.
+   */
   readonly #queued = new WeakMap<ClientConnection, number>()
   /** How much had been read when a connection last completed a message. */
   readonly #handled = new WeakMap<ClientConnection, number>()

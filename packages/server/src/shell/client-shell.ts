@@ -22,7 +22,7 @@ export class ClientShell {
   #next = 1
   /** Unused random bytes. One call for many tokens is much cheaper. */
   #random = Buffer.alloc(0)
-  /** For `/metrics`. */
+  /** Traffic counters for `/metrics`. */
   readonly counters = { linesIn: 0, bytesOut: 0, writes: 0 }
 
   /**

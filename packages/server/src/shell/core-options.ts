@@ -7,7 +7,7 @@ import { autoscaleOptions, serverOptions } from '@jwp/server/options'
 import type { ServerProcessOptions } from './server-process-options.js'
 import { sharedSettings } from './shared-settings.js'
 
-/** Known only once the port is open and the folders are read. */
+/** The core options that are known only once the port is open and the folders are read. */
 export type FoundAtStart = Pick<ServerOptions, 'self' | 'incarnation' | 'remote' | 'contacts' | 'disk'>
 
 export function coreOptionsOf(options: ServerProcessOptions, found: FoundAtStart): ServerOptions {
@@ -49,7 +49,10 @@ function peersOf({ peers }: ServerProcessOptions, { self, remote }: FoundAtStart
   }))
 }
 
-/** In every release, an incarnation ends with the start time in base 36 and six random digits. */
+/**
+ * Extracts the start time from a server id. In every release, the id ends with that time in base 36 and six random
+ * digits.
+ */
 function startedAtMs(id: ServerId): number | undefined {
   const time = /#(?:\d+-)?([\da-z]+)[\da-f]{6}$/.exec(id)?.[1]
   return time === undefined ? undefined : Number.parseInt(time, 36)

@@ -26,9 +26,9 @@ export interface EffectHandlers {
   readonly operators: OperatorRequests
   readonly traces: Pick<TraceRoute, 'traced'>
   readonly rememberContacts: (contacts: ServerEffectOf<'remember-contacts'>['contacts']) => void
-  /** Undefined: the core has no disk, and stores nothing. */
+  /** The data folder's stores, or undefined if the server runs without a disk. */
   readonly disk: DataStores | undefined
-  /** Undefined: the core may not start servers. */
+  /** Starts further servers. Undefined without autoscaling. */
   readonly starter: ServerStarter | undefined
   readonly report: (effect: ServerEffectOf<'report'>) => void
   readonly end: (effect: ServerEffectOf<'stop'>) => void

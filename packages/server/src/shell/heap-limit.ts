@@ -28,7 +28,7 @@ export const quotaMemoryOf = ({ quotaMemoryBytes }: Given): number =>
   quotaMemoryBytes ??
   Math.max(8, Math.floor((heapLimitBytes() * (1 - headroom) - baseBytes) / mebibyte)) * mebibyte
 
-/** Also bounds the connections that have not logged in, which no user's quota counts. */
+/** The connection limit. It also covers connections that have not logged in, which count against no user's quota. */
 export const connectionLimitOf = (given: Given): number =>
   given.maxConnections ?? connectionsIn(quotaMemoryOf(given))
 

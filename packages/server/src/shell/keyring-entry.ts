@@ -5,7 +5,7 @@
 import { access } from 'node:fs/promises'
 import { enterKeyring, fileKeyOf, keyringFileOf, leaveKeyring, type LocalServer } from './keyring.js'
 
-/** How often the entry is checked, in milliseconds. Raise: less to do. Lower: a removed entry is back sooner. */
+/** How often the server's entry in the runtime folder is checked. A lower value restores a removed entry sooner. */
 const checkEveryMs = 5_000
 
 export interface KeyringEvents {

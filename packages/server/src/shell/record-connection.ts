@@ -1,4 +1,7 @@
-/** A strict server's requests for its cluster's record. They have their own link, since any clock can answer them. */
+/**
+ * In strict mode, reads and writes the cluster record (term, root and members) that the clock servers store. It uses a
+ * separate link, since any clock can answer.
+ */
 import type { DialIdentity } from '@jwp/lines'
 import { clockMessageFromWire } from '@jwp/protocol'
 import { recordResultShape, type RecordRequest } from '@jwp/protocol/internal'

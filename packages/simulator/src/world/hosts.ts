@@ -52,7 +52,7 @@ export class Hosts {
     this.#serverPlans.set(plan.name, plan)
   }
 
-  /** Sets the feature level of the next run on that host. */
+  /** Sets the highest feature level that the server on this host supports from its next start. */
   install(host: string, speaks: number): void {
     this.add({ ...this.#serverPlans.get(host)!, speaks })
   }
@@ -62,7 +62,7 @@ export class Hosts {
     this.#foreign.set(host, foreign)
   }
 
-  /** The server of another version that listened there last. */
+  /** The incompatible server that last listened at this endpoint, if any. */
   foreignAt(endpoint: string): ForeignServer | undefined {
     return [...this.#foreign.values()].find((foreign) => foreign.endpoint === endpoint)
   }

@@ -33,16 +33,19 @@ export const simulatedTiming: Timing = {
 }
 
 /**
- * The longest partition that still guarantees total order. An orphaned heir does not wait out the grace period for a
- * root that may only be paused: it takes over after the heartbeat timeout and two polls, which is sooner here. The
- * silence may have begun up to one heartbeat before the partition.
+ * The longest partition that still guarantees total order. An in-sync child that loses the root does not wait out the
+ * grace period, although the root may only be paused: it takes over after the heartbeat timeout and two polls, which is
+ * sooner here. The silence may have begun up to one heartbeat before the partition.
  */
 export const longestPartitionMs =
   simulatedTiming.silenceLimitMs -
   simulatedTiming.heartbeatEveryMs +
   Math.min(simulatedTiming.graceMs, 2 * simulatedTiming.attachTimeoutMs)
 
-/** A root that has lost more servers with MQTT clients than it has left waits this many will graces. */
+/**
+ * How many grace periods a root waits before publishing wills, if it has lost more servers with MQTT clients than it
+ * has left.
+ */
 export const outnumberedGraces = 30
 /** The number of will grace periods that the root waits for a server that is silent but does not refuse connections. */
 export const silentGraces = 3

@@ -398,7 +398,8 @@ export class World implements FaultScene {
     const alive = new Set(this.alive().map((server) => server.host))
     const dead = [...new Set(this.servers.map((server) => server.host))].filter((name) => !alive.has(name))
     const name = dead[order % Math.max(1, dead.length)]
-    // A founder is the only member at first. Without its disk, only an operator could help.
+    // The first server is initially the only in-sync member. If it lost its disk, only an operator could recover the
+    // cluster.
     const hasNoSpare = (this.clock.record?.members.length ?? Infinity) < (this.plan.minInSync ?? 0)
     if (name !== undefined) this.startServer(name, hasNoSpare ? { ...how, losesDisk: false } : how)
     return name

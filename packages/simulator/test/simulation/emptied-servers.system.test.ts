@@ -7,7 +7,7 @@ import { emptiedPlan } from '../support/emptied-plan.js'
 const seeds = Array.from({ length: Number(process.env['EMPTIED_SEEDS'] ?? 12) }, (_, k) => k + 1)
 
 for (const hasPeers of [false, true])
-  test(`emptied servers ${hasPeers ? 'with' : 'without'} a peer list keep all guarantees`, (t) => {
+  test(`all guarantees hold when servers restart without their data, ${hasPeers ? 'with' : 'without'} a peer list`, (t) => {
     let discards = 0
     for (const seed of seeds) {
       const { violations } = runPlan(emptiedPlan(seed, { hasPeers }), nodePlatform, () => ({
@@ -20,7 +20,7 @@ for (const hasPeers of [false, true])
     t.is(discards > 0, !hasPeers)
   })
 
-test('a restart or a partition during the quarantine admits nothing forbidden', (t) => {
+test("a restart or partition while a wiped server's messages await their ACL check lets no forbidden message in", (t) => {
   for (const seed of seeds) {
     let hasStruck = false
     const plan = emptiedPlan(seed, { hasPeers: false })

@@ -1,4 +1,4 @@
-/** After a merge, the senior side assigns jobs that the junior side has run and evicted. */
+/** After a partition heals, the winning side assigns jobs that the losing side has already run and evicted. */
 import { readFileSync } from 'node:fs'
 import { nodePlatform } from '@jwp/simulator'
 import { runPlan, type WorldPlan } from '@jwp/simulator/world'
@@ -6,7 +6,7 @@ import test from 'ava'
 
 const file = new URL('../../kept-plans/a-members-server-has-evicted-its-jobs.json', import.meta.url)
 const newest = JSON.parse(readFileSync(file, 'utf8')) as WorldPlan
-/** Servers without remote reads. */
+/** Limit the servers to a feature level at which they cannot read history from each other. */
 const plan = { ...newest, servers: newest.servers.map((server) => ({ ...server, speaks: 3 })) }
 
 interface Operation {

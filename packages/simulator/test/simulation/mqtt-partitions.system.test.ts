@@ -48,7 +48,8 @@ for (const qos of [1, 2] as const)
       t.deepEqual(violations, [])
       const got = clients[0]!.inbound.delivered.map(({ text }) => text)
       const sent = clients[1]!.outbound.all.map(({ text }) => text)
-      // After the grace the lone server acknowledges, and those messages come last. The checker sees the retained value.
+      // After the grace period the isolated server acknowledges messages, and the merge orders those last. A checker
+      // verifies the retained value.
       if (willGraceMs === 500) t.notDeepEqual(got, sent)
       t.deepEqual(willGraceMs === 500 ? got.toSorted() : got, willGraceMs === 500 ? sent.toSorted() : sent)
       t.is(clients[0]!.inbound.delivered.findLast(({ retain }) => retain)?.text, sent.at(-1), 'at a bridge')

@@ -31,19 +31,19 @@ function violationsOf(...got: LateDelivery[]): string[] {
   return violations
 }
 
-test('each gap permits one retained copy of a message', (t) => {
+test('the checker allows one redelivery of a message as retained for each reported gap', (t) => {
   t.deepEqual(violationsOf(live('a', 0), retained('a', 1), retained('b', 1)), [])
   t.deepEqual(violationsOf(live('a', 0), retained('a', 2), retained('a', 2)), [])
 })
 
-test('a retained copy needs a gap of its own', (t) => {
+test('the checker rejects a retained redelivery that no new gap accounts for', (t) => {
   t.deepEqual(violationsOf(live('a', 0), retained('a', 0)), [once, historyFirst])
   t.deepEqual(violationsOf(live('a', 1), retained('a', 1)), [once, historyFirst])
   t.deepEqual(violationsOf(retained('a', 1), retained('a', 1)), [once])
   t.deepEqual(violationsOf(live('a', 0), retained('b', 0)), [historyFirst])
 })
 
-test('a gap permits no live or replayed duplicate', (t) => {
+test('the checker rejects live and replayed duplicates even after a gap', (t) => {
   t.deepEqual(violationsOf(live('a', 0), live('a', 1)), [once])
   t.deepEqual(violationsOf(retained('a', 1), live('a', 1)), [once])
   t.deepEqual(violationsOf(live('a', 0), replayed('a', 1)), [once])

@@ -36,7 +36,7 @@ for (const [keeping, expiring] of [
   [0, 2],
   [2, 0],
 ] as const)
-  test(`what s${expiring} expires during a partition hides nothing that a policy of s${keeping} keeps`, (t) => {
+  test(`messages that server s${expiring} expires during a partition stay readable if a policy on s${keeping} keeps them`, (t) => {
     const publisher = {
       name: 'team',
       program: 'library',

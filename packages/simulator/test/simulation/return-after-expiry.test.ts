@@ -48,7 +48,7 @@ const cases = [
 ] as const
 
 for (const { n, lifetimes, gets } of cases) {
-  test(`message ${n} is logged once if its server returns after ${lifetimes} lifetimes and gets ${gets}`, (t) => {
+  test(`message ${n} is logged once if its server returns after ${lifetimes} session lifetimes and gets ${gets}`, (t) => {
     const limits = { sessionLifetimeMs, ...(gets === 'a snapshot' ? { retentionMs: 1_500 } : {}) }
     const shadow = new LogShadow((promise, what) => t.fail(`${promise}: ${what}`))
     const world = new World({ ...plan, limits }, nodePlatform, [shadow])

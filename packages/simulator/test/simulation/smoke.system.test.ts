@@ -50,7 +50,7 @@ test('history is complete or reports a gap, seeds 1 to 25', (t) => {
   t.true(runs.some(({ gaps }) => gaps > 0))
 })
 
-test('after a merge, the history includes messages that only the junior side had archived', (t) => {
+test("after a merge, the history includes messages that only the partition's losing side had archived", (t) => {
   for (const seed of [37, 76]) t.true(assertGuarantees(t, seed, 'history').history.united > 0)
 })
 

@@ -69,7 +69,7 @@ for (const [title, parents, mode, server, expected] of [
     t.true(pauseMs < timeoutMs + 1_000, `deliveries paused for ${pauseMs} ms`)
   })
 
-test('a strict root does not commit alone while the disk of its only member hangs', (t) => {
+test('in strict mode, a root does not commit alone while the disk of its only in-sync child hangs', (t) => {
   const { violations, pauseMs } = run(['s0'], { ...strict, faults: [hang('s1')] })
   t.deepEqual(violations, [])
   t.true(pauseMs >= 6_000)

@@ -41,7 +41,7 @@ function commitsWithin(world: World, ms: number): boolean {
   return world.advanceUntil(() => highest() > before, ms - inFlightMs)
 }
 
-test('a root that is cut from the clock and one member is replaced', (t) => {
+test('a root that can reach neither the clock server nor one in-sync member is replaced', (t) => {
   const world = startCluster(5)
   cut(world, 's0', ['clock', 's1'])
   t.true(commitsWithin(world, 3_000))
@@ -73,7 +73,7 @@ test('while the clock is down, the root resumes its term when a lost member retu
   t.is(world.server('s0')!.core.inspect().lineage.length, 1)
 })
 
-test('a server keeps its new parent while its link to the root is broken, and then becomes a member again', (t) => {
+test('a server keeps its new parent while its link to the root is broken, and rejoins the in-sync set afterwards', (t) => {
   const world = startCluster(4)
   const heal = cut(world, 's0', ['s1'])
   world.advance(1_500)

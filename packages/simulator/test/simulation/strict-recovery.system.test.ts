@@ -150,7 +150,7 @@ function promotedWithout(t: ExecutionContext, cluster: Cluster, lose: () => void
 
 const contended = { seed: 1, counters: 3, network: { latencyMs: [5, 15], jitter: 0.2 } } as const
 
-test('compare-and-sets that return with their servers after a promotion keep their outcomes', (t) => {
+test('compare-and-set writes keep their outcomes when their servers rejoin after a forced promotion', (t) => {
   const cluster = new Cluster(3, contended)
   const { world } = cluster
   const set = promotedWithout(t, cluster, () => cluster.cut(['k0', 'k1', 'k2'], ['s0', 's1', 's2']))
@@ -170,11 +170,11 @@ test('compare-and-sets that their clients resend after a promotion keep their ou
   t.deepEqual(cluster.published('s2').sort(), set)
 })
 
-test('after a promotion, a success that is not known to be committed is decided again, with a warning', (t) => {
+test('after a forced promotion, a successful compare-and-set that may be uncommitted is evaluated again, with a warning', (t) => {
   const cluster = new Cluster(3, contended)
   const { world } = cluster
   const clients = ['k0', 'k1', 'k2']
-  // Without the clock, s0 orders and waits for s2.
+  // Without the clock, s0 cannot remove s2 from the in-sync set, so it appends entries but cannot commit them.
   cluster.cut(['s0', 's1'], ['clock'])
   cluster.crash('s2')
   world.advance(900)
@@ -220,7 +220,7 @@ test('a drain that is undone while it waits for the clock does not begin', (t) =
   t.false(server.core.drainProgress.isOn)
 })
 
-test('without load balancing, a server drains if the others suffice', (t) => {
+test('without load balancing, a server drains if enough others remain to commit', (t) => {
   t.is(new Cluster(3, { balance: false }).ask('s1', drain), 'done')
   t.regex(new Cluster(2, { balance: false }).ask('s1', drain)!, /--min-in-sync is 2/)
 })
@@ -264,7 +264,7 @@ for (const balance of [true, false]) {
     })
 }
 
-test('a drained server is needed again while another one is paused', (t) => {
+test('a completed drain is reported as incomplete again while another server is paused', (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   const { core } = world.server('s2')!
@@ -278,7 +278,7 @@ test('a drained server is needed again while another one is paused', (t) => {
   t.true(world.advanceUntil(() => core.drainProgress.isDone, 5_000, 5))
 })
 
-test('a paused server does not delay a drain if the others suffice', (t) => {
+test('a paused server does not delay a drain if enough others remain to commit', (t) => {
   const { world } = new Cluster(4)
   const server = world.server('s2')!
   world.server('s1')!.pause()
@@ -300,7 +300,7 @@ test('a server that cannot reach the root does not replace a drained member', (t
 })
 
 for (const how of ['is drained and leaves', 'crashes'])
-  test(`a root that ${how} is replaced promptly, though the set needs a deeper server`, (t) => {
+  test(`a root that ${how} is replaced promptly, although the in-sync set needs a server from deeper in the tree`, (t) => {
     for (let seed = 1; seed <= 6; seed++) {
       const client = { name: 'c0', program: 'library', startAtMs: 1_500, ackLevel: 'logged' } as const
       const cluster = new Cluster(4, {
@@ -355,7 +355,7 @@ test('a server without a committing root knows that its backup may be stale', (t
   t.is(world.server('s2')!.core.whyStale(), undefined)
 })
 
-test('a restored server advises to remove the old record', async (t) => {
+test("a server restored from a backup advises removing the old cluster's record from the clock", async (t) => {
   const cluster = new Cluster(2)
   const { world } = cluster
   const backup = [...world.server('s0')!.core.backup()]
@@ -369,7 +369,7 @@ test('a restored server advises to remove the old record', async (t) => {
   t.regex(cluster.troubleOf('r0'), /restored.*remove its record/)
 })
 
-test('an emptied root does not wait to join itself', (t) => {
+test('a root that restarts without its data waits for another member to take over, instead of trying to join itself', (t) => {
   const cluster = new Cluster(2)
   cluster.crash('s0', 's1')
   cluster.world.startServer('s0', { losesDisk: true, isAlone: true })
@@ -377,7 +377,7 @@ test('an emptied root does not wait to join itself', (t) => {
   t.regex(cluster.troubleOf('s0'), /waiting for a member to take over/)
 })
 
-test("when an emptied first server has replaced a lost record, the other servers' recovery advice works", (t) => {
+test("the other servers' recovery advice works after a wiped first server has replaced the clock's lost cluster record", (t) => {
   const cluster = new Cluster(3)
   const { world } = cluster
   cluster.crash('s0')

@@ -1,4 +1,4 @@
-/** Worlds in which servers are emptied, in a cluster that has an account and an ACL. */
+/** Simulation plans in which servers restart without their data, in a cluster that has an account and an ACL. */
 import { Random } from '@jwp/protocol'
 import type { WorldPlan } from '@jwp/simulator/world'
 

@@ -34,7 +34,7 @@ export function authoritiesIn(file: Buffer): X509Certificate[] {
     throw new Error(count === 0 ? 'it contains no certificate' : 'a certificate in it is damaged')
   }
   if (authorities.length < count) throw new Error('a certificate in it is incomplete')
-  // Without its root, a CA might descend from the cluster's unnoticed.
+  // Require each chain's root CA. Otherwise a client CA could descend from the cluster's CA unnoticed.
   const orphan = authorities.find(
     (each) => !each.verify(each.publicKey) && !authorities.some((signer) => isSignedBy(each, signer)),
   )
@@ -44,7 +44,8 @@ export function authoritiesIn(file: Buffer): X509Certificate[] {
 }
 
 /**
- * Clocks, and servers without `--client-ca`, admit every certificate that descends from the cluster's CA.
+ * Checks that the client CAs are independent of the cluster's CA, whose certificates are all trusted by clocks and by
+ * servers without `--client-ca`.
  * @throws Error if the two have a key in common, or one has signed the other
  */
 export function checkSeparate(authorities: readonly X509Certificate[], { ca, cert }: TlsIdentity): void {

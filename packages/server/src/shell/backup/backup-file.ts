@@ -30,8 +30,8 @@ const checksumBytes = 32
 /** In this format, the history and its length follow the messages. A backup without history keeps the older format. */
 const historyFormat = 4
 /**
- * From feature level 4 on, each level has a format, so that older software refuses the data. These are as format 4, but
- * the history may have length 0.
+ * The backup format for a feature level. From level 4 on, each level has its own, so that older software refuses the
+ * data. The layout is that of format 4, but the history may be empty.
  */
 const formatAt = (level: number): number => (level >= 4 ? level + 1 : serverProtocolVersions[1])
 const historyLengthBytes = 8

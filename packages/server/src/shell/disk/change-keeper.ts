@@ -25,7 +25,7 @@ export class ChangeKeeper {
   #writing: Promise<void> | undefined
   #failure: Error | undefined
 
-  /** @param onIdle called when a checkpoint has ended and the eraser needs another */
+  /** @param onIdle called when a checkpoint has ended and erasing dropped entries needs another one */
   constructor(
     private readonly journal: Journal,
     private readonly writer: ChangeWriter,
@@ -64,7 +64,7 @@ export class ChangeKeeper {
   }
 
   /**
-   * Starts the checkpoint that the eraser needs, unless one is running. Must not be called during `keep`.
+   * Starts a checkpoint if erasing dropped entries needs one and none is running. Must not be called during `keep`.
    * @throws as `keep`
    */
   erase(): void {

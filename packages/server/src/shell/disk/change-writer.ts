@@ -29,7 +29,7 @@ export interface StoredShape {
 }
 
 export class ChangeWriter {
-  /** The facts changed in this transaction. Only the last value of each is written. */
+  /** The metadata values (`facts` table) changed in this transaction. Only the last value of each is written. */
   readonly #facts = new Map<FactName, unknown>()
   /** The folder's format version, which a release must support to read its contents. */
   #format: number

@@ -1,10 +1,16 @@
-/** Checks what only LMDB's writes depend on. Damage there would stop the server anew after each start. */
+/**
+ * Checks the LMDB structures that only writes use, such as the free list. Corruption there would crash the server after
+ * every start.
+ */
 import type { LmdbPages, Meta, PageRow } from './lmdb-pages.js'
 import { DamagedData } from './record.js'
 
 const wordBytes = 8
 
-/** The pages of the file's last transaction must not be reused meanwhile. @throws DamagedData */
+/**
+ * Validates the pages of the file's last transaction, which must not be reused during the check.
+ * @throws DamagedData
+ */
 export function checkPages(file: LmdbPages): void {
   const [meta] = file.metas
   for (const tree of [meta.free, meta.main, ...file.tablesIn(meta.main.root).values()])

@@ -23,7 +23,7 @@ export class DataStores {
     let check: IndexCheck | undefined
     let log: DiskStore | undefined
     try {
-      // Both checks run at once, as soon as the folder is locked.
+      // The integrity checks of the log and of the history run concurrently, as soon as the folder is locked.
       log = await DiskStore.open(options, () => {
         check = checkHistory(path)
         return checkFile(path)

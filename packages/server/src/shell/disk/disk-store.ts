@@ -30,7 +30,7 @@ import {
 /** The approximate limit on message bytes in one write. */
 const groupBytes = 4_194_304
 
-/** The longest time from a drop to the beginning of its erasure. */
+/** The longest delay between dropping log entries and starting to overwrite them on disk. */
 const maxEraseDelayMs = 30_000
 
 export interface DiskStoreOptions extends TablesOptions {

@@ -27,7 +27,7 @@ export class Eraser {
   readonly #needs: EraserNeeds
   #timer: NodeJS.Timeout | undefined
   #isStopped = false
-  /** A further round follows the current one. */
+  /** Whether another round of erasure must follow the current one. */
   #isRequested = false
   #journalsLeft = 0
   /** The page of `data.mdb` at which this round continues, or undefined if all are done. */

@@ -35,7 +35,7 @@ export function beginFolder(path: string): void {
   writeStage(path, 'beginning')
 }
 
-/** Undefined: no stage was ever written. */
+/** Reads whether the data folder is new or in use. Returns undefined if it has no stage file. */
 export function stageOf(path: string): FolderStage | undefined {
   try {
     const { stage } = JSON.parse(readFileSync(join(path, stageFile), 'utf8')) as { stage?: unknown }

@@ -101,18 +101,18 @@ export class Journal {
     this.#position = framesFrom
   }
 
-  /** Gives a number to a write that goes to the tables alone. `seal` follows once they have it. */
+  /** Assigns a sequence number to a write that bypasses the journal. Call `seal` once the LMDB tables have it. */
   skip(): number {
     return ++this.#number
   }
 
-  /** Writes a seal, so that the loss of any write so far is detected. */
+  /** Appends an end marker, so that recovery detects the loss of any earlier write. */
   seal(): void {
     const { lazyHandle, seed } = this.#files[this.#current]!
     writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, this.#position)
   }
 
-  /** Overwrites the frames of the other file, which the tables must have. */
+  /** Overwrites the frames in the inactive journal file. They must already be checkpointed. */
   async wipeIdleFile(): Promise<void> {
     const { path, lazyHandle, seed } = this.#files[1 - this.#current]!
     writeSync(lazyHandle, sealAfter(this.#number, seed), 0, frameHeadBytes, framesFrom)

@@ -22,6 +22,6 @@ try {
   probeWrite(root, tables)
   endCheck({})
 } catch (error) {
-  // The server meets any other error too, and reports it.
+  // Report only corruption. The server hits any other error itself, and reports it then.
   endCheck(isDamage(error) ? { flaw: error.message } : {})
 }

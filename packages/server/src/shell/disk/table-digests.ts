@@ -12,7 +12,10 @@ const digestsKey = 'digests'
 const valueBytes = 9
 
 interface StoredDigests {
-  /** Older releases leave the digests as they are, but write nothing without raising one of these two facts. */
+  /**
+   * `starts` and `journal` reveal stale digests: older releases do not update digests, but raise one of these counters
+   * with every write.
+   */
   readonly starts: number
   readonly journal: number
   readonly sums: Readonly<Record<string, number>>

@@ -51,11 +51,14 @@ export interface Tables {
   readonly queue: Database<Buffer, number>
   /** Number of a block → record of those of its entries that have left the queue: `[publisher, first n, count]`. */
   readonly unqueued: Database<Buffer, number>
-  /** Publisher → highest number at the base. */
+  /** Each publisher's highest sequence number among the entries that the log has dropped. */
   readonly marks: Database<number, string>
-  /** Index of a base → record of the indexes of the non-activity entries dropped since the previous base. */
+  /** The indexes of dropped entries other than messages, in one record per drop, keyed by the last dropped index. */
   readonly others: Database<Buffer, number>
-  /** The projections' records at the base. Those of the layouts `value` and `records` are among the facts. */
+  /**
+   * The tables derived from the log, as of its last dropped entry. Those with the layout `value` or `records` are
+   * stored in `facts`.
+   */
   readonly projections: ReadonlyMap<StoredTable, Database<Buffer, string | number>>
   /** Publisher → how far its session has confirmed. */
   readonly cursors: Database<number, string>

@@ -16,8 +16,8 @@ export interface UnusedBytes {
 }
 
 /**
- * No transaction may write meanwhile.
- * @param cleanUpTo the pages of transactions up to this one have no slack to report
+ * Finds the file's unused bytes. No transaction may write meanwhile.
+ * @param cleanUpTo pages written by transactions up to this one are already erased
  * @throws DamagedData, since a row that a corrupt page hides is not unused
  */
 export async function unusedBytesOf(file: LmdbPages, cleanUpTo: number): Promise<UnusedBytes> {

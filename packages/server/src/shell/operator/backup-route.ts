@@ -17,7 +17,7 @@ export const backupRoute = ({ core, copyHistory }: OperatorServer): OperatorRout
     const about = aboutBackupOf(core().status(), core().figures(), Date.now())
     response.writeHead(200, { 'content-type': 'application/octet-stream' })
     const messages = core().backup()
-    // In the same turn as the log's copy, so that nothing falls between the two.
+    // Copy the history in the same event-loop turn as the log, so that no message is missing from both.
     const history = copyHistory()
     const inMemory = core().historyInMemory()
     const stored = inMemory === undefined ? history?.parts : partsInMemory(inMemory)

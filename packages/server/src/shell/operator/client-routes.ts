@@ -20,7 +20,7 @@ import { filterIn, onlyParameters, pagedOf, pageIn, pageParameters, textIn } fro
 /** How long a kick waits for the client's server to apply it. */
 const kickWithinMs = 5_000
 
-/** `jwp clients`. */
+/** The route behind `jwp clients`, which lists the cluster's clients. */
 const listRoute = ({ core, cluster }: OperatorServer): OperatorRoute => ({
   path: '/clients',
   isForPages: true,
@@ -144,7 +144,7 @@ function lookupOf(id: unknown, username: unknown, protocol: unknown): Lookup {
   return { id, username: textIn(username, 'a user name'), protocol: protocolIn(protocol) }
 }
 
-/** Answers with an error unless exactly one client is meant. */
+/** Looks up one client for a route, and responds with an error if none or several match. */
 async function withClient(
   { core, cluster }: OperatorServer,
   lookup: Lookup,

@@ -5,7 +5,7 @@ import { nodePlatform } from '../platform.js'
 import type { OperatorRoute, OperatorServer } from './operator-api.js'
 import type { OperatorAnswer } from './operator-requests.js'
 
-/** Entries per response. Raise: fewer requests. Lower: other work waits less. */
+/** The most log entries per response. A higher value needs fewer requests, but blocks other work for longer. */
 const maxEntries = 500
 
 export function logRoute({ core }: OperatorServer): OperatorRoute {

@@ -35,7 +35,7 @@ export interface OperatorServer {
 
 export interface OperatorRoute {
   readonly path: string
-  /** Whether the live page may use this route with an operator's pass. */
+  /** Whether the web dashboard may use this route with a pass, its substitute for the operator token. */
   readonly isForPages?: boolean
   /** Handles GET. */
   readonly read?: (query: URLSearchParams) => OperatorAnswer | Promise<OperatorAnswer>

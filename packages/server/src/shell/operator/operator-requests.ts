@@ -14,7 +14,7 @@ export class OperatorRequests {
 
   constructor(private readonly handle: (input: ServerInput) => void) {}
 
-  /** Gives the core the input with a request number, which its answer names. */
+  /** Submits an operator's request to the core, and resolves with the answer that has the same request number. */
   ask(input: WithoutRequest<ServerInput>): Promise<OperatorAnswer> {
     const request = ++this.#count
     return new Promise((resolve) => {

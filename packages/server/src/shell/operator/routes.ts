@@ -12,7 +12,7 @@ import { topicRoutes } from './topic-routes.js'
 import type { TraceRoute } from './trace-route.js'
 import { userRoutes } from './user-routes.js'
 
-/** The HTTP server owns these, since it feeds and closes them. */
+/** The event and trace streams. The HTTP server owns them, since it feeds and closes them. */
 interface Streams {
   readonly feed: EventFeed
   readonly traces: TraceRoute

@@ -15,7 +15,7 @@ import { filterIn, limitIn, onlyParameters, pagedOf, pageIn, pageParameters } fr
 const payloadBytes = 4_096
 const maxMessages = 200
 
-/** `jwp topics`. */
+/** The route behind `jwp topics`, which lists topics. */
 const listRoute = (server: OperatorServer): OperatorRoute => ({
   path: '/topics',
   isForPages: true,

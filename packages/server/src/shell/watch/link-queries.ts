@@ -10,7 +10,7 @@ export interface QueryMessage {
   readonly query: string
 }
 
-/** With either the answer as JSON, or an error. */
+/** The response to a query, with either the answer as JSON or an error. */
 export interface QueryResult {
   readonly type: 'QUERY_RESULT'
   readonly id: number

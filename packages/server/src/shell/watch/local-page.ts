@@ -64,7 +64,7 @@ export async function openLocalPage({
   }
 }
 
-/** Only the playground: it needs no servers. `address` ends with a slash. */
+/** Serves only the playground, which needs no servers. The returned `address` ends with a slash. */
 export function openPlayground(site: string): Promise<LocalPage> {
   return listenLocally(new HttpRouter(siteRoutes(site, whyForeignHere, false)).answer)
 }

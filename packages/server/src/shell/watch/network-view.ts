@@ -64,8 +64,8 @@ export function forestOf(view: NetworkView): Forest {
 }
 
 /**
- * One root, all servers answered, and every ancestry ends at that root. `expected`: how many servers there should be;
- * undefined: as many as were seen.
+ * Whether the cluster is one intact tree: all servers answered and descend from a single root.
+ * @param expected how many servers there should be (default: as many as were seen)
  */
 export function isWhole(view: NetworkView, expected?: number): boolean {
   const roots = view.servers.filter((status) => status.role === 'root')

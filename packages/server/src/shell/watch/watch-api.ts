@@ -23,7 +23,7 @@ export interface WatchApiNeeds {
   readonly whyForeign: (request: IncomingMessage) => string | undefined
   /** Why the request may not see the tree without a pass. */
   readonly whyNoAccess: (request: IncomingMessage) => string | undefined
-  /** Why the request may not obtain a code. */
+  /** Why the request may not obtain a single-use access code for the dashboard. */
   readonly whyNoCode: (request: IncomingMessage) => string | undefined
   /** Why the connection limit refuses another reader. */
   readonly whyFull: (request: IncomingMessage, response: ServerResponse) => string | undefined

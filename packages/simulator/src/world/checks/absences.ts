@@ -11,7 +11,7 @@ export const absentTooLong = 'the device was away for longer than the backlog ag
 
 /** A message may still reach a client this long after the log has recorded the end of its connection. */
 const inFlightMs = 250
-/** Unlike a PONG, these show that the server is connected to a root. */
+/** Commands that, unlike PONG, show that the server is connected to a root. */
 const signsOfService: readonly ServerCommand['command'][] = ['LOGIN_SUCCESS', 'ACTIVITY_BROADCAST', 'AT']
 
 export class Absences extends Checker implements Observer {

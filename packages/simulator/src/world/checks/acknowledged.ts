@@ -104,7 +104,7 @@ export class AcknowledgedSurvive extends Checker implements Observer {
       return
     if (!this.#isOnItsRootsBranch(by)) return
     for (const witness of this.run.witnesses.inSync(by)) {
-      // The shadow log lacks the current turn, so fall back to inspecting the core.
+      // The checker's copy of the log lacks the server's current turn, so fall back to inspecting the core.
       if (this.run.shadow.has(witness, key) || hasNow(witness, key)) continue
       this.accuse(
         'logged means replicated',

@@ -25,9 +25,11 @@ interface Report {
 
 /** Must come after `LogRetention` in the list of observers. */
 export class BacklogLosses extends Checker implements Observer {
-  /** Loss reports sent in the current turn, which the log shadow does not cover yet. */
+  /** Loss reports sent in the server's current turn, which the checker's copy of the log does not cover yet. */
   #reports: Report[] = []
-  /** By visitor and message: the excuse, or undefined if the loss was reported within all limits. */
+  /**
+   * For each subscriber and message reported as lost: why the loss is permitted, or undefined if no limit was exceeded.
+   */
   readonly #reported = new Map<string, string | undefined>()
   /** By host: the end of the range that it had to copy from other servers. */
   readonly #snapshots = new Map<string, LogIndex>()
@@ -48,7 +50,7 @@ export class BacklogLosses extends Checker implements Observer {
     this.#reports = []
   }
 
-  /** Whether the message had left the log, and the visitor was told that it is lost. */
+  /** Whether the message had left the log, and the subscriber was told that it is lost. */
   wasReported(visitor: string, key: string): boolean {
     return this.#reported.has(`${visitor} ${key}`)
   }
@@ -80,7 +82,7 @@ export class BacklogLosses extends Checker implements Observer {
       let excuse = this.excuse(visitor, key)
       if (retention.ageMs(key) > Math.max(backlogMs, retentionMs))
         excuse ??= 'the message was older than the backlog age'
-      // Simulated visitors get topics only through durable subscriptions.
+      // Simulated intermittent users receive topics only through durable subscriptions.
       if (bytes > Math.max(retentionBytes * topicShare, topic === undefined ? 0 : backlogBytes))
         excuse ??= "newer messages had filled the topic's backlog quota"
       if (storedBytes > historyBytes * pendingShare) excuse ??= 'the history was full'

@@ -311,7 +311,8 @@ export class Backlog extends Checker implements Observer {
         ? delayedByFault
         : forks.find(({ first, toMs }) => first <= leftAt && toMs >= this.elapsedAt(connection[0]!.beganAtMs))
             ?.excuse
-      // A confirmation does not cover what waits for a durable filter that it, or an overlapping run, reports as behind.
+      // A confirmation does not cover the messages of a durable filter that this or a concurrent client of the device
+      // reports as behind.
       const behind = [
         ...cursors,
         ...this.#heldDuring(connection[0]!, leftAt),

@@ -6,7 +6,7 @@ export class Connectivity {
   /** Servers that are neither dead, paused nor shutting down, and whose disks work. */
   readonly healthy: readonly ServerProcess[]
   readonly hasHungDisk: boolean
-  /** Equal for two moments with the same healthy servers and working links. */
+  /** A string that changes exactly when the set of healthy servers or working links does. */
   readonly fingerprint: string
   readonly #neighbours = new Map<ServerProcess, readonly ServerProcess[]>()
   readonly #withClock: readonly ServerProcess[]

@@ -1,4 +1,6 @@
-/** Counts, per guarantee, the cases that the checkers have checked and those that they have excused. */
+/**
+ * Counts, per guarantee, the cases that were checked and those that were excused because the guarantee did not apply.
+ */
 
 export interface GuaranteeCoverage {
   /** A statement, such as "a device keeps its subscriptions". */
@@ -42,7 +44,7 @@ export class Coverage {
     return known.counter
   }
 
-  /** The guarantees that had any case. */
+  /** The counts for each guarantee that had at least one case. */
   report(): GuaranteeCoverage[] {
     return [...this.#counters]
       .map(([guarantee, { unit, counter }]) => ({

@@ -5,7 +5,7 @@ import type { Observer } from '../observers.js'
 import type { ServerProcess } from '../processes/server-process.js'
 import type { World } from '../world.js'
 
-/** A server counts as attached for the stable index once it has been a child for this long. */
+/** The `everywhere` ack level must include a server once it has been a child for this long. */
 const settledMs = 1_000
 
 export class DurabilityWitnesses implements Observer {
@@ -43,8 +43,8 @@ export class DurabilityWitnesses implements Observer {
   }
 
   /**
-   * The servers that persist a message before it is acknowledged: the parent for `held`, otherwise the heirs, or a root
-   * without heirs.
+   * The servers that persist a message before it is acknowledged: the parent for ack level `held`, otherwise the root's
+   * in-sync children, or the root if it has none.
    */
   writers(by: ServerProcess, level: AckLevel): ServerProcess[] {
     const root = this.rootOf(by)
@@ -61,7 +61,7 @@ export class DurabilityWitnesses implements Observer {
     return writers.filter((server) => server.options.disk?.isFull === false)
   }
 
-  /** The servers with a copy at ack level `logged`: the root, its heirs, and the acknowledging server. */
+  /** The servers with a copy at ack level `logged`: the root, its in-sync children, and the acknowledging server. */
   inSync(by: ServerProcess): ServerProcess[] {
     const root = this.rootOf(by)
     if (root === undefined) return [by]

@@ -90,7 +90,7 @@ export class DurableDelivery extends Checker implements Observer {
   /** The number of required deliveries that were checked. */
   judged = 0
 
-  /** A server has logged that its quota, age or size cost pending messages. */
+  /** Whether a server has logged that a quota, age or size limit made it drop undelivered messages. */
   #isLossLogged = false
 
   constructor(
@@ -209,7 +209,7 @@ export class DurableDelivery extends Checker implements Observer {
     // Unsubscribing discards what a loop has not handled.
     if (isForgotten || told === undefined || (over !== undefined && loops.length > 0)) return
     const origin = this.run.forks.at(told)
-    // If all servers of its branch have died, the subscription is unknown until the device makes it again.
+    // If all servers on the log branch with the subscription have died, it is lost until the device subscribes again.
     const isLost =
       origin !== undefined && !entries.some(({ key, kind }) => kind === 'durable' && origin.keys.has(key))
     const madeAgainAt = isLost ? entries.findIndex((entry) => creates(entry, visitor, filter)) + 1 : 0

@@ -1,4 +1,7 @@
-/** A publisher that returns after its expiry repeats nothing, and no gap is reported for what the log has had. */
+/**
+ * Checks that a publisher which returns after its session expired causes no duplicates, and that no logged message is
+ * reported as lost.
+ */
 import { newestLevel } from '@jwp/protocol'
 import { levelSix } from '@jwp/protocol/internal'
 import { Checker } from './checker.js'

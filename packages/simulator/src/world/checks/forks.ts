@@ -42,9 +42,9 @@ export interface Position {
 interface AppliedEntry extends Position {
   readonly key: string
   readonly previous: AppliedEntry | undefined
-  /** When the first server applied it. */
+  /** When a server first applied this entry. */
   readonly appliedMs: number
-  /** The last time at which it was the newest entry that some server had applied. */
+  /** The last time at which this entry was the newest that some server had applied. */
   newestUntilMs: number
   /** The servers at which this was the newest applied entry at some time. */
   readonly newestAt: ServerProcess[]
@@ -52,7 +52,10 @@ interface AppliedEntry extends Position {
 
 const idOf = ({ epoch, index }: Position): string => `${epoch} ${index}`
 
-/** Must follow the log shadow in the list of observers. Its queries need `resolve`. */
+/**
+ * Tracks diverging branches of the log. Must follow `LogShadow` in the list of observers. Call `resolve` before any
+ * query.
+ */
 export class Forks implements Observer {
   readonly all: Fork[] = []
   /** All applied entries by position, each inserted after its predecessor. */
@@ -173,7 +176,10 @@ export class Forks implements Observer {
   }
 }
 
-/** The excuse for an entry that either side of one of these forks ordered. `index` is its index in the final log. */
+/**
+ * Why a guarantee does not apply to an entry that either side of one of these log forks ordered. `index` is its index
+ * in the final log.
+ */
 export function excuseOnEitherSide(forks: readonly Fork[], key: string, index = 0): string | undefined {
   return forks.find(({ keys, first, last }) => keys.has(key) || (index >= first && index <= last))?.excuse
 }

@@ -1,4 +1,7 @@
-/** A second log, founded from nothing, brings nothing forbidden into the cluster. With a peer list there is none. */
+/**
+ * Checks that merging with a separately founded cluster brings in no message that the ACLs forbid, and that servers
+ * with a peer list never found a second cluster.
+ */
 import type { ServerEvent } from '@jwp/server/core'
 import { forbiddenText } from '../faults/emptied-fault.js'
 import type { Observer } from '../observers.js'

@@ -33,7 +33,10 @@ export class GroupJobs extends GroupOperation implements Observer {
   readonly watchesTopics = true
   readonly judged = { done: 0, dead: 0, repeated: 0, missed: 0 }
   readonly #published = new Map<ClientProcess, number[]>()
-  /** Runs whose SETTLE their server has read, each with an index by which it is committed; Infinity: not yet. */
+  /**
+   * For each job execution whose SETTLE the server has read: a log index by which it is committed, or Infinity if it is
+   * not yet.
+   */
   readonly #loggedBy = new Map<JobRun, LogIndex>()
   /** The membership under which each run was settled. A redelivered run must be settled again. */
   readonly #settledIn = new Map<JobRun, Membership>()
@@ -125,7 +128,8 @@ export class GroupJobs extends GroupOperation implements Observer {
       if (coverage.of('only failed and lost jobs repeat', 'jobs').checksUnless(fork?.excuse))
         this.#judgeRepeats(job, runs, history)
       if (history.deadLetters.has(job.text)) {
-        // A merge keeps only the order of each publisher, so a loss may then precede the job that it cost.
+        // A merge preserves order only per publisher, so a member's loss may be logged before the job whose attempt it
+        // used up.
         const since = fork === undefined ? job.index : 0
         // A member gets jobs until its server has noticed its loss.
         const lost = Math.min(
@@ -218,7 +222,8 @@ export class GroupJobs extends GroupOperation implements Observer {
     if (loggedBy === undefined) return run.membership.lostAtMs !== undefined
     // A job may repeat if the member's server died before logging the outcome, and the member resumed elsewhere.
     const { id: home, isAlive } = run.membership.server
-    // The replica of its queue may have died too, and brought the outcome back after the job was handed out again.
+    // The server with a copy of its unlogged entries may have died too, and restarted with the outcome only after the
+    // job was reassigned.
     const lateReturns = [...this.#returnedAfter.values()].filter(
       (applied) => next !== undefined && applied >= leasedAt(next),
     )

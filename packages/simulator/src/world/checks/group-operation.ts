@@ -8,7 +8,10 @@ import { simulatedTiming } from '../simulated-timing.js'
 import type { GroupHistory } from './group-history.js'
 import { GroupRights } from './group-rights.js'
 
-/** Suspect and new jobs alternate, except after a failover, when the new root does not know whose turn it is. */
+/**
+ * Jobs suspected of crashing a worker alternate with new jobs, except after a failover, when the new root does not know
+ * which kind is next.
+ */
 const maxSuspectsInARow = 3
 
 export class GroupOperation extends GroupRights {
@@ -32,7 +35,8 @@ export class GroupOperation extends GroupRights {
     const counter = this.run.coverage.of('moves and suspect jobs hold up no group', 'groups')
     if (!counter.checksUnless(this.run.forks.all[0]?.excuse)) return
     for (const worker of workers) for (const move of worker.moves) this.#judgeMove(worker, move, history)
-    // Another member could take the turns of the new jobs, and reads from the history may have to wait.
+    // Check the alternation only with one member and the default log size: other members could take the new jobs, and
+    // history reads may be delayed.
     if (workers.length === 1 && this.world.plan.limits?.retentionBytes === undefined)
       this.#judgeTurns(workers[0]!, history)
   }
@@ -58,7 +62,8 @@ export class GroupOperation extends GroupRights {
     let streak: JobRun[] = []
     const failures = new Map<string, number>()
     for (const run of runs) {
-      // A job whose handler failed in every earlier attempt is no suspect. It runs beside others, and before new jobs.
+      // A job whose handler reported a failure in every earlier attempt is not suspected of crashing workers. It runs
+      // beside others, and before new jobs.
       const failed = failures.get(run.key) ?? 0
       if (run.outcome === 'failed') failures.set(run.key, failed + 1)
       if (run.membership !== streak[0]?.membership) streak = []

@@ -21,7 +21,7 @@ import { keysOf, nameOf, spansOf } from './page-spans.js'
 import { jsonOf } from './read-bytes.js'
 import { matchesTopic } from './topic-matching.js'
 
-/** So many of a topic's newest messages fit into its share of the smallest log. */
+/** How many of a topic's newest messages fit into its share of the smallest simulated log. */
 const quietCount = 3
 /** A server first measures its disk at its first tick. */
 const firstMeasuredMs = 100

@@ -83,7 +83,10 @@ export class HistoryRemoval extends Checker {
     }
   }
 
-  /** A count limit had excluded this message, and a change on the rejoining side may have kept it there. */
+  /**
+   * Whether a message that a count limit had removed may return, because a policy change on a partition's losing side
+   * kept it there.
+   */
   mayReappear(entries: Entries, key: string, topic: string): boolean {
     return (
       this.#undoneChange(entries, topic) !== undefined &&
@@ -122,7 +125,7 @@ export class HistoryRemoval extends Checker {
     const policies = finalPolicies(entries)
     let judged = 0
     for (const { filter, limits } of policies) {
-      // Simulated filters overlap only in that one is a topic.
+      // Two simulated filters overlap only if one of them is an exact topic.
       const own = entries.filter(
         ({ topic }) =>
           matchesTopic(filter, topic) && !policies.some((it) => it.filter === topic && topic !== filter),

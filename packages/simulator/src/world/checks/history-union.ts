@@ -22,7 +22,7 @@ export class HistoryUnion extends Checker {
     this.#last.set(topic, (this.#last.get(topic) ?? new Map<ClientProcess, string>()).set(client, key))
   }
 
-  /** @returns how many of the messages only the junior side's history could supply */
+  /** @returns how many of the messages existed only in the history of the partition's losing side */
   judge(reader: HistoryReader, log: ShadowLog): number {
     if (!this.#isKept(log)) return 0
     for (const walk of reader.walks) {

@@ -22,7 +22,7 @@ const inFlightMs = 1_000
 
 export class Levels extends Checker implements Observer {
   readonly #seen = new Map<ServerProcess, Seen>()
-  /** Publisher ids of servers that had an old neighbour before any account change was requested. */
+  /** Publisher ids of servers that had a neighbour on an older release before any account change was requested. */
   readonly #warned = new Set<string>()
   /** The number of servers that ended above feature level 1. */
   raised = 0
@@ -79,7 +79,9 @@ export class Levels extends Checker implements Observer {
     }
   }
 
-  /** Another server, which never met an old one, may have raised the level. */
+  /**
+   * Whether the feature level was raised before this index, as a server that never met an older release may have done.
+   */
   #wasRaisedBelow(index: number, entryAt: Inspection['entryAt']): boolean {
     for (let below = index - 1; below > 0; below--) {
       const entry = entryAt(below)

@@ -11,9 +11,9 @@ import type { ServerProcess } from '../processes/server-process.js'
 import { Checker } from './checker.js'
 import { Connectivity } from './connectivity.js'
 
-/** The bound after any change of the faults. */
+/** The time within which service must resume after any fault begins or ends. */
 const recoveryMs = 10_000
-/** The bound after one server of a healthy cluster has failed. */
+/** The time within which service must resume after one server of a healthy cluster has failed. */
 const failoverMs = 3_000
 /** A cluster counts as healthy this long after its last fault. */
 const calmMs = 1_000
@@ -148,7 +148,10 @@ export class Liveness extends Checker implements Observer {
     )
   }
 
-  /** A member is a data folder, named after the first process that used it. */
+  /**
+   * Whether the server is an in-sync member in strict mode. Members are data folders, named after the first process
+   * that used them.
+   */
   #isMember({ options: { disk } }: ServerProcess): boolean {
     const { clock, servers } = this.world
     return servers.some(({ id, options }) => options.disk === disk && clock.record?.members.includes(id))

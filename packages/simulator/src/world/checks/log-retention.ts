@@ -18,13 +18,13 @@ interface LogRetentionNeeds {
   readonly coverage: Coverage
 }
 
-/** What an entry counts beyond its size, according to docs/operate/storage.md. */
+/** The overhead that each entry adds to the log's size, according to docs/operate/storage.md. */
 export const entryOverheadBytes = 256
 /** Servers read their clocks in whole milliseconds. */
 const roundingMs = 1
 const guarantee = 'nothing is dropped before its time'
 
-/** Must follow the log shadow in the list of observers. */
+/** Must follow `LogShadow`, which copies the servers' logs, in the list of observers. */
 export class LogRetention implements Observer {
   /** When each entry first appeared in any log. */
   readonly #loggedMs = new Map<string, number>()
@@ -47,7 +47,7 @@ export class LogRetention implements Observer {
     return this.#loggedMs.get(key)
   }
 
-  /** Whether some log had rightly dropped this entry by then. */
+  /** Whether some server had dropped this entry by `atMs`, as its retention limits allow. */
   hasExpired(key: string, atMs = Infinity): boolean {
     const expiredMs = this.#expiredMs.get(key)
     return expiredMs !== undefined && expiredMs <= atMs
@@ -74,7 +74,7 @@ export class LogRetention implements Observer {
       id,
       options: { limits },
     } = server
-    // A term's marker goes only with the entries after it, and counts until they have gone.
+    // The entry that opens a term is dropped only with the entries after it, and counts towards the size until then.
     const markers = entries.slice(this.#dropped.get(server), dropped).filter(({ kind }) => kind === 'marker')
     let bytes = markers.length * entryOverheadBytes
     // The server may have applied retention before it truncated in this turn, so the truncated entries count too.

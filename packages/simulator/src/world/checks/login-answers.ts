@@ -10,7 +10,7 @@ import type { Visit, VisitorClient } from '../processes/visitor-client.js'
 import { Checker } from './checker.js'
 
 export class LoginAnswers extends Checker implements Observer {
-  /** By visitor: the root that already knew its account when the login began. */
+  /** For each client that logs in: the root that already knew its account when the login began. */
   readonly #knewAtFirst = new Map<VisitorClient, ServerProcess>()
   /** The number of login replies that were checked. */
   count = 0
@@ -39,7 +39,10 @@ export class LoginAnswers extends Checker implements Observer {
       this.accuse('J7 a wrong secret is called wrong', said)
   }
 
-  /** The root above the server that is visited, if all servers on the way are attached and it knows the visitor. */
+  /**
+   * The root above the server at which the client logs in, if all servers in between are attached and that root knows
+   * the account.
+   */
   #rootThatKnows({ client, endpoint }: Visit): ServerProcess | undefined {
     const servers = this.world.alive()
     let server = this.world.serverAt(endpoint)

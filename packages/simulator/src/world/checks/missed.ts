@@ -27,7 +27,10 @@ export const expiredWithGap = 'the message had outlived the retention, and the s
 export class Missed extends Checker implements Observer {
   /** Gaps that a server has sent and their client has not received yet. */
   #inFlight: ReportedGap[] = []
-  /** Gaps sent in the current turn. They are checked at its end, when the log shadow is up to date. */
+  /**
+   * Gaps sent in the server's current turn. They are checked at its end, when the checker's copy of the log is up to
+   * date.
+   */
   #fresh: ReportedGap[] = []
   /** Hosts of named users, which may have a backlog from a lost session or an earlier client process. */
   readonly #named = new Set<string>()
@@ -39,7 +42,7 @@ export class Missed extends Checker implements Observer {
   /** The number of gaps that clients have received. */
   count = 0
 
-  /** This observer must come after the log shadow in the list of observers. */
+  /** This observer must come after `LogShadow` in the list of observers. */
 
   /** Whether the client knows that it will not get this message. */
   has(client: ClientProcess, key: string): boolean {

@@ -135,7 +135,10 @@ export class MqttDelivery extends MqttExcuses {
     return lost && this.whySessionMayEnd(sender, lost)
   }
 
-  /** A dead server acknowledged the subscription on an abandoned branch, and no other has ever delivered for it. */
+  /**
+   * A subscription may be lost if a server that has since died acknowledged it on an abandoned log branch, and no other
+   * server has delivered for it.
+   */
   #whySubscriptionLost(client: MqttClient): { excuse: string; untilMs: number } | undefined {
     const { connections, inbound, subscribedAtMs } = client
     if (subscribedAtMs === undefined) return undefined

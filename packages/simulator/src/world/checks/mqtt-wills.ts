@@ -1,8 +1,9 @@
 /**
- * A will is published once if its connection ends without DISCONNECT, and before anything that the client publishes
- * afterwards. It is not published while the connection lives. A partition that outlasts three graces excuses that only on
- * the side that gives way in the merge, and never among several servers from which a single one was cut off.
- * A CONNECT that was sent and abandoned while its server was paused never reaches the log, where it would cause a takeover.
+ * Checks that a will is published once if its connection ends without DISCONNECT, and before anything that the client
+ * publishes afterwards. It must not be published while the connection lives. The exception is a partition longer than
+ * three grace periods, and then only on the side that loses the merge, never among several servers from which a single
+ * one was cut off. A CONNECT that was sent and abandoned while its server was paused must not reach the log, where it
+ * would cause a takeover.
  */
 import type { ServerEvent } from '@jwp/server/core'
 import { partitionOf, partitionsOf } from '../faults/partitions.js'

@@ -22,7 +22,7 @@ export type OrderPromise =
 /** An election that overlaps a partition finishes within this time. */
 const electionMs = 2_000
 
-/** A server that is no heir waits up to three grace periods before it takes over. */
+/** A server that was not an in-sync child of the lost root waits up to three grace periods before it takes over. */
 const takeoverMs = 3 * simulatedTiming.graceMs + electionMs
 /** A heartbeat timeout and two polls, of four round trips each. */
 const roundTripsPerElection = 12

@@ -2,7 +2,7 @@
 import type { Page, Walk } from '../processes/history-reader.js'
 import { entryKey } from './log-shadow.js'
 
-/** Both bounds are exclusive. */
+/** The range of timestamps that each page covers. Both bounds are exclusive. */
 export function spansOf({ isBackward, pages }: Walk): { page: Page; low: number; high: number }[] {
   let from = isBackward ? Infinity : 0
   return pages.map((page) => {

@@ -107,7 +107,8 @@ export class PastDelivery extends StreamChecker {
     const isDue = (index: number): boolean => {
       const { topic, key } = entries[index - 1]!
       if (!isRoom(topic) || !isSubscribedTo(late, topic!)) return false
-      // History is read by the current ACLs alone; a second server replays what the first would have sent as new.
+      // Replays are filtered only by the current ACLs. After a failover, the new server replays messages that the old
+      // one would have sent live.
       const mayBeReplayed = index <= late.since.index || (late.asked > 1 && index <= replayedBefore)
       if (!mayBeReplayed && rules.forbiddenAt.has(index)) return false
       const from = mayBeReplayed ? late.since.index : index

@@ -20,11 +20,14 @@ export interface ModelUser {
   onTheWayFrom?: string | undefined
   /** The log ranges in which the user was connected, oldest first. */
   readonly windows: { readonly after: number; upTo: number }[]
-  /** The offline periods that a repeated login entry has made part of a window. */
+  /** The offline periods that count as connected because a login entry was logged again. */
   reopened?: { readonly after: number; readonly upTo: number }[]
   /** The index up to which the user has received its backlog. */
   cursor: number
-  /** The cursor before a durable subscription moved it back. The windows that it had passed stay delivered. */
+  /**
+   * The cursor before a durable subscription moved it back. The connected periods that it had passed still count as
+   * delivered.
+   */
   rewoundFrom?: number
   /** The index of the user's first login, or the first since it expired. No earlier message is pending for it. */
   since: number

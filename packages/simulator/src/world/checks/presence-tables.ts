@@ -42,7 +42,7 @@ export class PresenceTables extends Checker {
   #judge(server: ServerProcess): void {
     const { applied, presence, presenceSteps, lastIndex } = server.core.inspect()
     const log = this.run.shadow.of(server)
-    // Skip a server in the middle of a turn, when the log shadow lags behind.
+    // Skip a server in the middle of a turn, when the checker's copy of its log lags behind.
     if (log.entries.length !== lastIndex || log.applied !== applied) return
     this.compared++
     const { first } = server.core.status().log

@@ -24,7 +24,10 @@ export class Quotas extends Checker implements Observer {
    */
   readonly #rightful: string[] = []
 
-  /** A user is refused only if it holds more than 15 times what is free, and a reserve is a sixteenth. */
+  /**
+   * A quota may refuse a user only if that user holds more than 15 times the free capacity. A sixteenth is held in
+   * reserve.
+   */
   serverSendsMqtt(server: ServerProcess, [packet]: readonly mqtt.ServerPacket[]): void {
     if (packet?.type !== 'connack' || packet.reason !== quotaExceeded) return
     const { users, used, limit } = server.core

@@ -1,4 +1,7 @@
-/** A request keeps its properties through resends and merges, and its response topic names its own identity. */
+/**
+ * Checks that a request keeps its properties through resends and merges, and that its response topic matches its
+ * publisher and number.
+ */
 import { answerTopicOf, fromBase64 } from '@jwp/protocol'
 import { isInbox, type RoomClient } from '../processes/room-client.js'
 import { Checker } from './checker.js'

@@ -14,7 +14,7 @@ const promises = {
 
 interface Value extends LeaseWrite {
   readonly timestamp: Timestamp
-  /** The root has logged its expiry. */
+  /** Whether the root has logged this value's expiry. */
   isCleared: boolean
 }
 

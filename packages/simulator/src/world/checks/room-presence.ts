@@ -1,7 +1,7 @@
 /**
- * Room presence has no ghosts: at rest, every watcher and every server has exactly the living members, with their last
- * states. And it does not flicker: with one history, a member that is back within its grace period is never seen to leave.
- * Nor does the past return: no state is stored after a later call of its member was answered.
+ * Checks room presence. Once the cluster is idle, every watcher and server lists exactly the live members, with their
+ * last states. Unless the log forked, a member that reconnects within its grace period is never seen to leave. No state
+ * is stored after a later update by the same member was acknowledged.
  */
 import { memberTopicOf } from '@jwp/protocol/internal'
 import type { Inspection } from '@jwp/server/core'
@@ -12,7 +12,7 @@ import type { World } from '../world.js'
 import { Checker } from './checker.js'
 import { jsonOf } from './read-bytes.js'
 
-/** The least grace for a member whose server is lost. */
+/** The minimum grace period for a room member whose server is lost. */
 const failoverGraceMs = 5_000
 
 export class RoomPresence extends Checker implements Observer {
@@ -24,7 +24,7 @@ export class RoomPresence extends Checker implements Observer {
     readonly what: string
     readonly isOutdated: boolean
   }[] = []
-  /** By topic, as of the highest index that any server has applied. */
+  /** The version of each room member's state, by topic, as of the highest index that any server has applied. */
   readonly #versions = new Map<string, number | undefined>()
   #applied = 0
 
@@ -80,7 +80,10 @@ export class RoomPresence extends Checker implements Observer {
     }
   }
 
-  /** One of these clients was served by a branch of the log that has ended within the last grace period, or not yet. */
+  /**
+   * Exempts these clients if one was served from a diverged log branch that still exists or ended within the last grace
+   * period.
+   */
   #forkExcuse(atMs: number, ...names: readonly string[]): string | undefined {
     const forks = this.run.forks.seenBy(...names)
     return forks.find(({ fromMs, toMs }) => atMs >= fromMs && atMs <= toMs + failoverGraceMs)?.excuse

@@ -1,6 +1,6 @@
 /**
- * Counts how often a run of log entries is split in the middle. That is no violation; the counts show that the
- * simulation exercises this case.
+ * Counts how often a run (a batch of consecutive log entries) is split in the middle. That is no violation; the counts
+ * show that the simulation exercises this case.
  */
 import { placesContinue, type LinkId, type LogRun, type ServerMessage } from '@jwp/protocol'
 import type { ServerEvent } from '@jwp/server/core'
@@ -34,7 +34,7 @@ export class RunCuts extends Checker implements Observer {
   }
 
   serverReports(server: ServerProcess, event: ServerEvent): void {
-    // The log shadow still has the entries truncated in this turn.
+    // The checker's copy of the log still has the entries truncated in this turn.
     if (event.event === 'entries-cut' && this.#isInsideRun(server, event.from)) this.counts.truncation++
   }
 

@@ -10,7 +10,7 @@ import { Checker } from './checker.js'
 import type { Fork } from './forks.js'
 import type { ShadowLog } from './log-shadow.js'
 
-/** Often enough to settle most of what a run orders, and seldom enough to cost little. */
+/** How often to sample the entries that all servers have applied: often enough to cover most of them at little cost. */
 const lookEveryMs = 200
 
 export class Settled extends Checker implements Observer {
@@ -92,7 +92,7 @@ export class Settled extends Checker implements Observer {
   }
 
   #look(): void {
-    // A server that has just begun has applied nothing, and will get it all.
+    // Ignore a server that has just started: it has applied nothing yet, and will receive the whole log.
     const logs = this.world
       .alive()
       .map((server) => ({ server, ...server.core.inspect() }))

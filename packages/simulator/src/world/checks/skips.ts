@@ -15,7 +15,7 @@ export class Skips extends Checker {
     const excused = new Set([...shadow.goneWithoutTrace].filter(mayBeLost))
     const guarantee = 'a merge skips only expired entries'
     for (let index = 1; index <= log.entries.length; index++) {
-      // The numbers of an expired session are skipped although the log has had them.
+      // A `skip` also covers an expired session's messages that are in the log, and those are not lost.
       const lost = skippedKeys(log, index).filter((key) => !log.indexByKey.has(key))
       coverage.of(guarantee, 'entries').check(lost.length)
       for (const key of lost.filter(mayBeLost)) excused.add(key)

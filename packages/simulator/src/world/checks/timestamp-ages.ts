@@ -33,7 +33,7 @@ export class TimestampAges extends Checker implements Observer {
   /** Entries whose timestamp was granted before the turn in which they were appended. */
   fromReserve = 0
 
-  /** Records a grant. This observer must come after the log shadow in the list of observers. */
+  /** Records a timestamp grant. This observer must come after `LogShadow` in the list of observers. */
 
   serverGranted(server: ServerProcess, start: Timestamp, count: number): void {
     const grants = this.#grants.get(server) ?? []

@@ -35,8 +35,8 @@ export function drawCrashes(random: Random, context: FaultContext): CrashFault[]
 }
 
 /**
- * Crashes the root and all heirs, so the survivors must hold an election without them. The root dies last, since the
- * heirs are looked up there.
+ * Crashes the root and all its in-sync children, so the survivors must hold an election without them. The root dies
+ * last, since its children are looked up there.
  */
 function rootAndAllHeirs(atMs: number): CrashFault[] {
   const heirs = Array.from({ length: mostHeirs }, (_, place): Target => ({ part: 'heir', place }))

@@ -35,31 +35,34 @@ const basicMixes: Readonly<Record<BasicMix, readonly FaultFamily[]>> = {
   none: [],
   /** Servers, clients and the clock crash, shut down and restart. */
   processes: processFaults,
-  /** As `processes`, with partitions, while users connect and disconnect. */
+  /** Process faults and partitions, while users connect and disconnect. */
   people: userFaults,
-  /** As `processes`, with partitions and pauses, and clients log in with tokens that expire. */
+  /** Process faults, partitions and pauses, while clients log in with tokens that expire. */
   tokens: tokenFaults,
   /** A client and its server die right after an acknowledgement. */
   'last-words': lastWordsFaults,
   /** Clients and a server are away for longer than the session lifetime. */
   absences: ['absences'],
-  /** As `processes`, with full disks and power failures of the whole cluster. */
+  /** Process faults, full disks and power failures of the whole cluster. */
   disk: diskFaults,
-  /** As `processes`, with partitions, on links with packet loss and latencies of up to a second. */
+  /** Process faults and partitions, on links with packet loss and latencies of up to a second. */
   far: farFaults,
-  /** As `processes`, with partitions and power loss, while a flood, policies, purges and damage change the history. */
+  /**
+   * Process faults, partitions and power loss, while message floods, retention policies, purges and corruption change
+   * the history.
+   */
   history: [...processFaults, 'partition', 'blackout', 'history'],
-  /** As `processes`, with partitions and pauses, while MQTT clients reconnect and die. */
+  /** Process faults, partitions and pauses, while MQTT clients reconnect and die. */
   mqtt: [...processFaults, 'partition', 'pause', 'mqtt'],
-  /** As `mqtt`, with small quotas and a user that tries to fill them. */
+  /** The `mqtt` mix, with small quotas and a user that tries to fill them. */
   quotas: [...processFaults, 'partition', 'pause', 'mqtt', 'quotas'],
-  /** As `processes`, with partitions, pauses, drains and power loss, while the workers of consumer groups come and go. */
+  /** Process faults, partitions, pauses, drains and power loss, while the workers of consumer groups come and go. */
   groups: [...processFaults, 'partition', 'pause', 'blackout', 'groups'],
-  /** As `groups`, while the members of rooms update, reconnect and die. */
+  /** The faults of the `groups` mix, while the members of rooms update, reconnect and die. */
   rooms: [...processFaults, 'partition', 'pause', 'blackout', 'rooms'],
   /** Long partial partitions, pauses and crashes in quick succession, during which the cluster must go on. */
   outages: ['outages'],
-  /** As `disk`, with partitions, slow links and paused processes. */
+  /** The `disk` mix, plus partitions, slow links and paused processes. */
   all: allFaults,
 }
 

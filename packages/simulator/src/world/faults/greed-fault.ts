@@ -1,4 +1,7 @@
-/** A greedy or a modest user visits a server, or an operator removes what it has stored. */
+/**
+ * A user that tries to fill the quotas, or one that needs very little, connects to a server. Or an operator removes the
+ * first one's data.
+ */
 import type { Random } from '@jwp/protocol'
 import { greedyUser, modestUser, type GreedyVisit } from '../processes/mqtt/greedy-client.js'
 import type { FaultScene } from './fault-scene.js'

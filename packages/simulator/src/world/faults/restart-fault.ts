@@ -9,7 +9,7 @@ export interface RestartFault {
   readonly order: number
   /** Whether the server restarts with an empty disk. Default false. */
   readonly losesDisk?: boolean
-  /** Comes back under another host and port. Default false. */
+  /** Whether the server restarts at another host and port. Default false. */
   readonly moves?: boolean
 }
 

@@ -9,7 +9,7 @@ export interface StallFault {
   readonly kind: 'stall'
   readonly atMs: number
   readonly forMs: number
-  /** A client, or a server: then all its links to other servers are full. */
+  /** The client or server that stalls. For a server, all its links to other servers fill up. */
   readonly host: string
 }
 

@@ -1,6 +1,6 @@
 /**
- * The target of a fault: a server by name, or the one that has a role at that moment. Roles are what makes a schedule
- * dangerous: "the root, and 40 ms later its heir" finds more than any two names.
+ * The target of a fault: a server by name, or the one that has a role at that moment. Roles find more bugs than names,
+ * as in "crash the root, and 40 ms later its successor".
  */
 import type { Random } from '@jwp/protocol'
 import type { ServerProcess } from '../processes/server-process.js'
@@ -8,7 +8,7 @@ import type { ServerProcess } from '../processes/server-process.js'
 export type Target =
   | { readonly part: 'named'; readonly name: string }
   | { readonly part: 'root' }
-  /** One of the heirs, in their order. */
+  /** One of the root's in-sync children, by its position in the order of succession. */
   | { readonly part: 'heir'; readonly place: number }
   /** A server that is neither root nor leaf, if there is one. */
   | { readonly part: 'inner'; readonly place: number }

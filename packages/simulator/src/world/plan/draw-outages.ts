@@ -11,9 +11,9 @@ import type { ClientPlan, ServerPlan, WorldPlan } from './world-plan.js'
 
 const root: Target = { part: 'root' }
 const named = (names: readonly string[]): Target[] => names.map((name) => ({ part: 'named', name }))
-/** The cluster has formed by then. */
+/** The time of the first fault, by which the cluster has formed. */
 const firstFaultMs = 4_000
-/** Longer than every bound of the checker. */
+/** An outage duration longer than every recovery limit of the liveness checker. */
 const longMs = 16_500
 
 export function drawOutages(seed: number, isStrict: boolean): WorldPlan {

@@ -176,7 +176,7 @@ function drawInAnyMode(seed: number, families: readonly FaultFamily[]): WorldPla
       ...drawSnapshotRows(seed),
       ...(forgets ? { sessionLifetimeMs } : {}),
       ...people.limits,
-      // Account changes need a level. By default it rises on first need, but not after an upgrade.
+      // Account changes need a higher feature level. By default it rises when first needed, but not after an upgrade.
       ...(members === undefined || upgraded.length === 0 || seed % 2 === 0
         ? {}
         : { level: 'newest' as const }),
@@ -432,7 +432,7 @@ function drawWindowStalls(seed: number, context: FaultContext, clients: readonly
     : Array.from({ length: 1 + random.below(3) }, () => drawStall(random, context, pages))
 }
 
-/** In some runs, visitor clients try logins at all servers. */
+/** In some runs, extra clients try to log in at all servers. */
 function drawVisitors(seed: number, servers: readonly ServerPlan[]): ClientPlan[] {
   const random = new Random(seed ^ 0x1091)
   if (!random.chance(0.2)) return []

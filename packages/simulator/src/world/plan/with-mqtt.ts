@@ -25,7 +25,7 @@ export function withMqtt(plan: WorldPlan): WorldPlan {
   const faults = isCutOff
     ? [drawCutOff(random, names)]
     : faultsAmong(drawn, mqttClients, () => random.chance(0.3))
-  // Switching filters across a long partition may lose messages, so it needs brief ones.
+  // A client that switches filters may lose messages in a long partition, so allow that only if partitions are brief.
   const maySwitch = !isCutOff && drawn !== plan.faults
   return {
     ...{ seed, network, maxChildren, codec, harmMs, healWithinMs },
@@ -93,7 +93,8 @@ export function withLateAcknowledgements(plan: WorldPlan): WorldPlan {
   const withholders = (): MqttClientPlan[] => {
     const [client, retainedTopics] = [draw('withholder', own), random.pick([0, 12, 70])]
     if (retainedTopics > 0) return [{ ...client, withholds: true, retainedTopics }]
-    // Beside enough prompt subscribers, its server's watermark passes the open message.
+    // Add subscribers that acknowledge promptly, so that the server's shared delivery watermark passes the
+    // unacknowledged message.
     const prompt = { ...client, subscriptions: [{ filter: 'data/#', qos: 1 as const }] }
     return [{ ...prompt, withholds: true }, ...['p0', 'p1'].map((name) => ({ ...prompt, name }))]
   }
@@ -137,7 +138,8 @@ function drawClient(random: Random, k: number, names: readonly string[]): MqttCl
   return {
     name,
     servers: [own, ...names.filter((other) => other !== own)],
-    // Equal messages can only be counted, which is exact if the subscribers were there first.
+    // Identical payloads can only be checked by count, which is exact only if their publisher starts after the
+    // subscribers.
     startAtMs: isConstant ? 1_700 : Math.floor(random.between(300, 1_400)),
     version,
     subscriptions: qos === 'none' ? [] : ['data/#', 'wills/#'].map((filter) => ({ filter, qos })),

@@ -35,13 +35,13 @@ export interface ClientPlan {
    * docs/reference/client-protocol.md; `plain` uses no protocol extensions; `visitor` only tries logins.
    */
   readonly program?: 'library' | 'independent' | 'plain' | 'visitor'
-  /** Library and plain clients: the name that it registers first. Absent: anonymous. */
+  /** The username that a library or plain client registers first. If absent, the client is anonymous. */
   readonly username?: string
-  /** Names of the servers that it knows from the start. */
+  /** The names of the servers that the client knows from the start. */
   readonly servers: readonly string[]
   readonly startAtMs: number
   readonly ackLevel: AckLevel
-  /** Mean time between two messages; undefined: only listens. */
+  /** The mean interval between the client's messages, or undefined if it does not publish. */
   readonly publishEveryMs: number | undefined
   /** Library clients: the longest message line that they accept. Default: no limit. */
   readonly mostLineBytes?: number
@@ -58,7 +58,7 @@ export interface TopicsPlan {
   readonly subscribe: readonly string[]
   /** The topics to publish to, in turn. The client sends no broadcasts. */
   readonly publishTo: readonly string[]
-  /** Library clients: its messages are retained. Default false. */
+  /** Whether a library client publishes with the retain flag. Default false. */
   readonly retains?: boolean
   readonly changes: readonly TopicChange[]
 }
@@ -86,12 +86,12 @@ export interface VisitPlan {
    * and `library` (`@jwp/client`) request log positions and presence, and confirm deliveries.
    */
   readonly program: 'plain' | 'careful' | 'library'
-  /** Names of the servers that it tries, in this order. */
+  /** The names of the servers that the client tries, in order. */
   readonly servers: readonly string[]
   readonly startAtMs: number
   /** How long the client stays connected. If absent, until the end of the run. */
   readonly staysMs?: number
-  /** LOGOUT, or SIGKILL. */
+  /** How the client ends: with LOGOUT, or by SIGKILL. */
   readonly ends: 'logout' | 'kill'
 }
 

@@ -40,9 +40,9 @@ export interface Picture {
   readonly lamps: Lamps
   readonly published: number
   readonly delivered: number
-  /** The frames sent since the last picture. */
+  /** The network frames sent since the last display update. */
   readonly flights: readonly Flight[]
-  /** The changes of the cluster's topology since the last picture. */
+  /** The changes of the cluster's topology since the last display update. */
   readonly news: readonly StoryLine[]
 }
 

@@ -76,7 +76,7 @@ export class PlayWorld implements WatchedWorld {
     }
   }
 
-  /** Something has happened since the last picture. */
+  /** Whether anything has happened since the last `takePicture` call. */
   get hasNews(): boolean {
     return this.#view.hasNews
   }

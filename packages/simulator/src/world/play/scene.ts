@@ -5,7 +5,7 @@ import type { Act } from './deed.js'
 
 export interface Scene {
   readonly seed: number
-  /** 1 to `mostServers`. */
+  /** The number of servers, from 1 to `mostServers`. */
   readonly servers: number
   /** Messages published per simulated second, by all clients together. */
   readonly messagesPerSecond: number
@@ -24,7 +24,7 @@ export const firstSeenMs = 3_000
 const clientNames = ['ann', 'bob', 'cleo', 'dan', 'eve']
 const letters = 'abcdefghijklmnopqrstuvwxyz'
 
-/** a to z, then a2 to z2. */
+/** Names the servers a to z, then a2 to z2. */
 export const serverNameAt = (i: number): string =>
   `${letters[i % letters.length]}${i < letters.length ? '' : 1 + Math.floor(i / letters.length)}`
 

@@ -7,7 +7,7 @@ export interface WatchedWorld {
   readonly atMs: number
   /** All user actions, past and scheduled, in time order. */
   readonly acts: readonly Act[]
-  /** Something has happened since the last picture. */
+  /** Whether anything has happened since the last `takePicture` call. */
   readonly hasNews: boolean
   /** Schedules a user action, and performs it at once if it is due. */
   plan(act: Act): void

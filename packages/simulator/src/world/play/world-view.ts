@@ -63,7 +63,7 @@ export class WorldView {
     }
   }
 
-  /** Something has happened since the last picture. */
+  /** Whether anything has happened since the last `take` call. */
   get hasNews(): boolean {
     return this.#flights.length > 0 || this.#story.hasNews
   }

@@ -9,9 +9,9 @@ export interface ClientProcessOptions {
   /** `host:port` of servers to try, in this order, at first and when nothing better is known. */
   readonly servers: readonly string[]
   readonly ackLevel: AckLevel
-  /** Mean time between two messages; undefined: only listens. */
+  /** The mean interval between the client's messages, or undefined if it does not publish. */
   readonly publishEveryMs: number | undefined
-  /** Library and plain clients: the name that it registers. Undefined: anonymous. */
+  /** The username that a library or plain client registers, or undefined for an anonymous client. */
   readonly username?: string | undefined
   /** Library clients with a name: they log in with tokens, and do not register. */
   readonly hasTokens?: boolean | undefined

@@ -37,7 +37,10 @@ export class ClockProcess implements Listener {
   #ceiling: Timestamp = 0
   /** A strict cluster's record, as stored on the disk. */
   record: ClusterRecord | undefined
-  /** Whether it delays some requests for the record beyond their timeout, and loses some answers. */
+  /**
+   * Whether the clock delays some requests for the strict-mode cluster record beyond their timeout, and loses some
+   * answers.
+   */
   isErratic = false
 
   constructor(parts: WorldParts) {

@@ -8,10 +8,10 @@ import { LibraryShell } from './library-shell.js'
 export const counterTopic = 'counter'
 
 export interface Increment {
-  /** Unique in a run. */
+  /** The message's text, unique within a simulation run. */
   readonly text: string
   readonly value: number
-  /** The timestamp of the message that it had read; 0: none. */
+  /** The timestamp of the counter value that the client had read, or 0 if there was none. */
   readonly after: Timestamp
   outcome: 'open' | 'set' | 'conflict' | 'unknown'
 }

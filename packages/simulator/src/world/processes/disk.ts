@@ -21,7 +21,7 @@ import { HistoryDisk } from './history-disk.js'
 /** The minimum and maximum duration of a write, in milliseconds. */
 export type DiskPace = readonly [number, number]
 
-/** Tiny, so that every run reads from the store. */
+/** The log cache is tiny, so that every simulation run has to read from the store. */
 const logCache = { tailBytes: 1_024, coldBytes: 8_192 }
 /** The log store lags by up to this many changes, as the tables lag behind the journal. */
 const changesPerCheckpoint = 3

@@ -9,7 +9,7 @@ import type { Surroundings } from '../surroundings.js'
 import { LibraryShell } from './library-shell.js'
 
 export interface LeaseWrite {
-  /** Unique in a run. */
+  /** The message's text, unique within a simulation run. */
   readonly text: string
   /** The timestamp of the value that the client had read before this write, or 0 if there was none. */
   readonly after: Timestamp

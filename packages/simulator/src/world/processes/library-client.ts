@@ -90,7 +90,9 @@ export class LibraryClient extends ClientProcess<Observers> {
     return this.account?.secret
   }
 
-  /** The connected users, as the server sent them; undefined: the list was too long, or it did not ask. */
+  /**
+   * The online users, as reported by the server. Undefined if the list was truncated or the client did not request it.
+   */
   get online(): ReadonlySet<string> | undefined {
     const { core } = this.#shell
     return !this.#isVisit || core === undefined || core.onlineMore ? undefined : core.online

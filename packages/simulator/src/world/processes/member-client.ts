@@ -28,7 +28,7 @@ export interface MemberClientOptions {
 
 export class MemberClient {
   readonly options: MemberClientOptions
-  /** The server that it is logged in at. */
+  /** The server at which the client is logged in. */
   endpoint: string | undefined
   /** The LOGIN that awaits its reply. */
   trying: { readonly secret: string; readonly sinceMs: number; readonly endpoint: string } | undefined

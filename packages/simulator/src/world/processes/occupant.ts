@@ -5,7 +5,10 @@ import type { OccupantPlan } from '../plan/occupant-plan.js'
 import type { WorldParts } from '../world-parts.js'
 import { LibraryShell } from './library-shell.js'
 
-/** `stay` counts the joins, so a watcher's leave can be matched with the program's. */
+/**
+ * A member's state in a room. `stay` counts its joins, so that a leave seen by a watcher can be matched to the member's
+ * own.
+ */
 export interface OccupantState {
   readonly name: string
   readonly stay: number
@@ -21,7 +24,10 @@ export interface Absence {
 
 export class Occupant {
   isAlive = true
-  /** By room: its own state while it is a member, and the states that it sees, by member id. */
+  /**
+   * By room: `wanted` is this client's state while it is a member, and `seen` has the states that it sees, by member
+   * id.
+   */
   readonly wanted = new Map<string, OccupantState>()
   readonly seen = new Map<string, Map<string, OccupantState>>()
   /** When the client ended each of its room memberships, by `stay`. */

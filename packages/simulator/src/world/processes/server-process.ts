@@ -53,7 +53,7 @@ export interface ServerProcessOptions {
   readonly growth?: GrowthOptions | undefined
   /** Executes `start-server` and `abandon-start`; absent: these effects are ignored. */
   readonly provision?: (server: ServerProcess, effect: ProvisionEffect) => void
-  /** See `ServerOptions`. */
+  /** Whether the server takes part in balancing clients. */
   readonly balance: boolean
   /** The disk, which outlives the process. Undefined for a server without persistence. */
   readonly disk: Disk | undefined
@@ -63,7 +63,7 @@ export interface ServerProcessOptions {
   readonly codec: boolean
   /** Whether client lines that arrive together are handled in one turn. */
   readonly wholeChunks: boolean
-  /** See `ServerOptions`. */
+  /** The highest feature level that the server supports. */
   readonly newestLevel?: number | undefined
   readonly strict?: ServerOptions['strict']
   /** The server uses external authentication, and accepts the tokens of `TokenIssuer`. */
@@ -100,7 +100,7 @@ export class ServerProcess implements Listener {
   readonly #parts: SeenBy<ServerWatch>
   readonly #platform: Platform
   state: 'running' | 'paused' | 'ended' = 'running'
-  /** Remembered for the next run, as the shell's file would. */
+  /** The addresses of known servers, kept for a restart like the real server's contacts file. */
   contacts: readonly Address[]
   /** Describes how the process ended. */
   endInfo = ''

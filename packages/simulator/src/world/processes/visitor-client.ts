@@ -60,7 +60,7 @@ export class VisitorClient extends ClientProcess<VisitorWatch> {
   }
 
   protected override say(): void {
-    // Visitors publish nothing.
+    // This client only tests logins, and publishes nothing.
   }
 
   get username(): string {

@@ -1,6 +1,6 @@
 /**
- * Mutants just outside the checkers' excuses (docs/internals/testing.md). Each plan comes close to the condition of one
- * excuse, so its mutant goes unnoticed if that excuse becomes too wide.
+ * Mutants that test the exemptions (excuses) which the checkers grant under certain faults (docs/internals/testing.md).
+ * Each plan comes close to one exemption's condition, so its mutant goes unnoticed if that exemption becomes too wide.
  */
 import type { Mutant } from './mutant.js'
 
@@ -44,11 +44,11 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'nothing is dropped before its time',
   },
   {
-    title: 'two heirs take over soon after a long partition has healed',
+    title: 'two in-sync children both become root soon after a long partition has healed',
     ...everyHeirTakesOver,
   },
   {
-    title: 'two heirs take over shortly before a root dies with its in-sync children',
+    title: 'two servers both become root shortly before a root dies with its in-sync children',
     ...everyHeirTakesOver,
   },
   {
@@ -59,11 +59,11 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'I3 one order',
   },
   {
-    title: 'two heirs take over shortly before a crash during an election',
+    title: 'two in-sync children both become root shortly before a crash during an election',
     ...everyHeirTakesOver,
   },
   {
-    title: 'two heirs take over after a second cluster has merged',
+    title: 'two in-sync children both become root after a second cluster has merged',
     ...everyHeirTakesOver,
   },
   {
@@ -96,7 +96,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     ...smallShare,
   },
   {
-    title: 'a backlog is cut short at a new server whose sources are all reachable',
+    title: 'a new server drops part of a backlog although all servers with the history are reachable',
     ...smallShare,
   },
   {
@@ -121,14 +121,14 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'a device keeps its subscriptions',
   },
   {
-    title: 'a device loses its subscriptions after it has been through a fork',
+    title: 'a device loses its subscriptions after it was served from a diverged log',
     file: 'server/dist/core/broker/logins/welcome.js',
     from: '{ durable: durable.map(([filter]) => filter) }',
     to: '{}',
     breaks: 'a device keeps its subscriptions',
   },
   {
-    title: 'a backlog omits its first entries after the user has been through a fork',
+    title: 'a backlog omits its first entries after the user was served from a diverged log',
     file: 'server/dist/core/broker/durable/backlog.js',
     from: 'after: Math.min(from, now), skippedRanges: []',
     to: 'after: Math.min(from + 3, now), skippedRanges: []',
@@ -142,7 +142,7 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'nothing confirmed comes again',
   },
   {
-    title: 'a replay omits its first message after a fork',
+    title: 'a replay omits its first message after logs have diverged',
     file: 'server/dist/core/broker/delivery/replay.js',
     from: 'this.#after = Math.min(end, after ?? end);',
     to: 'this.#after = Math.min(end, (after ?? end) + 1);',
@@ -163,21 +163,21 @@ const faults: readonly Omit<Mutant, 'in'>[] = [
     breaks: 'an MQTT session is resumed',
   },
   {
-    title: 'MQTT acknowledges before the log has the message, after a fork',
+    title: 'an MQTT message is acknowledged before it is logged, after logs have diverged',
     file: 'server/dist/core/protocols/mqtt/receiving.js',
     from: '[{ type, id }, pending]',
     to: '[{ type, id }, noWait]',
     breaks: 'QoS 2 loses nothing',
   },
   {
-    title: 'a reconnection does not publish the old will, after a fork',
+    title: "a reconnect does not publish the previous connection's will, after logs have diverged",
     file: 'server/dist/core/protocols/mqtt/connecting.js',
     from: 'will.dueAt !== undefined',
     to: 'false',
     breaks: 'a will is published once',
   },
   {
-    title: 'a finished job is handed out again, after a fork',
+    title: 'a finished job is assigned again after logs have diverged',
     file: 'server/dist/core/broker/groups/members.js',
     from: 'handed.add(key);',
     to: '',

@@ -38,14 +38,14 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'groups',
   },
   {
-    title: 'a planned move counts as a lost member',
+    title: 'a worker that is redirected to another server counts as lost',
     file: 'server/dist/core/broker/groups/members.js',
     from: 'isLost: !isPlanned',
     to: 'isLost: true',
     in: 'a-drain-moves-a-busy-worker.json',
   },
   {
-    title: 'a member that is moved gives up its jobs',
+    title: 'a worker that is redirected to another server loses its jobs',
     file: 'server/dist/core/broker/groups/groups.js',
     from: 'row.consumer !== undefined && leases.length > 0',
     to: 'false',
@@ -66,7 +66,7 @@ export const groupsMutants: readonly Mutant[] = [
     in: 'a-backlog-of-jobs-overflows.json',
   },
   {
-    title: 'a lease is handed to its member again',
+    title: 'leased jobs are sent to their worker a second time',
     file: 'server/dist/core/broker/groups/members.js',
     from: 'handed.add(key);',
     to: '',

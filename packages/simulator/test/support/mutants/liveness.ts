@@ -5,7 +5,7 @@ const folder = 'server/dist/core/replication'
 
 export const livenessMutants: readonly Mutant[] = [
   {
-    title: 'a root without the clock keeps waiting for a lost member',
+    title: 'a root that cannot reach the clock server keeps waiting for a lost in-sync member',
     file: `${folder}/strict/blocked-root.js`,
     from: '? this.#missingUntilMs :',
     to: '? undefined :',
@@ -26,21 +26,21 @@ export const livenessMutants: readonly Mutant[] = [
     in: 'strict-outages',
   },
   {
-    title: 'members defer to one that reaches too few servers',
+    title: 'in an election, servers defer to a candidate that reaches too few servers to commit',
     file: `${folder}/strict/takeover.js`,
     from: ' && !this.#reachesTooFew',
     to: '',
     in: 'strict-outages',
   },
   {
-    title: 'a former member stays below another child',
+    title: 'a server that left the in-sync set never reattaches directly to the root',
     file: `${folder}/strict/move-up.js`,
     from: ' || standing?.hasFreeSlot === true',
     to: '',
     in: 'strict-outages',
   },
   {
-    title: 'a child with a stalled disk keeps its slot',
+    title: "a child with a stalled disk still counts against its parent's limit on children",
     file: `${folder}/tree/children.js`,
     from: 'this.subtreeOf(child).isDiskStalled !== true',
     to: 'true',

@@ -87,7 +87,7 @@ export const logMutants: readonly Mutant[] = [
     in: 'a-snapshot-transfer-is-interrupted.json',
   },
   {
-    title: 'a server whose logins are skipped does not log its users in again',
+    title: 'a server whose login entries were lost in a merge does not log its users in again',
     file: 'server/dist/core/replication/log/own-entries.js',
     from: 'onForgotten();',
     to: '',
@@ -122,7 +122,7 @@ export const logMutants: readonly Mutant[] = [
     in: 'a-root-is-paused-with-prefetched-timestamps.json',
   },
   {
-    title: 'a turn with only messages does not update the deadline for replication receipts',
+    title: 'an event-loop turn with only messages does not update the timer for replication acknowledgements',
     file: 'server/dist/core/replication/create-replication.js',
     from: '...ifStrict(components),\n    components.sequencer,\n    components.receipts,',
     to: '...ifStrict(components), components.sequencer,',
@@ -136,7 +136,7 @@ export const logMutants: readonly Mutant[] = [
     in: 'absences',
   },
   {
-    title: 'restoring the number of an expired publisher reports a gap',
+    title: "restoring an expired publisher's sequence number is reported as message loss",
     file: 'server/dist/core/replication/log/number-restoration.js',
     from: 'skip(fresh, restoring)',
     to: 'skip(fresh)',

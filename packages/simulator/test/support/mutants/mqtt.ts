@@ -29,7 +29,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: a late entry counts although its resend was released',
+    title: 'MQTT: a delayed QoS 2 message is delivered although its resent copy was already released',
     file: sessions,
     from: "(this.get(key, 'r', resend) ?? 0) > stamp",
     to: 'false',
@@ -43,7 +43,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: PUBLISH does not wait for its committed id',
+    title: 'MQTT: a QoS 2 PUBLISH is sent before its packet id is committed',
     file: sending,
     from: 'qos === 2 && !dup ? this.needs.logProgress() : noWait',
     to: '(this.needs.logProgress(), noWait)',
@@ -93,7 +93,8 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: progress omits a message that later ones have overtaken',
+    title:
+      "MQTT: a session's saved progress omits an unacknowledged message once later ones are acknowledged",
     file: sending,
     from: 'index > this.#settledUpTo',
     to: 'true',
@@ -101,7 +102,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: progress omits retained messages in flight',
+    title: "MQTT: a session's saved progress omits retained messages in flight",
     file: sending,
     from: 'const comesAgain = request === undefined &&',
     to: 'const comesAgain =',
@@ -117,7 +118,7 @@ export const mqttMutants: readonly Mutant[] = [
     in: 'mqtt',
   },
   {
-    title: 'MQTT: the watermark passes a follower that is behind it',
+    title: "MQTT: a server's shared delivery watermark advances a session past an unacknowledged message",
     file: 'server/dist/core/protocols/mqtt/session.js',
     from: 'watermark <= this.mark',
     to: 'true',

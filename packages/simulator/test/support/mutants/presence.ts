@@ -73,7 +73,7 @@ export const presenceMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
-    title: 'no membership sweep checks the users that a merged log adds',
+    title: 'users that a merged log lists as online are never checked against the live servers',
     file: 'server/dist/core/broker/presence/membership-sweep.js',
     from: 'if (!this.#present.has(server))',
     to: 'if (false)',
@@ -122,7 +122,7 @@ export const presenceMutants: readonly Mutant[] = [
     in: 'people',
   },
   {
-    title: "an unopened durable subscription follows its device's cursor",
+    title: "a durable filter that the client has not resubscribed to advances with its device's cursor",
     file: 'client/dist/core/cursors.js',
     from: 'position === undefined && filterMatches(filter, topic)',
     to: 'false',

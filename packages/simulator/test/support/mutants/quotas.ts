@@ -1,4 +1,6 @@
-/** Quotas: the reserve, claims, and what the tables count. */
+/**
+ * Mutants of the quotas: the capacity kept for other users, reservations for requests in flight, and usage accounting.
+ */
 import type { Mutant } from './mutant.js'
 
 const quota = 'server/dist/core/broker/quotas/quota.js'

@@ -17,7 +17,7 @@ export const roomsMutants: readonly Mutant[] = [
     in: 'rooms',
   },
   {
-    title: 'a server that was declared gone does not publish its members again',
+    title: 'a server that was wrongly declared dead does not republish its room members',
     file: 'server/dist/core/broker/rooms/room-members.js',
     from: 'member.isDoubted = true;',
     to: '',

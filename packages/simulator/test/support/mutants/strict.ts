@@ -5,7 +5,7 @@ const folder = 'server/dist/core/replication'
 
 export const strictMutants: readonly Mutant[] = [
   {
-    title: 'a server that is no member takes over',
+    title: 'a server outside the in-sync set becomes root',
     file: `${folder}/strict/takeover.js`,
     from: ' && record.members.includes(state.member)',
     to: '',
@@ -19,21 +19,21 @@ export const strictMutants: readonly Mutant[] = [
     in: 'strict-processes',
   },
   {
-    title: 'a root stops waiting for a member when it asks to remove it',
+    title: 'a root commits without an in-sync member before the clock has recorded its removal',
     file: `${folder}/strict/member-set.js`,
     from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
     to: '(this.#pending ?? this.#record).members',
     in: 'strict-processes',
   },
   {
-    title: 'a child becomes a member before it has the commit index',
+    title: 'a child joins the in-sync set before it has all committed entries',
     file: `${folder}/log/commit.js`,
     from: 'this.needs.byMembers === undefined ? this.#index : this.rankedLength',
     to: 'this.needs.byMembers === undefined ? this.#index : 0',
     in: 'strict-processes',
   },
   {
-    title: 'a root waits for a new member only once it is recorded',
+    title: 'a root commits without a new in-sync member until the clock has confirmed its addition',
     file: `${folder}/strict/member-set.js`,
     from: '[...this.#record.members, ...(this.#pending?.members ?? [])]',
     to: 'this.#record.members',
@@ -61,21 +61,21 @@ export const strictMutants: readonly Mutant[] = [
     in: 'strict-none',
   },
   {
-    title: 'a read of a retained value does not wait for its barrier',
+    title: 'a read of a retained value does not wait for its server to catch up with the log',
     file: 'server/dist/core/broker/delivery/retained-reads.js',
     from: 'read.barrier > this.#applied',
     to: 'false',
     in: 'strict-none',
   },
   {
-    title: 'a condition sees a value that has expired',
+    title: 'compare-and-set matches a retained value that has expired',
     file: 'server/dist/core/broker/retention/conditions.js',
     from: 'retained.unexpiredOf(topic, now)',
     to: 'retained.of(topic)',
     in: 'strict-none',
   },
   {
-    title: 'a watcher is not told of an expiry',
+    title: 'a subscriber is not told that a retained value has expired',
     file: 'server/dist/core/broker/delivery/removal-notices.js',
     from: 'retained.removedAt(index)',
     to: 'undefined',

@@ -3,14 +3,14 @@ import type { Mutant } from './mutant.js'
 
 export const treeMutants: readonly Mutant[] = [
   {
-    title: 'an emptied server wins the merge with a longer log',
+    title: 'a server that restarted without its data wins a merge because its new log is longer',
     file: 'server/dist/core/replication/tree/merging.js',
     from: 'senior !== undefined',
     to: 'false',
     in: 'an-emptied-root-is-flooded.json',
   },
   {
-    title: 'messages that an emptied server has accepted are merged without an ACL check',
+    title: 'messages accepted by a server that restarted without its data are merged without an ACL check',
     file: 'server/dist/core/replication/log/quarantine.js',
     from: 'screened !== undefined',
     to: 'false',
@@ -45,7 +45,7 @@ export const treeMutants: readonly Mutant[] = [
     in: 'all',
   },
   {
-    title: 'a new root opens its term without a marker',
+    title: 'a new root does not append an entry to open its term',
     file: 'server/dist/core/replication/tree/founding.js',
     from: 'treeListeners.becameRoot(how);',
     to: 'log.truncateTo(log.last - 1); treeListeners.becameRoot(how);',

@@ -40,7 +40,7 @@ const batchRows = 8_192
 type Report = (progress: string) => void
 
 /**
- * The caller holds the folder's lock.
+ * Migrates the folder from format 1. The caller must hold its lock.
  * @throws DamagedData
  * @throws CannotStart when the result cannot be written
  */

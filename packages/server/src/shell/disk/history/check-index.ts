@@ -62,7 +62,8 @@ function checkTwin(index: IndexTables, name: TableName, [key, content]: Row): vo
   if (twin === undefined) return
   const found = index.get(...twin)
   if (found?.equals(content) === true) return
-  // The server has changed the row meanwhile, or an older release has left the spare copies behind.
+  // A mismatch is harmless if the server has changed the row meanwhile, or an older release did not update the
+  // redundant copies.
   const now = index.get(name, key)
   if (now === undefined ? found === undefined : found?.equals(now) === true) return
   if (name.startsWith('by-') || index.isSpareCurrent) throw new DamagedData('its tables disagree')

@@ -13,7 +13,7 @@ import type { SegmentFiles } from './segment-files.js'
 /** A chunk that moves keeps its checksum, so that damage stays detectable. */
 export type Addition = readonly [Chunk, content: Uint8Array, checksum?: number]
 
-/** Limits of an extent, and of the work between two turns of the event loop. */
+/** Limits on the chunks appended together (an extent), and so on the work between two turns of the event loop. */
 const extentChunks = 256
 const extentBytes = 1_048_576
 
@@ -41,7 +41,7 @@ export class ChunkWriter {
   /** The segment that is appended to. It need not exist yet. */
   #active = 1
   #holds = 0
-  /** The bytes to truncate from each segment's file once all holds are released. */
+  /** The bytes to truncate from each segment's file once no backup is reading the segments. */
   readonly #held = new Map<number, number>()
 
   constructor(index: ChunkIndex, files: SegmentFiles, segmentBytes: () => number) {
@@ -72,7 +72,7 @@ export class ChunkWriter {
     return () => this.#holds--
   }
 
-  /** Frees the space that a hold has kept. Must not be called during a write. */
+  /** Performs the truncations that `hold` has deferred. Must not be called during a write. */
   async freeHeld(): Promise<void> {
     for (const segment of this.#held.keys()) {
       if (this.#holds > 0) return
@@ -113,7 +113,10 @@ export class ChunkWriter {
     await this.freeHeld()
   }
 
-  /** Frees the blocks of a segment's removed chunks in place. Not during a write or a hold. */
+  /**
+   * Frees the disk blocks of a segment's removed chunks in place. Must not be called during a write or while `hold` is
+   * in effect.
+   */
   async punchHoles(segment: number): Promise<void> {
     await this.#files.punchHoles(segment, await this.#dead.allRangesIn(segment, this.sizes.get(segment)!))
   }
@@ -131,7 +134,9 @@ export class ChunkWriter {
     return true
   }
 
-  /** The additions that do not lie beyond all stored batches of their epoch. */
+  /**
+   * The new chunks that could replace stored ones, because they are not beyond the last stored batch of their epoch.
+   */
   #mayReplace(add: readonly Addition[]): Chunk[] {
     const ends = new Map<Epoch, LogIndex>()
     const chunks: Chunk[] = []

@@ -45,7 +45,10 @@ export class DeadBytes {
     this.#segments.delete(segment)
   }
 
-  /** @throws DamagedData, since a chunk that the index has lost is not dead */
+  /**
+   * The byte ranges of a segment that still need overwriting.
+   * @throws DamagedData if the index has lost a chunk, whose bytes must not be overwritten
+   */
   async rangesIn(segment: number, size: SegmentSize): Promise<readonly ByteRange[]> {
     const known = this.#segments.get(segment)?.ranges
     return known ?? this.allRangesIn(segment, size)

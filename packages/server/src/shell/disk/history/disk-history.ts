@@ -105,7 +105,7 @@ export class DiskHistory implements HistoryStore {
     const upkeep = this.#upkeep
     this.#repeat('compact', 0, async () => {
       await this.#measure()
-      // A backup keeps the originals, so copies would only take more space.
+      // Do not compact during a backup: it pins the old segments, so compaction would only use more space.
       if (this.#copies.size > 0) return idlePauseMs
       // `spareBytes` counts dead bytes as available, so on a filling disk fuller segments must be compacted too.
       const liveShare = this.#deadBytes > this.#freeBytes ? 0.95 : 0.5

@@ -22,16 +22,16 @@ export const sparedTables: readonly TableName[] = ['facts', 'epochs', 'topics']
 export const spareKey = (table: TableName, key: Buffer): Buffer =>
   Buffer.concat([Buffer.of(sparedTables.indexOf(table)), key])
 
-/** The fact that every write of the core changes, in older releases too. */
+/** The key of the metadata row that every history write updates, in older releases too. */
 export const writtenKey = nameKey('written')
 
 /** A write of one row. Without `content`, the row is deleted. */
 export type RowChange = readonly [table: TableName, key: Buffer, content?: Uint8Array | undefined]
 
 export interface KeyRange {
-  /** Inclusive. */
+  /** The first key of the range, inclusive. */
   readonly start?: Buffer
-  /** Exclusive. */
+  /** The end of the key range, exclusive. */
   readonly end?: Buffer
   readonly reverse?: boolean
 }
@@ -107,7 +107,10 @@ export class IndexTables {
     }
   }
 
-  /** False after an older release has written, since it keeps no spare copies. */
+  /**
+   * Whether the redundant row copies are up to date. False after a write by an older release, which does not maintain
+   * them.
+   */
   get isSpareCurrent(): boolean {
     const [own, spare] = [this.get('facts', writtenKey), this.get('spare', spareKey('facts', writtenKey))]
     return own !== undefined && spare?.equals(own) === true

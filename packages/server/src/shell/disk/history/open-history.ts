@@ -23,7 +23,7 @@ export interface OpenHistoryOptions extends Omit<DiskHistoryOptions, 'folder'> {
 
 export interface OpenHistory {
   readonly store: DiskHistory
-  /** For the log, if the history was repaired or set aside. */
+  /** A warning to log if the history was repaired or set aside. */
   readonly warning?: string
   /** Resolves with the reason if the index turns out to be corrupt while open. The next opening repairs it. */
   readonly failed: Promise<string>

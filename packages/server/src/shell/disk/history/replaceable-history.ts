@@ -86,7 +86,9 @@ export class ReplaceableHistory implements HistoryStore {
     return this.#attempt(() => this.#open.store.copy())
   }
 
-  /** A write to a lost store is answered by `history-replaced`. */
+  /**
+   * Writes to the history. If the store is corrupt, the write is dropped, and the core later gets `history-replaced`.
+   */
   write(write: HistoryWrite): void {
     if (this.isLost) return
     void this.#open.store.write(write).then(

@@ -37,7 +37,7 @@ export class SegmentFiles {
     return join(this.#folder, `${String(segment).padStart(10, '0')}.segment`)
   }
 
-  /** 0 if the file is missing. */
+  /** The segment file's length in bytes, or 0 if it is missing. */
   async lengthOf(segment: number): Promise<number> {
     try {
       return (await stat(this.pathOf(segment))).size
@@ -47,7 +47,7 @@ export class SegmentFiles {
     }
   }
 
-  /** Undefined if the bytes are missing or unreadable. */
+  /** Reads bytes from a segment. Returns undefined if they are missing or unreadable. */
   readSync({ segment, offset }: Location, length: number): Uint8Array | undefined {
     const ahead = this.#ahead
     const isSequential = ahead?.segment === segment && ahead.offset === offset
@@ -72,7 +72,7 @@ export class SegmentFiles {
     }
   }
 
-  /** Bytes that are missing or unreadable are zeros. */
+  /** Reads bytes from a segment, with zeros in place of any that are missing or unreadable. */
   async read({ segment, offset }: Location, length: number): Promise<Buffer> {
     const content = Buffer.alloc(length)
     try {

@@ -6,7 +6,7 @@ import { valuesIn } from '@jwp/server/core'
 import { bearerOf, isSameText } from '@jwp/transport'
 
 export interface Credentials {
-  /** Empty: the token names the user. */
+  /** The username, or empty if the token determines it. */
   readonly username: string
   readonly secret?: string
   readonly token?: string

@@ -1,7 +1,8 @@
 /**
- * `Idempotency-Key`: a key stands for a session with one message, so the log drops a retry at any server.
- * To tell a retry from a key that is reused for another message, the logged message is compared with the request. For the
- * time after the retention, an empty entry of a second publisher, named after key and message, records which message it was.
+ * Implements `Idempotency-Key`. Each key maps to a session with one message, so the log deduplicates a retry at any
+ * server. To distinguish a retry from a key reused for another message, the request is compared with the logged
+ * message. So that this still works once the log has dropped the message, an empty entry is also logged, under a
+ * publisher id derived from the key and the message.
  */
 import { createHash } from 'node:crypto'
 import { readUtf8ClientLine } from '@jwp/lines'
@@ -75,7 +76,10 @@ export function outcomeOfKey(
   return outcome
 }
 
-/** Fingerprints are stored, so that of a message without a condition or an expiry must stay as released. */
+/**
+ * Fingerprints are persisted, so the result for a message without a condition or expiry must match that of earlier
+ * releases.
+ */
 function fingerprintOf(publisher: PublisherId, message: KeyedMessage, outcome: Outcome): PublisherId {
   const { line, topic, isRetained, replaces, expirySeconds } = message
   const read = readUtf8ClientLine(Buffer.from(line))

@@ -7,7 +7,7 @@ import { nodePlatform } from '../../platform.js'
 import { httpError } from './refusals.js'
 
 export interface PublishedBody {
-  /** As in the broker's `Message`. */
+  /** The payload, in the same form as in the broker's `Message`. */
   readonly payload: Uint8Array
   readonly isRaw: boolean
   /** A JSON line with the member `activity`, for comparison with the log. */

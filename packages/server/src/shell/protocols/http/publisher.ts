@@ -76,7 +76,7 @@ export class Publisher {
     const refusal = await this.#logIn(request, credentials)
     if (refusal !== undefined) return refusal
     if (options.replaces !== undefined && !this.#isStrict) return httpError(400, 'malformed', notStrict)
-    // A retry under one key has the same number each time.
+    // Every retry with the same idempotency key uses the same message id.
     const id = hasKey(request) ? this.#nextId : this.#nextId++
     const { topic, isRetained, ...more } = options
     const reply = await this.#ask(publishCommand(id, content.payload, topic, isRetained, content.isRaw, more))

@@ -35,7 +35,7 @@ export const conflict = (current: string | null | undefined): HttpAnswer => ({
   headers: { [errorCodeHeader]: 'conflict', ...(current && { etag: `"${current}"` }) },
 })
 
-/** Undefined: the command is not an error. */
+/** The HTTP error response for a broker's reply, or undefined if the reply is not an error. */
 export function refusalOf({
   command,
   info = '',

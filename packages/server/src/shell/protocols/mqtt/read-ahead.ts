@@ -14,7 +14,10 @@ const bufferCost = 1_024
 /** Waiting input is handled in steps of about one socket read. */
 const stepBytes = 65_536
 
-/** Shared by the clients of a server. A client may hold as much as remains free, so a single one gets half. */
+/**
+ * The read-ahead memory shared by a server's MQTT clients. A client may use as much as remains free, so a single one
+ * gets half.
+ */
 export class ReadAheadBudget {
   constructor(public freeBytes = 33_554_432) {}
 }
@@ -40,7 +43,7 @@ export class ReadAhead {
   #hasEnded = false
   /** Callbacks that report the connection's end, deferred until all waiting input is handled. */
   readonly #reportsOfEnd: (() => void)[] = []
-  /** Runs while the input is paused or waits. */
+  /** The timer that runs while reading is paused or packets are queued. */
   #timer: NodeJS.Timeout | undefined
   #isLongPause = false
 

@@ -1,11 +1,11 @@
 /** What a worker records for the checkers. */
 import type { ServerProcess } from '../server-process.js'
 
-/** One CONSUME, and what became of it. */
+/** One attempt to join a consumer group with CONSUME, and its outcome. */
 export interface Membership {
   readonly id: number
   readonly server: ServerProcess
-  /** When CONSUMING came. */
+  /** When the server confirmed the membership with CONSUMING. */
   confirmedAtMs?: number
   /** When the membership ended other than by UNCONSUMED. */
   lostAtMs?: number
@@ -26,7 +26,7 @@ export interface Membership {
 
 /** One run of a job. A delivery under the same lease continues it. */
 export interface JobRun {
-  /** `publisher:n` of its message. */
+  /** The id of the job's message, as `publisher:n`. */
   readonly key: string
   readonly attempt: number
   /** When the job arrived. A worker that hangs starts it later. */

@@ -27,7 +27,7 @@ export class Worker {
   readonly moves: Move[] = []
   /** Lines that the protocol does not allow. */
   readonly complaints: string[] = []
-  /** Every worker is back once the world heals. */
+  /** Always true, since every worker restarts when the faults end. */
   readonly isAlive = true
   membership: Membership | undefined
   #dialler: Dialler | undefined
@@ -295,7 +295,7 @@ export class Worker {
     if (membership === undefined) return this.#disconnect()
     if (this.#isStopping) return
     this.#isStopping = true
-    // As in the library: the jobs that it has kept come before the confirmation, and must be settled first.
+    // As in the client library: a resumed worker's redelivered jobs arrive before CONSUMING, and must be settled first.
     if (this.plan.resumes === true && membership.confirmedAtMs === undefined) return
     this.#stopConsuming(membership)
   }

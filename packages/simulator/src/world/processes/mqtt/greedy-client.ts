@@ -20,7 +20,10 @@ export interface GreedyVisit {
   /** The MQTT client id. */
   readonly name: string
   readonly filters: number
-  /** Pipelined, to the topics `USER/FIRST` and up. An empty payload clears. */
+  /**
+   * The retained messages to publish without waiting for acknowledgements, to the topics `USER/FIRST` and up. An empty
+   * payload clears.
+   */
   readonly retains: { readonly first: number; readonly count: number; readonly bytes: number }
 }
 
@@ -35,7 +38,7 @@ export class GreedyClient {
   refused = 0
   /** The refusals that came after the other users had filled the retained store's reserve. */
   refusedBeyondReserve = 0
-  /** The server that it has connected to. */
+  /** The server that the client has connected to. */
   server: ServerProcess | undefined
 
   constructor(

@@ -60,7 +60,7 @@ export class MqttClient {
   /** When the first SUBACK came. */
   subscribedAtMs: number | undefined
   readonly lostSessions: LostSession[] = []
-  /** The first copy of each message that it never acknowledges. */
+  /** The first copy of each message that the client deliberately never acknowledges. */
   readonly withheld: Received[] = []
   unrequestedPingResponses = 0
   isAlive = true
@@ -71,7 +71,7 @@ export class MqttClient {
   #isSubscribed = false
   /** The wildcard in which the client's current filters end. */
   #wildcard: '#' | '+' = '#'
-  /** To unsubscribe from once this connection's SUBSCRIBE is acknowledged. */
+  /** The old filters, to unsubscribe from once this connection's SUBSCRIBE is acknowledged. */
   #replaced: string[] | undefined
   #dialler: Dialler | undefined
   /** The current connection. Undefined while the client dials or waits to reconnect. */
@@ -96,7 +96,7 @@ export class MqttClient {
     if (plan.readingEveryMs !== undefined) this.#keepReading(plan.readingEveryMs)
   }
 
-  /** The server that has accepted its present connection. */
+  /** The server that has accepted the client's current connection. */
   get server(): ServerProcess | undefined {
     return this.#connection?.isAccepted === true ? this.#connection.server : undefined
   }
