@@ -36,7 +36,7 @@ class Fixture extends ComponentFixture {
   readonly events: string[] = []
   readonly persistence = { isBehind: false }
   readonly expiryRuns: LogRun[] = []
-  /** Calls to the stability demand: the last index ordered, and whether all ready entries were ordered. */
+  /** For each batch that the sequencer appended: the last log index, and whether no ready entries were left. */
   readonly placed: (readonly [number, boolean])[] = []
   readonly clocks = new ClockChoice(clock)
   readonly wallClock = new WallClock({ self: this.self, time: this.time, log: this.log, outbox: this.outbox })

@@ -13,7 +13,9 @@ import { eventPacket, hashOf, isRecoverable, type Entry, type Handover, type Tar
 import { decodeAll, Rooms } from './rooms.js'
 import { SessionReader, topicOfSession, type Found } from './saved-sessions.js'
 
-/** Before a handover, the holder reads what the client has sent last, which may be a logout. */
+/**
+ * Before handing a session over, its node waits this long for the client's last packets, which may include a logout.
+ */
 const lastPacketsMs = 50
 /** Room presence needs over 5 s to drop a holder that has crashed together with its JWP server. */
 const leastHandoverMs = 10_000
@@ -159,7 +161,7 @@ export class Recovery {
     await this.#backlog.reach(client.offset)
     if (!this.#canReplay(first, client.offset)) return undefined
     if (first.state === 'disconnected') return first
-    // Without presence, every holder would seem dead.
+    // Wait for the list of live Socket.IO nodes. Until it has loaded, the node that holds the session would seem dead.
     await nodes.ready
     const hasAnswered = nodes.reachable.has(first.node) && (await this.#askHolder(first, client))
     const saved = await reader.read()

@@ -36,8 +36,8 @@ export const onlyReliable = (durable: readonly string[]) =>
   ({ durable, away: [[0, Infinity]], reliableOnly: true }) as const
 
 /**
- * Whether any of these messages of an MQTT session is gone.
- * @param indexes ascending
+ * Whether any of the messages that an MQTT session needs is lost.
+ * @param indexes the log indexes of the messages, ascending
  * @returns undefined while they are being copied, or other servers are being asked
  */
 export function lacksAny(

@@ -9,7 +9,7 @@ import type { SessionListener } from '../common/session-listener.js'
 
 interface Window {
   readonly lines: number
-  /** Lines in flight. */
+  /** The number of delivered messages for which the client has not returned credit yet. */
   open: number
 }
 
@@ -17,8 +17,8 @@ export class ClientWindows implements SessionListener {
   readonly #windows = new Map<ClientId, Window>()
 
   /**
-   * Call after a login.
-   * @param lines undefined: the client relies on socket backpressure
+   * Sets the client's window after a login.
+   * @param lines the window's size in messages, or undefined if the client relies on socket backpressure
    */
   begin(client: ClientId, lines: number | undefined): void {
     if (lines === undefined) this.#windows.delete(client)
@@ -33,7 +33,7 @@ export class ClientWindows implements SessionListener {
     return this.#windows.get(client)?.lines
   }
 
-  /** Remaining credit, in lines. */
+  /** How many more messages may be sent to the client. */
   creditOf(client: ClientId): number {
     const window = this.#windows.get(client)
     return window === undefined ? Infinity : window.lines - window.open

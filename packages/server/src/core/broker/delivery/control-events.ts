@@ -16,7 +16,7 @@ export interface ControlEventsNeeds extends Pick<TableParts, 'log' | 'outbox' | 
  * idle time before a ping, so that the notice replaces that exchange.
  */
 const positionIntervalMs = 900
-/** A stream with more clients spreads the notices over the interval, to keep turns short. */
+/** A stream with more clients than this spreads its position notices over the interval, to keep turns short. */
 const clientsPerSlice = 512
 const maxSlices = 32
 /** The approximate size of a notice, without a username. */

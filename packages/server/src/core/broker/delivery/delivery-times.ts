@@ -40,7 +40,7 @@ export class DeliveryTimes {
     return this.#writes.findLast(({ atMs }) => atMs <= nowMs - settledAfterMs)?.index ?? 0
   }
 
-  /** Entries after `end` were truncated, or are still buffered. */
+  /** Caps the recorded writes at `end`, because later entries were truncated from the log or are still buffered. */
   truncateTo(end: LogIndex): void {
     for (const write of this.#writes) write.index = Math.min(write.index, end)
   }

@@ -12,7 +12,7 @@ export interface Delivery {
 interface TargetedEvent {
   /** Sort key: log order. */
   readonly order: number
-  /** Number of common events that precede it. */
+  /** The number of events addressed to all clients that precede this event. */
   readonly after: number
   readonly event: StreamItem
 }

@@ -4,7 +4,7 @@ import type { Stream } from './stream.js'
 import type { SessionParts } from '../sessions/parts.js'
 
 export class Gaps {
-  /** Gaps reported to clients, and the total of messages that they missed. */
+  /** The number of gaps in which a client missed messages, and the total number of messages missed. */
   sentCount = 0
   activitiesMissed = 0
 

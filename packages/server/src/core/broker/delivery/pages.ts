@@ -208,7 +208,10 @@ export class Pages implements SessionListener {
   }
 }
 
-/** @returns whether more messages follow the page; undefined: not known yet */
+/**
+ * Adds messages to the page until it is full or the budget is spent.
+ * @returns whether more messages follow the page, or undefined if that is not known yet
+ */
 function collect(request: Request, reader: Reader, budget: Budget): boolean | undefined {
   const { isBackward, command } = request
   const { limit = defaultHistoryLimit } = command

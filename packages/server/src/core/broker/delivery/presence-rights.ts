@@ -13,7 +13,7 @@ import type { DeliveryParts } from './parts.js'
 export const deniedList = { online: [], onlineMore: true, presenceDenied: true } as const
 
 export class PresenceRights implements LogProjection, SessionListener {
-  /** The clients that have asked for presence, and whether they get it. */
+  /** The clients that have asked for presence notices, and whether the ACLs allow each to receive them. */
   readonly #isAllowed = new Map<ClientState, boolean>()
   #rules: AccessRules | undefined
 

@@ -28,7 +28,8 @@ export function addStaleNotice(
 }
 
 /**
- * @param clients of the stream that has reached the `retained` entry at `index`
+ * Notifies subscribers that a retained message has expired or was cleared.
+ * @param clients the clients of the stream that has reached the `retained` entry at `index`
  * @returns the cost in bytes
  */
 export function addRemovalNotice(

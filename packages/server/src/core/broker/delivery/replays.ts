@@ -51,7 +51,7 @@ export class Replays implements LogProjection, SessionListener {
     return this.#waiting.has(client)
   }
 
-  /** @throws InvalidCommand when this client has asked for too many at once */
+  /** @throws InvalidCommand if the client would have too many filters awaiting a replay */
   assertWithinLimit(client: ClientId, filters: number): void {
     const waiting = this.#waiting.get(client) ?? []
     const sum = waiting.reduce((count, replay) => count + Math.max(1, replay.filters.length), filters)
@@ -133,7 +133,7 @@ export class Replays implements LogProjection, SessionListener {
 
   #advance(client: ClientId, replays: Replay[], budget: Budget): void {
     const { streams } = this.needs
-    // Round robin across turns.
+    // Move the client to the back of the queue, so that clients are served round robin across turns.
     this.#waiting.delete(client)
     while (replays.length > 0) {
       if (!replays[0]!.isStarted || !replays[0]!.advance(budget, streams.position(client) ?? 0)) {

@@ -1,7 +1,7 @@
 /**
- * Heartbeat timeout for dead connections, which the kernel takes minutes to report. A client with features gets a ping
- * after half the timeout, and any input counts as a reply. Paused clients are exempt, as are all clients right after
- * this process has stalled.
+ * Heartbeat timeout for dead connections, which the kernel takes minutes to report. A client that has negotiated
+ * protocol extensions gets a ping after half the timeout, and any input counts as a reply. Paused clients are exempt,
+ * as are all clients right after this process has stalled.
  */
 import type { ClientId } from '@jwp/protocol'
 import type { ClientState } from '../common/client-state.js'

@@ -21,7 +21,7 @@ export interface StreamReaderNeeds extends DeliveryParts {
   readonly writer: Pick<StreamWriter, 'write'>
   readonly control: Pick<ControlEvents, 'add' | 'schedulePosition' | 'sendOnline'>
   readonly gaps: Pick<Gaps, 'jump' | 'pass' | 'reportSkipped'>
-  /** These clients have reached an ACL change at this index. */
+  /** Called when delivery to these clients reaches an ACL change at `index`. */
   readonly onAccessChanged: (clients: readonly ClientId[], index: LogIndex) => void
 }
 
@@ -64,9 +64,10 @@ export class StreamReader implements LogProjection {
   }
 
   /**
-   * @param applied the end of what may be delivered
+   * Delivers the stream's next batch of entries.
+   * @param applied the last log index that may be delivered
    * @param isBehind the stream had not reached the end of the log in the previous turn
-   * @returns false if it waits for history that is being copied
+   * @returns false if the stream must wait for history that is being copied
    */
   read(stream: Stream, applied: LogIndex, isBehind: boolean): boolean {
     const { log, logTopics, streams, writer, control, gaps, readingRights } = this.needs
@@ -338,7 +339,7 @@ export class StreamReader implements LogProjection {
 
   /**
    * The subscribers of this topic, before ACLs. The sets may include clients of other streams.
-   * @param logged spares a lookup, if it is that topic
+   * @param logged a record from the log's topic index, which saves a lookup if it is for the same topic
    */
   #subscribersOf(topic: string | undefined, { taken, clients }: Stream, logged?: LoggedTopic): Recipients {
     if (topic === undefined) return taken === 'topics' || this.#section?.isAway === true ? [] : 'all'

@@ -42,7 +42,9 @@ export class StreamTruncation implements LogProjection {
     }
   }
 
-  /** Presence changes that clients have seen were truncated. */
+  /**
+   * Schedules a new list of online users, because presence changes that clients have seen were truncated from the log.
+   */
   presenceTruncated(): void {
     for (const stream of this.needs.streams.all) stream.isListDue = stream.presenceAfter !== undefined
   }

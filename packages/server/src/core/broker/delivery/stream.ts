@@ -43,7 +43,7 @@ export interface Stream {
   isListDue: boolean
   /** Everything up to here was delivered. */
   cursor: LogIndex
-  /** The cursor before the last write, which may still be buffered if the socket is full. */
+  /** The cursor before the last write. That write may still be buffered if the socket is full. */
   before: LogIndex
   /** The highest cursor before any truncation. */
   furthest: LogIndex

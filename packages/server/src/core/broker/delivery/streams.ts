@@ -32,7 +32,7 @@ export class Streams implements SessionListener {
     return this.#all
   }
 
-  /** Clients whose sockets or windows are full. */
+  /** The number of clients whose sockets or flow-control windows are full. */
   get blockedCount(): number {
     let count = 0
     for (const stream of this.#all) if (this.#isFull(stream)) count += stream.clients.size
@@ -111,10 +111,7 @@ export class Streams implements SessionListener {
     return Math.max(stream?.cursor ?? 0, stream?.durableBacklog?.confirmedUpTo ?? 0)
   }
 
-  /**
-   * Makes replayed filters behave like those given at login: they also match before the index at which they became
-   * durable.
-   */
+  /** Makes replayed durable filters match messages from before they became durable, as filters given at login do. */
   continueAfterReplay(client: ClientId, filters: readonly string[]): void {
     const stream = this.#byClient.get(client)
     if (stream?.durableBacklog === undefined) return
@@ -156,7 +153,10 @@ export class Streams implements SessionListener {
     return stream === undefined ? 0 : Math.max(stream.furthest, stream.cursor)
   }
 
-  /** Like `position`, excluding data known to be buffered. 0: no stream. */
+  /**
+   * The log index up to which messages were written to the client, excluding data known to be buffered. 0 if the client
+   * has no stream.
+   */
   writtenUpTo(client: ClientId): LogIndex {
     const stream = this.#byClient.get(client)
     return stream === undefined ? 0 : stream.blocked ? stream.before : stream.cursor

@@ -200,7 +200,8 @@ export class Subscribing implements SessionListener {
         ? undefined
         : beginningOf(this.needs, from, streams.position(client.id) ?? 0, { ...wanted, client: client.id })
     const { answer = {}, ...beginning }: Partial<ReplayBeginning> = begun ?? {}
-    // A device fetches the backlog of a subscription that it opens late by a replay from its cursor.
+    // A device that opens a durable subscription after login fetches its backlog by replaying from the subscription's
+    // cursor.
     const durable =
       from === undefined || 'last' in from || 'time' in from ? [] : this.needs.durableSubscriptions.of(client)
     const backlogOf = durable.filter(([filter]) => filters.includes(filter))
@@ -211,8 +212,9 @@ export class Subscribing implements SessionListener {
   }
 
   /**
-   * The filters take effect at once; the client is answered when they are logged.
-   * @param wantsHistory the replay ends at the stream's position, so the filters must start there to leave no gap
+   * Creates durable subscriptions. The filters take effect at once, and the client is answered when they are logged.
+   * @param wantsHistory whether a replay was requested. It ends at the stream's position, so the filters must start
+   * there to leave no gap.
    */
   #subscribeDurably(
     client: ClientState,

@@ -49,7 +49,10 @@ export class AbsentDevices {
     if (since !== undefined) this.#away.set(device, { since, atMs: this.needs.time.nowMs })
   }
 
-  /** Needs no deadline: log time advances only with new entries. */
+  /**
+   * Expires devices, at the root. No timer is needed, because expiry depends on log timestamps, which advance only with
+   * new entries.
+   */
   tick(): void {
     if (!this.needs.role.isRoot || this.needs.time.nowMs < this.#busyUntilMs) return
     const devices = this.#awayForTooLong()
@@ -65,7 +68,8 @@ export class AbsentDevices {
     const devices: (readonly [string, Timestamp])[] = []
     let filters = 0
     for (const [device, { since, atMs, isRestored = false }] of this.#away) {
-      // The ages of messages survive a restart, so frequent restarts do not keep a device for ever.
+      // For a device restored from disk, also use the archive's record of message ages. It survives restarts, so
+      // frequent restarts cannot keep a device for ever.
       const isOld = time.nowMs - atMs > limitMs || (isRestored && since <= archive.ages.olderThan(limitMs))
       if (!isOld || devices.length === maxConnectionsPerEntry || filters >= maxFilters) break
       if (loggedMs - unixMsOfTimestamp(since) <= limitMs) continue

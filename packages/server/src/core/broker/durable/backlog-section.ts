@@ -29,7 +29,11 @@ export interface BacklogSection {
   readonly takes: (topic: string) => boolean
 }
 
-/** @param chosen the client's current filters, including durable ones; @param after the last delivered index */
+/**
+ * Returns the section of the backlog that starts after `after`.
+ * @param after the last delivered index
+ * @param chosen the client's current filters, including durable ones
+ */
 export function sectionAfter(
   backlog: DurableBacklog,
   after: LogIndex,

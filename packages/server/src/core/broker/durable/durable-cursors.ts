@@ -1,9 +1,11 @@
 /**
- * Logs the cursors of durable subscriptions. A subscription follows its device's cursor, which costs no entry. One that
- * is not being read is held at its own position, logged before the device's cursor passes it.
+ * Logs the cursors of durable subscriptions. A subscription normally follows its device's cursor, which costs no log
+ * entry. A subscription that is not being read is "held": it gets its own cursor, which is logged before the device's
+ * cursor passes it.
  *
- * The device's cursor is that of its furthest connection. A connection does not get a filter that another one created
- * after its login, so such a filter is held from the start, and holds last while the device has several connections.
+ * The device's cursor is that of its furthest connection. A connection does not receive a filter that another
+ * connection created after its login. Such a filter is therefore held from the start, and filters stay held while the
+ * device has several connections.
  */
 import {
   maxPositionTerms,
@@ -33,8 +35,9 @@ export class DurableCursors {
   /** The cursor entries that are published but not yet applied, by device, oldest first. */
   readonly #pending = new Map<string, (readonly Cursor[])[]>()
   /**
-   * The filters that each connection receives from their cursors onwards. `reported`: the client confirms a held filter
-   * explicitly. `implied`: a filter that the client does not list is at the client's own position.
+   * The filters that each connection receives from their cursors onwards, and how a filter with its own cursor
+   * advances. `reported`: only when the client lists it in a confirmation. `implied`: also when it is not listed, to
+   * the client's position.
    */
   readonly #served = new WeakMap<ClientState, Map<string, 'implied' | 'reported'>>()
   /** The last confirmation of each client that reports no cursors. */
@@ -85,8 +88,10 @@ export class DurableCursors {
   }
 
   /**
-   * Call directly after publishing the entry that creates these filters.
-   * @param at where they begin. A stream that serves a held filter may still be behind the device's cursor.
+   * Gives new filters their own cursors if the device's cursor could skip their messages. Call directly after
+   * publishing the entry that creates them.
+   * @param at the log index at which the filters begin. It may be behind the device's cursor while the stream delivers
+   * another filter's backlog.
    */
   creating(client: ClientState, filters: readonly string[], at: LogIndex): void {
     const row = this.#rowOf(client)

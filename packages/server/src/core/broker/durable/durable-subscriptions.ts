@@ -54,7 +54,10 @@ export class DurableSubscriptions implements SessionListener {
     return deviceRowOf(this.needs.presence, client)?.durable ?? none
   }
 
-  /** Logged and requested filters; the latter may still exceed the limit. */
+  /**
+   * The client's durable filters, including requested ones that are not logged yet and may still be refused as too
+   * many.
+   */
   expectedOf(client: ClientState): readonly string[] {
     return [...this.of(client).map(([filter]) => filter), ...(this.#asked.get(client.id) ?? []).flat()]
   }

@@ -23,9 +23,10 @@ export function cursorsAtLogin(
 }
 
 /**
+ * Builds the backlog that a returning device's stream delivers.
  * @param choice the filters of the login
- * @param row the device's row, unless the client fetches held filters itself. It supplies the device's cursor for a
- * resumed session, whose backlog is only a position.
+ * @param row the device's row, or undefined if the client itself replays the filters that have their own cursors. The
+ * row supplies the device's cursor for a resumed session, whose backlog is only a position.
  */
 export function durableBacklogOf(
   { skippedRanges, cursors, confirmedUpTo }: Backlog,

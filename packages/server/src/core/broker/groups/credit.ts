@@ -18,7 +18,7 @@ interface Candidate {
   hasLast: boolean
 }
 
-/** What decides which members can take a job. */
+/** The properties of a job that decide which members can run it. */
 export interface Job extends Pick<LeaseRow, 'attempt' | 'isSuspect' | 'lackedBy'> {
   /** The job's topic, or undefined if its message has not been read yet. */
   readonly topic?: string | undefined
@@ -73,7 +73,7 @@ export class Credit {
     return this.#candidates.some((candidate) => this.#canTake(candidate, job))
   }
 
-  /** @returns the member that gets the job; undefined: none that can take it is free */
+  /** Assigns the job to a member. @returns the member's key, or undefined if no eligible member has free capacity */
   take(job: Job): string | undefined {
     const candidate = this.#next((each) => this.#canTake(each, job))
     if (candidate === undefined) return undefined

@@ -1,4 +1,4 @@
-/** What operators, metrics and returning MQTT sessions see of the groups. */
+/** Reports on consumer groups for operators, metrics and returning MQTT sessions. */
 import type { GroupReport } from '@jwp/protocol'
 import type { Group } from './group-rows.js'
 import { deadLettersOf, lossesAhead, openJobs } from './jobs-reader.js'
@@ -8,7 +8,10 @@ import { isShared } from '../mqtt-sessions/rows.js'
 export class GroupReports {
   constructor(private readonly needs: GroupParts) {}
 
-  /** Counts a new group's jobs while the log has them all. Later, only another server's history might. */
+  /**
+   * Counts each new group's jobs while they are all still in the log. Later, some may exist only in another server's
+   * history.
+   */
   tick(): void {
     const { groups, log } = this.needs
     for (const group of groups.uncounted)
@@ -87,7 +90,8 @@ export class GroupReports {
     const { groups, openReader, log, remoteReads } = this.needs
     const { filter, cursor, lifetime } = group.row
     const counted = groups.unassigned.get(group) ?? -1
-    // The history drops the QoS 0 messages of MQTT sessions without a trace.
+    // Recount a shared subscription whose cursor is older than the log, because the history drops its QoS 0 messages
+    // without recording a loss.
     const isCounted = counted >= 0 && (lifetime !== 'shared' || cursor >= log.base)
     if (isCounted && lost === 0) return counted
     const reader = openReader({ filters: [filter], broadcasts: false, start: cursor, end: Infinity })

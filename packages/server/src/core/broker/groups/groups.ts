@@ -109,7 +109,7 @@ export class Groups extends GroupRows {
     return row.lifetime === 'shared' && !this.needs.persistent.hasShare(`$share/${row.name}/${row.filter}`)
   }
 
-  /** The servers that have members. */
+  /** The servers that have connected members of any group. */
   ownerServers(): Set<PublisherId> {
     return new Set([...this.all.values()].flatMap(({ homes }) => [...homes.keys()]))
   }
@@ -283,7 +283,7 @@ export class Groups extends GroupRows {
       return
     }
     const reason = isExpired === true ? 'lease-expired' : 'member-lost'
-    // A lease keeps its key, so that an acknowledgement that is still on its way counts.
+    // Keep each lease's key, so that an acknowledgement that is still in flight can settle its job.
     for (const [key, lease] of leases) {
       const waiting = isLost
         ? { ...failed(group.row, lease, row.awayAt ?? entry.timestamp, reason), isSuspect: true }

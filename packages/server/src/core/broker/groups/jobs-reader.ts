@@ -99,9 +99,9 @@ export function readJobs(
 }
 
 /**
- * True for an expired message, and for a request that has timed out. A request's timeout is measured against the
- * log's timestamps, so no wall clock matters. The last one is recent whenever a job moves, since an assignment or a
- * settlement has just been logged.
+ * True for an expired message, and for a request that has timed out. A request's timeout is measured against the log's
+ * last timestamp, so no wall clock matters. That timestamp is recent whenever a job is dispatched, since an assignment
+ * or a settlement has just been logged.
  */
 export function hasExpired(
   needs: HistoryParts,

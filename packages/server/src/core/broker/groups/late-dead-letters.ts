@@ -20,7 +20,9 @@ export class LateDeadLetters {
 
   constructor(private readonly needs: GroupParts) {}
 
-  /** Call at the root, once its own dead letters are applied. */
+  /**
+   * Purges the dead letters of purged jobs. Call at the root, once the dead letters that it has published are applied.
+   */
   purge(): void {
     const { policies, groups, log, commit, ownEntries } = this.needs
     const purges = `${policies.version} ${log.lastEpoch}`
@@ -40,7 +42,10 @@ export class LateDeadLetters {
     }
   }
 
-  /** @param late gets the newest timestamp of a purged job's dead letter, by topic */
+  /**
+   * Finds the dead letters of purged jobs in a log range.
+   * @param late receives the timestamp of the newest such dead letter, by topic
+   */
   #find(late: Map<string, Timestamp>, filter: string, start: LogIndex, end: LogIndex): void {
     for (const { run } of this.#letters(filter, start, end))
       if (this.#isPurged(run)) late.set(run.topic!, run.firstTimestamp)

@@ -66,7 +66,10 @@ export class Members implements SessionListener {
     return [...(this.#byClient.get(client) ?? [])]
   }
 
-  /** @returns a refusal if it is known at once; a later one goes to `worker.ended` */
+  /**
+   * Joins the client to a consumer group.
+   * @returns the membership, or an immediate refusal. A later refusal is passed to `worker.ended`.
+   */
   join(client: ClientState, request: ConsumeRequest, worker: Worker): Membership | Refusal {
     const { groups, groupOperations, levelGate, readingRights } = this.needs
     if (!readingRights.mayUseFilter(client, request.filter)) return forbidden
@@ -220,7 +223,10 @@ export class Members implements SessionListener {
     ])?.whyNot
   }
 
-  /** @returns false: call again after the next turn */
+  /**
+   * Confirms a membership, delivers its jobs or ends it, according to the groups table.
+   * @returns false if it must be called again in the next turn
+   */
   #advance(membership: Membership): boolean {
     const { groups, groupOperations } = this.needs
     if (membership.isDeleted) {

@@ -11,7 +11,7 @@ import type { ConsumeRequest, Outcome } from '../common/commands.js'
 export interface Worker {
   /** Called when the membership is committed. */
   joined(): void
-  /** @param slices one message each, with the job numbers from `first` on */
+  /** Delivers jobs to the worker. @param slices one message per job; the jobs are numbered from `first` */
   take(slices: readonly Slice[], first: number, attempt: number, lease: string): void
   /** The group's count of missed jobs has increased. @param before the group's row when the member asked to join */
   missed(row: GroupRow, before: GroupRow | undefined): void

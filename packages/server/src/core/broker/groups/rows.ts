@@ -130,7 +130,10 @@ export interface Leaving {
   readonly away?: Absence | undefined
 }
 
-/** `member` is a serial number of the server that publishes the operation. */
+/**
+ * A change to one consumer group. `member` is the membership's serial number at the server that publishes the
+ * operation.
+ */
 export type Operation = { readonly group: string } & (
   | ({
       readonly does: 'join'
@@ -154,7 +157,10 @@ export type Operation = { readonly group: string } & (
       readonly error?: string | undefined
       readonly indexes: readonly LogIndex[]
     }
-  /** The root's operations name log indexes, so they are void in any other term. */
+  /**
+   * The root assigns new jobs. Like all operations with a `term`, this is ignored in any other term, where log indexes
+   * may differ.
+   */
   | {
       readonly does: 'assign'
       readonly term: string
@@ -196,7 +202,7 @@ const login = {
   generation: maybe(count),
 }
 const away = maybe(oneOf(absences))
-/** A character may take two code units. */
+/** The limit is doubled, because a character may take two UTF-16 code units. */
 const error = maybe(text(2 * maxErrorLength))
 const end = maybe(oneOf<NonNullable<Share['end']>>(['dead', 'missed', 'skipped']))
 const shares = list(record({ indexes, member: maybe(key), topic: maybe(topic), end }), 1_000_000)

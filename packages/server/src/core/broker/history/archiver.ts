@@ -18,10 +18,13 @@ import { rangesOf, within, without, type Range } from './storage/ranges.js'
 import { amountOf, intervalOf, Removals } from './eviction/removals.js'
 import { Rules, type Span } from './eviction/rules.js'
 
-/** A reader of many topics sorts one batch at a time. Larger batches put more messages of a topic into one chunk. */
+/**
+ * Size limits for one batch of the archive. A reader of many topics must sort a whole batch, but larger batches put
+ * more messages of a topic into one chunk.
+ */
 const maxBatchTopics = 1_024
 const maxBatchRuns = 8_192
-/** A write takes no further batch once it needs this share of the free disk space. */
+/** No further batch is added to a write once the write needs this share of the free disk space. */
 const maxWriteShare = 1 / 8
 const expireEveryMs = 1_000
 /**
@@ -101,7 +104,7 @@ export class Archiver implements LogProjection {
     return this.needs.losses.ofPending(this.#rules())
   }
 
-  /** Archives the oldest entries of the log. @returns up to where the log may drop them now */
+  /** Archives the oldest entries of the log. @returns the index up to which the log may drop entries */
   archive(upTo: LogIndex, old: OldEntries): LogIndex {
     const { log, archive } = this.needs
     if (upTo <= log.base) return upTo
@@ -148,7 +151,10 @@ export class Archiver implements LogProjection {
     return isChanged || this.#eviction.isOverCapacity ? time.nowMs : this.#nextExpiryMs
   }
 
-  /** Stores what is staged in the archive. On a disk, the input `history-stored` follows. */
+  /**
+   * Stores the archive's staged changes. With a disk, the write is asynchronous, and ends with the `history-stored`
+   * input.
+   */
   write(): void {
     const { archive, outbox, options, time, lossLedger } = this.needs
     this.#resumeLosses()
@@ -298,7 +304,10 @@ export class Archiver implements LogProjection {
       }
   }
 
-  /** The chunks that the rules keep. @param newer each topic's messages in the log after those seen so far */
+  /**
+   * Groups the slices into chunks by topic, and returns the chunks that the retention rules keep.
+   * @param newer by topic, the totals of the log's messages that follow those processed so far; updated in place
+   */
   #keep(slices: readonly Slice[], rules: Rules, newer: Map<string, Totals>): LooseChunk[] {
     const { logTopics, policies } = this.needs
     const whyNot = this.#eviction.admission(rules)

@@ -1,4 +1,7 @@
-/** Tells a partition from a crash, as far as that is possible: a dead server refuses connections, and others are silent. */
+/**
+ * Distinguishes a network partition from a crash, as far as possible: connections to a crashed server are refused,
+ * whereas those to a partitioned server get no answer.
+ */
 import { sameEndpoint, type PublisherId } from '@jwp/protocol'
 import type { CommonParts } from '../common/parts.js'
 

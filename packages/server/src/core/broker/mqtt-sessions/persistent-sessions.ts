@@ -50,7 +50,10 @@ const maxResends = 8_192
 /** How long resend records are kept, since a crashed server may restart with the original messages on its disk. */
 export const keepResendsMs = 86_400_000
 
-/** A shared empty list. Most progress rows have no exceptions, and each stays in memory as long as its log entry. */
+/**
+ * A shared empty list, to save memory: the lists in most progress rows are empty, and each row is kept as long as its
+ * log entry.
+ */
 const none: readonly never[] = []
 
 interface EntryContext {
@@ -60,8 +63,8 @@ interface EntryContext {
 
 export class PersistentSessions extends SessionRows {
   /**
-   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of its
-   * `LogRun`.
+   * The log indexes of duplicates and cancelled wills, which no subscriber gets. Each is the first message of a uniform
+   * run, which may be part of a mixed run.
    */
   readonly voids = new Set<LogIndex>()
   /** When this server applied the end of each offline session, by its monotonic clock. */
@@ -115,8 +118,8 @@ export class PersistentSessions extends SessionRows {
   }
 
   /**
-   * Detects duplicates and cancelled wills. Only the first message of each batch is checked, since a will or a possible
-   * duplicate always begins a new batch.
+   * Detects duplicates and cancelled wills. Only the first message of each uniform part of the run is checked, since a
+   * will or a possible duplicate always begins such a part.
    */
   applyActivities(run: LogRun, first: LogIndex): void {
     for (let k = 0; k < run.count; k = uniformEnd(run, k))
@@ -200,7 +203,8 @@ export class PersistentSessions extends SessionRows {
         if (isHolder && operation.keepsFormer === true) this.#keepFormer(index, key, filter, operation.at)
         const after = this.get(key, 's', filter)?.after ?? commonIndex(this.needs.log, operation.at, index)
         const options = { qos, noLocal, retainAsPublished, identifier, after }
-        // The filters of one request mostly share a row.
+        // Reuse the previous row object if it is equal, since the filters of one SUBSCRIBE usually have the same
+        // options.
         if (!isSameRow(this.#lastRow, options)) this.#lastRow = defined(options)
         if (isHolder) this.set(index, key, ['s', filter], this.#lastRow)
         return

@@ -23,7 +23,7 @@ export interface SessionRow {
   readonly username: string
   /** The client id as shown to operators, abbreviated if long. */
   readonly clientId: string
-  /** Identifies and orders the session's connections. This is the value of the latest one, which owns the session. */
+  /** The id of the session's latest connection, which owns the session. Later connections have higher stamps. */
   readonly stamp: number
   readonly home: PublisherId
   /** The `stamp` (ordered connection id) of the connection that created the session. */
@@ -130,7 +130,10 @@ export function deliveredTest(progress: ProgressRow): (row: FormerRow) => boolea
   return ({ after, until }) => until <= upTo && !open.some((index) => after < index && index <= until)
 }
 
-/** A packet id under which a message was received. */
+/**
+ * The record of a received QoS 2 message whose packet id has not been released: the message's hash, and the id of the
+ * connection that sent it.
+ */
 export interface ReceiptRow {
   readonly hash: number
   readonly stamp: number

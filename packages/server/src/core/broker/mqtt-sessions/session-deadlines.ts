@@ -28,8 +28,8 @@ const checkEveryMs = 200
  */
 const outnumberedGraces = 30
 /**
- * The will grace periods to wait for a server that is silent rather than refusing connections. It may be partitioned,
- * with all its clients alive.
+ * The number of will grace periods to wait for a server that does not answer, as opposed to refusing connections. It
+ * may be partitioned, with all its clients alive.
  */
 const silentGraces = 3
 /** The time that a rejoined server gets to catch up with the log and announce that it is alive. */
@@ -146,7 +146,7 @@ export class SessionDeadlines {
       const isConnected = row !== undefined && row.endedAt === undefined
       if (isConnected && lost.has(row.home))
         this.#log({ does: 'lose', key, stamp: row.stamp, term: log.lastEpoch! })
-      // Log time can jump ahead, which must expire nothing early.
+      // Also measure expiry on the monotonic clock, so that a jump in log timestamps expires no session early.
       const endedMs = persistent.endedMs(key) ?? -Infinity
       if (
         row?.endedAt !== undefined &&

@@ -1,4 +1,7 @@
-/** Which account a session belongs to. Its key is a hash, so that the next owner of a name inherits nothing. */
+/**
+ * Determines which account an MQTT session belongs to. The session's key is a hash that includes the account, so a new
+ * account with the same user name inherits no sessions.
+ */
 import type { Platform } from '@jwp/protocol'
 import { hasExternalUsers, externalAccountId } from '../accounts/external-user.js'
 import { maxShownId } from '../common/connection-change.js'

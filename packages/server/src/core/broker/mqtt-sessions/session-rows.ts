@@ -102,7 +102,9 @@ export abstract class SessionRows extends KeyedTable<unknown> {
   readonly #sessions = new Map<string, rows.SessionRow>()
   readonly #connectedAt = new Map<string, number>()
   readonly #shares = new Map<string, number>()
-  /** The number of resend records, plus the sessions that may still get some. */
+  /**
+   * The number of records of possibly resent messages, plus the number of sessions that may still create such records.
+   */
   #resending = 0
   /** Called when a session's subscriptions or its progress change. */
   onPending: (key: string) => void = () => undefined

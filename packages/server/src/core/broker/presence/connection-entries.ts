@@ -63,7 +63,7 @@ export function applyLogout(edit: PresenceEdit, server: PublisherId, body: Logou
 
 export function applyGone(edit: PresenceEdit, { server, connections, devices = [] }: GoneBody): void {
   const { state, setRow } = edit
-  // A device that has reconnected since, even briefly, stays.
+  // Remove the expired devices, except those that have reconnected, even briefly, since the root listed them.
   for (const [recipient, since] of devices)
     if (state.row(recipient)?.awaySince === since) setRow(recipient, undefined)
   if (connections === undefined)
@@ -71,7 +71,7 @@ export function applyGone(edit: PresenceEdit, { server, connections, devices = [
   else for (const [number, recipient] of connections) abandonMove(edit, recipient, server, number)
 }
 
-/** The next owner of this name inherits no backlog. */
+/** Removes all presence rows of a user, so that a new account with the same name inherits no backlog. */
 export function forgetUser(edit: PresenceEdit, username: string): void {
   for (const recipient of edit.state.recipientsOf(username)) {
     const row = edit.state.row(recipient)
@@ -81,7 +81,10 @@ export function forgetUser(edit: PresenceEdit, username: string): void {
   }
 }
 
-/** A redirected user has not arrived. Ignored if it has, or has moved again since. */
+/**
+ * Marks a redirected user as offline because it did not reconnect in time. Does nothing if it has reconnected, or was
+ * redirected again.
+ */
 function abandonMove(edit: PresenceEdit, recipient: string, server: PublisherId, number: number): void {
   const row = edit.state.row(recipient)
   if (row?.moving?.[0] !== server || row.moving[1] !== number) return

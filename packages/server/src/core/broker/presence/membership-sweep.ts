@@ -111,7 +111,8 @@ export class MembershipSweep implements TreeListener {
 
   tick(): void {
     const { time, role } = this.needs
-    // Only the root times out. If a server below did, after a clock jump, the root would wait in vain.
+    // Only the root abandons a poll of live servers on timeout. If another server did so after a clock jump, the root
+    // would wait in vain for its answer.
     if (!role.isRoot) return
     if (this.#sweep !== undefined && time.nowMs >= this.#sweep.deadlineMs) {
       // A server is slow or hostile. Retry rather than guess that it is gone.
@@ -154,7 +155,8 @@ export class MembershipSweep implements TreeListener {
       links.send(requester, { type: 'ROLL_ANSWER', number, homes: [...present] })
       return
     }
-    // A root that steps down releases its children, which are not gone.
+    // Declare no server gone if this server has stopped being root: it released its children, so their answers are
+    // missing.
     if (!this.needs.role.isRoot) return
     const missing = new Set(
       expected.filter((server) => !present.has(server) && presence.isOwnerServer(server)),

@@ -4,8 +4,8 @@ import type { Presence } from './presence.js'
 
 const maxListedOnline = 4_096
 /**
- * Half of the clients' line limit, leaving room for the rest of the login reply. Matters only for names from earlier
- * versions, which may consist of control characters at six bytes each.
+ * The size limit of the list: half of a client's line limit, leaving space for the rest of the login reply. Only user
+ * names from earlier releases can reach it, since they may consist of control characters, at six bytes each.
  */
 const maxListedBytes = 1_048_576
 /** Shorter names are not measured: a full list of them fits even if every character is escaped. */
@@ -23,7 +23,7 @@ export function onlineList(presence: Pick<Presence, 'online'>): { online: string
   return { online }
 }
 
-/** Upper bound as JSON, including quotes and a comma. */
+/** An upper bound of the name's size in a JSON array, including quotes and a comma. */
 function bytesInList(username: string): number {
   return username.length < measuredFromLength
     ? longestEscapeBytes * username.length + 3

@@ -27,7 +27,10 @@ import type { CommonParts } from '../common/parts.js'
 export interface PresenceTrackerNeeds extends CommonParts {
   readonly presence: Pick<Presence, 'connectionsAt' | 'isConnected' | 'row'>
   readonly durableCursors: Pick<DurableCursors, 'confirmed' | 'isPending'>
-  /** How far the log has been written to a client, and how far that was at least `settledAfterMs` ago. */
+  /**
+   * The log index up to which data was written to a client: at least `settledAfterMs` ago (`settledUpTo`), and by now
+   * (`writtenUpTo`).
+   */
   readonly streams: Record<'settledUpTo' | 'writtenUpTo', (client: ClientId) => LogIndex>
 }
 
@@ -79,7 +82,7 @@ export class PresenceTracker implements LogProjection, SessionListener {
 
   constructor(private readonly needs: PresenceTrackerNeeds) {}
 
-  /** Named users connected here. */
+  /** The number of this server's connections that belong to named users. */
   get count(): number {
     return this.#locals.size
   }
@@ -255,7 +258,10 @@ export class PresenceTracker implements LogProjection, SessionListener {
     return options.timing.confirmEveryMs + confirmPerServerMs * deadpool.members.length
   }
 
-  /** Publishes one shared offset, listing separately the connections that lag far or are behind the previous one. */
+  /**
+   * Publishes one consumer offset for this server's connections. Those that lag far behind the rest, or behind the
+   * previously published offset, are listed separately.
+   */
   #confirm(): void {
     const { log } = this.needs
     const logged = [...this.#byNumber.values()].filter((local) => local.logged)
@@ -264,7 +270,8 @@ export class PresenceTracker implements LogProjection, SessionListener {
       .sort(([, a], [, b]) => b - a)
     if (offsets.length === 0) return
     const first = offsets[0]![1]
-    // Offsets of clients that do not confirm advance with time alone.
+    // Publish again later, because the offset of a client that cannot confirm advances as its writes age, even without
+    // new messages.
     if (logged.some((local) => this.#certainOf(local) < this.#positionOf(local))) this.#due = true
     const near = offsets.filter(
       ([, at], k) =>

@@ -12,7 +12,10 @@ const searchedEntries = 65_536
 
 interface Progress {
   readonly client: ClientState
-  /** The parent holds all ids up to this one; `heldBeyond` has later ones. */
+  /**
+   * The parent server has a copy of all the session's messages up to this id. `heldBeyond` lists the later ids that it
+   * also has.
+   */
   held: number
   readonly heldBeyond: Set<number>
   logged: number
@@ -187,8 +190,9 @@ export class Acknowledgements implements LogProjection, SessionListener {
   }
 
   /**
-   * A resumable client buffers its messages until they are logged. It cannot rely on their delivery, since it may not
-   * subscribe to their topic or may miss them in a gap.
+   * Also sends a `logged` acknowledgement to a resumable client at ack level `held`, which buffers its messages until
+   * they are logged. It cannot wait for their delivery instead, since it may not subscribe to their topics, or may miss
+   * them in a gap.
    */
   #acknowledgeLogged(progress: Progress): void {
     const { client, logged, acknowledgedLogged } = progress

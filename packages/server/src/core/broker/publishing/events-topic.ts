@@ -7,7 +7,10 @@ import type { ServerEvent } from '../../base/events.js'
 import { besideOwnFields } from '../../base/event-fields.js'
 import type { TableParts } from '../mqtt-sessions/parts.js'
 
-/** Only rare topology events. Logins are reported as presence. */
+/**
+ * The kinds of event that are published: only topology changes, which are rare. Logins are reported as presence
+ * instead.
+ */
 const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['event']>([
   'became-root',
   'became-child',
@@ -22,7 +25,10 @@ const publishedKinds: ReadonlySet<ServerEvent['event']> = new Set<ServerEvent['e
   'drain-ended',
   'leaving',
 ])
-/** Events buffered while this server is an orphan; the oldest are dropped. */
+/**
+ * The most events that may wait to be published, as they do while this server has no parent. The oldest are dropped
+ * first.
+ */
 const maxWaiting = 64
 
 export class EventsTopic {

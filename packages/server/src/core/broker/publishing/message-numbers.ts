@@ -28,8 +28,8 @@ export class MessageNumbers {
   constructor(private readonly needs: MessageNumbersNeeds) {}
 
   /**
-   * False for a duplicate, which is acknowledged again.
-   * @throws InvalidCommand
+   * Whether the session has not sent this sequence number before. A duplicate is acknowledged again.
+   * @throws InvalidCommand if the number is too far ahead
    */
   isNew(session: NumberedSession, id: number): boolean {
     this.#catchUp(session)

@@ -5,7 +5,10 @@
 import { maxIdWindow, type LogIndex, type LogRun, type MessagePlace } from '@jwp/protocol'
 import { conflictsTopic } from '../common/message-codec.js'
 
-/** Covers all messages that a client may have in flight, and bounds the cost of one that does not read. */
+/**
+ * The most ranges to keep: enough for all messages that a client may have in flight, while bounding the memory used for
+ * a client that does not read.
+ */
 const maxRanges = maxIdWindow
 
 export class MessagePositions {

@@ -40,7 +40,7 @@ export class Publishing {
   /**
    * Publishes a message from a logged-in client.
    * @param id the sequence number, if the client numbers its messages. `Acknowledgements` then reports the commit.
-   * @returns the entry to wait for otherwise
+   * @returns for an unnumbered message, the log entry whose commit the caller can wait for
    * @throws RefusedMessage, or InvalidCommand for a wrong sequence number
    */
   publish(client: ClientState, message: Message, id?: number): PendingEntry {
@@ -177,7 +177,7 @@ export class Publishing {
     return { body, topic, retain: isRetained ? retainMarkOf(payload) : undefined }
   }
 
-  /** The properties by which an MQTT responder answers the request of a session. */
+  /** The MQTT 5 response topic and correlation data that let an MQTT responder answer a JWP client's request. */
   #replyAddressOf(client: ClientState, { timeoutMs }: Message, id?: number): StoredProperties | undefined {
     const { levelGate, platform } = this.needs
     if (timeoutMs === undefined || id === undefined || !isNumbering(client)) return undefined
@@ -204,7 +204,8 @@ export class Publishing {
       const received = options.strict === undefined && { received: Math.ceil(wallClock.hybridMs / 1_000) }
       meta = { ...meta, ttl: expirySeconds, ...received }
     }
-    // Only this server knows the rules of the login. MQTT requires that even a denied response topic is forwarded.
+    // Record whether the publisher may direct replies to its response topic, since only this server knows the login's
+    // ACLs. MQTT requires the topic to be forwarded even if it is denied.
     const chosen =
       meta?.props === undefined ? undefined : decodeProperties(meta.props, platform).responseTopic
     if (chosen !== undefined) meta = { ...meta, mayReply: mayDirectReply(permissions.now, member, chosen) }
@@ -235,7 +236,7 @@ export class Publishing {
   /** @throws RefusedMessage */
   #conditional(client: ClientState, message: StoredMessage, replaces: number): StoredMessage {
     const { options, codec } = this.needs
-    // In the default mode, both sides of a partition could succeed.
+    // Compare-and-set needs strict mode: in the default mode, it could succeed on both sides of a partition.
     if (options.strict === undefined) throw notPublished('ifLast needs a cluster in strict mode', 'malformed')
     if (message.retain === undefined || !isNumbering(client) || !client.features.wantsPositions)
       throw notPublished('ifLast needs retain, and the features ack and places', 'malformed')
@@ -265,8 +266,8 @@ export class Publishing {
   }
 
   /**
-   * A rejected message's id stays open, since only the client knows whether it also sent it elsewhere. Later messages
-   * wait until the client withdraws the id.
+   * Tells the client that its message was rejected. The sequence number stays unused, since only the client knows
+   * whether it also sent the message to another server. Later messages wait until the client withdraws the number.
    * @throws InvalidCommand
    */
   #refuse(client: ClientState, id: number | undefined, { message: info, reason }: RefusedMessage): void {

@@ -150,7 +150,8 @@ export class Conditions {
       if (logged === undefined) continue
       const { topic, timestamp, message } = logged
       const before = this.#changes.get(topic)?.[1] ?? this.needs.retained.of(topic)?.timestamp ?? 0
-      // An expiry removes only the message that it names, so it must not fail the next holder of a lease.
+      // An expiry removes only the message that it names. It must not change a newer message's version, or a
+      // compare-and-set by the next holder of a lease would fail.
       if (message !== undefined) change(topic, NaN)
       else if (before <= timestamp) change(topic, before === timestamp || before === 0 ? 0 : NaN)
     }

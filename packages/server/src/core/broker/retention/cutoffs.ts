@@ -1,7 +1,7 @@
 /**
- * What the policies had expired when one of them changed. The log or a backlog may still hold those messages, and a
- * longer limit must not show them again. Ages are measured locally, so the server that makes the change records them in
- * its entry. Older servers ignore these fields.
+ * A cutoff records which messages had already expired when a retention policy changed. The log or a backlog may still
+ * hold those messages, and a longer limit must not make them readable again. Message ages are measured locally, so the
+ * server that makes the change puts the cutoffs in its log entry. Older servers ignore these fields.
  */
 import {
   count,
@@ -20,7 +20,7 @@ import {
 import { TopicTree } from '../common/topic-tree.js'
 import { PolicyIndex } from './policy-index.js'
 
-/** What one policy had expired of each of its topics. */
+/** Which messages had expired under one policy, in each of its topics. */
 export interface Expired {
   /** The messages up to this timestamp had expired by age or size. */
   readonly upTo: Timestamp

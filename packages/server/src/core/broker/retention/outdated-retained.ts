@@ -1,4 +1,7 @@
-/** Clears a retained message whose successor did not fit, since late subscribers would take it for the current value. */
+/**
+ * Clears a topic's retained message when its replacement exceeds the quota, since new subscribers would mistake the old
+ * message for the current value.
+ */
 import type { LogIndex } from '@jwp/protocol'
 import type { CommonParts } from '../common/parts.js'
 import type { Retained } from './retained.js'
@@ -6,7 +9,10 @@ import { encodeClearOf } from './retained-merge.js'
 
 type OutdatedNeeds = CommonParts & { readonly retained: Pick<Retained, 'of'> }
 
-/** Call before the successor is published. Subscribers are not told, as an empty message would mean "deleted" to them. */
+/**
+ * Clears the topic's retained message. Call before the replacement is published. No empty message is delivered, since
+ * subscribers would read that as a deletion.
+ */
 export function clearOutdated(needs: OutdatedNeeds, topic: string): void {
   const { retained, levelGate, ownEntries, turnChanges, platform } = needs
   const clearBefore = (index: LogIndex): void => {

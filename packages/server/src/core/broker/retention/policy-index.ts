@@ -42,7 +42,8 @@ export function limitsOf(heads: PolicyRow['heads']): PolicyLimits {
     const longest = Math.max(...all.map((each) => each[name] ?? Infinity))
     if (longest < Infinity) limits[name] = longest
   }
-  // Changes that limit different things leave no limit, which must not read as a removal.
+  // Concurrent changes that limit different things, such as age and bytes, leave no limit at all. Return an explicit
+  // unlimited count, since empty limits mean a removed policy.
   return hasLimit(limits) ? limits : { messages: unlimited }
 }
 

@@ -17,7 +17,7 @@ export const clearsTable = keyedTable<Clear>(
   record({ timestamp: count, index: count, source: maybe(pair(text(64), count)) }),
 )
 
-/** The newest clears are always kept. Older ones are dropped in batches. */
+/** The number of most recent clears that are always kept. Older ones are dropped in batches. */
 const keptClears = 10_000
 
 /** The most recent clears, by topic. */

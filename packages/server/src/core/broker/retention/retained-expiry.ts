@@ -11,7 +11,10 @@ export interface RetainedExpiryNeeds extends CommonParts {
 }
 
 const checkEveryMs = 1_000
-/** A check visits every row that can expire, so the next one waits in proportion. */
+/**
+ * An expiry check visits every retained message that can expire, so checks are spaced to average at most this many
+ * messages per millisecond.
+ */
 const rowsPerMs = 20
 const maxClears = 4_096
 

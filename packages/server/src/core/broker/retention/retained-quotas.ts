@@ -10,8 +10,8 @@ export interface RetainedQuotaNeeds {
 }
 
 /**
- * A message that replaces a larger or equal one always fits, unless taking over the topic would exceed its user's
- * share.
+ * Checks a retained message against the quotas. One that replaces a message of the same or a larger size always fits,
+ * unless it takes the topic over from another user and so exceeds its own user's share.
  * @returns the refusal text, or undefined if the message fits, in which case its quota is claimed
  */
 export function whyNotRetained(

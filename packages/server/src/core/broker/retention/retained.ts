@@ -175,7 +175,10 @@ export class Retained implements TableProjection {
     return step?.index === index && step.row === undefined ? step.before : undefined
   }
 
-  /** Whether nothing has replaced this applied message, or undone its clear. */
+  /**
+   * Whether the applied message at `index` is still the topic's retained message or, if it cleared the topic, whether
+   * the topic is still empty.
+   */
   isCurrent({ topic, retain }: Pick<LogRun, 'retain' | 'topic'>, index: LogIndex): boolean {
     return this.#rows.get(topic!)?.index === (retain === 'clear' ? undefined : index)
   }
@@ -339,7 +342,10 @@ export class Retained implements TableProjection {
       if (timestamp <= purge.before) this.#put(index, topic, undefined)
   }
 
-  /** Skips a change if the member's row is no longer the one that its server saw. */
+  /**
+   * Applies changes to a room member's row. A conditional change is skipped if the row has changed since the publishing
+   * server read it.
+   */
   #changeMember(run: LogRun, first: LogIndex): void {
     const { platform, recentLeaves } = this.needs
     for (let k = 0; k < run.count; k++) {
@@ -411,7 +417,7 @@ export class Retained implements TableProjection {
     this.#changes++
     this.#steps.push({ index, topic, row, before })
     const isSameOwner = this.#count(row, 1) === this.#count(before, -1)
-    // A larger message for this topic may still be in flight.
+    // Settle the topic's quota claim only for this message's size, since a larger message may still be in flight.
     this.usage.bytes.settle(topic, row && bytesOf(row) - (isSameOwner ? bytesOf(before) : 0))
     this.usage.topics.settle(topic)
     if (row === undefined) this.#tree.delete(topic)

@@ -166,7 +166,10 @@ export class EntryRules {
     )
   }
 
-  /** An operator who did not see the cluster's rules may only add denials to them. */
+  /**
+   * Whether an ACL change is admitted. Its author did not see the cluster's rules, so only denials are, unless the
+   * cluster has no rules.
+   */
   admitsRule(verdict: Verdict): boolean {
     return verdict === 'deny' || this.needs.permissions.size === 0
   }

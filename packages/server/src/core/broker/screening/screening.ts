@@ -66,7 +66,8 @@ export class Screening implements Screens {
     const { sessions, outbox } = this.needs
     for (const client of [...sessions.all()]) {
       const isLoggedIn = (client.member ?? client.registered) !== undefined
-      // An adapter cannot write to a client without a session.
+      // Close an MQTT client at once instead of letting it wait, since its adapter cannot write to it after the session
+      // is removed.
       if (isLoggedIn && outbox.adapter?.owns(client.id) !== true) {
         sessions.remove(client.id, { reason: 'server-unavailable' })
         this.#waiting.push(client)

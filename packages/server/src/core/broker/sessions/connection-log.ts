@@ -18,7 +18,7 @@ import { reasonOf, type Departure, type SessionListener } from '../common/sessio
 export interface PastConnection extends Pick<ClientIdentity, 'clientId' | 'protocol'> {
   readonly username: string
   readonly disconnect: Disconnection
-  /** When the connection began. Absent: the record is from the log, not from its own server. */
+  /** When the connection began. Absent if the record was derived from the log because the client's server was lost. */
   readonly openedMs?: number
 }
 
@@ -105,8 +105,9 @@ export class ConnectionLog implements SessionListener {
   }
 
   /**
-   * A lost server reports nothing, so the others remember its clients.
-   * @returns the change, with a better reason if the client has returned before the log declared its server gone
+   * Records the disconnects of a lost server's clients, which that server cannot report itself.
+   * @returns the change, with `taken-over` replaced by `server-lost` if the client reconnected before the log declared
+   * its server gone
    */
   changed(change: ConnectionChange): ConnectionChange {
     const { log, role, self, lostServers } = this.needs
@@ -169,5 +170,5 @@ export class ConnectionLog implements SessionListener {
   }
 }
 
-/** A substring would keep the whole request in memory. */
+/** Copies a string, since a substring would keep the whole request in memory. */
 const copyOf = (text: string): string => JSON.parse(JSON.stringify(text)) as string

@@ -38,7 +38,10 @@ export class ConnectionUsage implements SessionListener {
     return this.#held.get(client)?.replaces !== undefined
   }
 
-  /** After a second login, what the connection holds belongs to the new user. */
+  /**
+   * Counts a login against its user. After a second login on one connection, the connection's usage moves to the new
+   * user.
+   */
   loggedIn(id: ClientId, user: string, login: number, mqttId?: string): void {
     const { memory = 0, login: before = 0, queues = 0 } = this.#remove(id) ?? {}
     const earlier = mqttId === undefined ? undefined : this.#byMqttId.get(mqttId)

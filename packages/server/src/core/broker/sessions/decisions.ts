@@ -6,7 +6,9 @@ import type { ClientState } from '../common/client-state.js'
 import type { ReadFlow } from './read-flow.js'
 import type { SessionListener } from '../common/session-listener.js'
 
-/** Queue limit; large enough for the input in flight when reading pauses. */
+/**
+ * The most commands queued per client. It is large enough for the input that is still in flight when reading pauses.
+ */
 const maxQueuedCommands = 4_096
 
 export interface Decision {
@@ -34,7 +36,7 @@ export class Decisions implements SessionListener {
     return this.#queued.has(client)
   }
 
-  /** Pending requests from this address. */
+  /** The number of pending logins and registrations from this address. */
   countFrom(addressGroup: string): number {
     let count = 0
     for (const client of this.#open.keys()) if (client.addressGroup === addressGroup) count++

@@ -39,7 +39,10 @@ export class ExpiredPublishers extends KeyedTable<Expiry> {
     return (this.rows.get(publisher) ?? this.#unstored.get(publisher))?.[0] ?? 0
   }
 
-  /** Entries up to this number are duplicates, because no server lets a client use their numbers again. */
+  /**
+   * The sequence number up to which an expired publisher's entries count as duplicates. Only replicated expiries count,
+   * because no server lets a client reuse their numbers.
+   */
   duplicatesUpTo(publisher: PublisherId): number {
     return this.rows.get(publisher)?.[0] ?? 0
   }

@@ -34,7 +34,10 @@ const userShape = text(8 * maxUsernameBytes)
 export const publisherOwnersTable = keyedTable<string>('publisher-owners', userShape)
 
 const maxPerEntry = 1_000
-/** The body of a `keep` entry that names owners. One that renews sessions lists only their ids. */
+/**
+ * The body of a `keep` entry that records publishers' users. A `keep` entry that renews sessions lists only their ids
+ * instead.
+ */
 const ownersShape = list(pair(publisherShape, userShape), maxPerEntry)
 /** If a publisher's first log entry is a no-op (`barrier`) rather than a message, its body may name the user. */
 const firstBarrierShape = record({ user: userShape })
@@ -49,7 +52,7 @@ const isSessionPublisher = (publisher: PublisherId): boolean => !publisher.inclu
 
 /** Maps each publisher to its user. Entries must be applied to `Sessions` before this table. */
 export class PublisherOwners extends KeyedTable<string> {
-  /** Owners that this server knows, and the table does not. */
+  /** The users of publishers that this server knows locally, but that are not in the replicated table. */
   readonly #unstored = new Map<PublisherId, string>()
   /** The sessions that this server has admitted, and whose owners it has not logged yet. */
   readonly #toLog = new Set<PublisherId>()
@@ -161,8 +164,9 @@ export class PublisherOwners extends KeyedTable<string> {
   }
 
   /**
-   * @param named the user that the publisher's first entry names. If that entry is a withdrawal, only the admitting
-   * server knows the user.
+   * Records the user of a new publisher.
+   * @param named the user in the publisher's first entry. If that entry only withdraws a sequence number, the user is
+   * known only to the server that admitted the session.
    */
   #began(publisher: PublisherId, named: string): void {
     if (!isSessionPublisher(publisher)) return void this.#servers.add(publisher)

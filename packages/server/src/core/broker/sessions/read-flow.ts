@@ -10,7 +10,7 @@ export type PauseReason = 'deciding' | 'too-fast' | 'subscribing' | 'not-reading
 
 export interface ReadFlowNeeds {
   readonly outbox: Pick<ClientOutput, 'push'>
-  /** Reading resumes; buffered input is still to come. */
+  /** Called when reading from the client resumes, before its buffered input arrives. */
   readonly onResumed: (client: ClientState) => void
 }
 
@@ -41,7 +41,8 @@ export class ReadFlow implements SessionListener {
   }
 
   /**
-   * Whether the server has paused or throttled the client, for a reason other than the client not reading its replies.
+   * Whether the server has paused or throttled the client. Always false while the client is paused for not reading its
+   * replies, even if other reasons apply too.
    */
   isPausedByServer(client: ClientState): boolean {
     return (this.isPaused(client) || this.#throttled.has(client)) && !this.#paused['not-reading'].has(client)

@@ -86,7 +86,7 @@ export class Sessions implements LogProjection {
     return this.#byPublisher.has(publisher)
   }
 
-  /** Sessions and servers that the applied log tracks. */
+  /** The number of publishers (sessions and servers) whose sequence numbers the applied log tracks. */
   get publisherCount(): number {
     return this.#appliedNumbers.size
   }

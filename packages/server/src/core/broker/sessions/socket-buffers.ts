@@ -15,8 +15,9 @@ interface Holder {
 }
 
 /**
- * The heaviest user loses its largest buffers first. Before its login, a client counts under its address.
- * @param buffers each client's incomplete input and unsent output
+ * Closes connections to free `excessBytes`, starting with the largest buffers of the user that has the most buffered.
+ * Clients that have not logged in are grouped by address.
+ * @param buffers the size of each client's incomplete input and unsent output
  */
 export function shedBuffers(
   { sessions, outbox }: SocketBuffersNeeds,
@@ -45,7 +46,8 @@ export function shedBuffers(
     const client = sessions.get(id)
     if (client === undefined) continue
     const why = unavailable('the socket buffers of this server are full (--quota-memory)')
-    // Client libraries treat this refusal as fatal, whereas they resume after a plain close.
+    // Do not send this refusal to JWP's client libraries: they treat it as fatal, whereas they resume after a plain
+    // close.
     if (!client.features.isNegotiated)
       outbox.sendToClient(id, { type: 'refused', request: 'connection', ...why })
     outbox.push({ type: 'close-client', client: id, dropsUnsent: true })

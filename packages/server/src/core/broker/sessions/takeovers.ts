@@ -102,8 +102,8 @@ export class Takeovers implements LogProjection, TreeListener {
   }
 
   /**
-   * The new log lacks some resumption entries. Announce even sessions that were never resumed, so that a server whose
-   * entry was compacted responds.
+   * Announces all local sessions again, because the log may lack their resumption entries. This includes sessions that
+   * were never resumed, so that a server with a newer resumption responds even if its entry was compacted.
    */
   republish(): void {
     for (const session of this.needs.sessions.numbered()) this.#announce(session)
@@ -150,7 +150,7 @@ export class Takeovers implements LogProjection, TreeListener {
     this.#pending.push([session.id, session.stamp, session.mark])
   }
 
-  /** Every server ignores a malformed body alike. */
+  /** The session resumptions in a `resumed` entry. A malformed body yields none, on every server alike. */
   #holdingsOf(entry: LogEntry): readonly SessionHolding[] {
     return bodyOf(entry, resumedBodyShape, this.needs.platform)?.sessions ?? []
   }

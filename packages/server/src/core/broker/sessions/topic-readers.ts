@@ -1,6 +1,7 @@
 /**
  * The subscription index: a map of exact filters and a trie of those with wildcards, so a lookup depends on the topic's
- * length, not on the number of clients. Results from the trie are cached until a matching filter is added or removed.
+ * length, not on the number of clients. Results from the trie are cached. Adding or removing any wildcard filter clears
+ * the whole cache.
  */
 import { isExactFilter, type ClientId } from '@jwp/protocol'
 import { TopicTree } from '../common/topic-tree.js'

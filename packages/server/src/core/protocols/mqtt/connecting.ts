@@ -9,7 +9,10 @@ import { reasons, type Connect } from './packets.js'
 import { isBridgeState, submit } from './receiving.js'
 import type { Rejection } from './refusals.js'
 
-/** How long a live server gets to log the previous connection's final progress. A dead one costs this delay. */
+/**
+ * How long to wait for the previous connection's server to log that connection's final progress. If the server is dead,
+ * CONNACK is delayed by this long.
+ */
 const handoverMs = 500
 
 export class Connecting implements Holder {

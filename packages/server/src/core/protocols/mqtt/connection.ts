@@ -32,8 +32,8 @@ import { SessionOwnership } from './session-ownership.js'
 import { appended } from '../../base/appended.js'
 
 /**
- * Only unreleased QoS 2 messages beyond this close the connection. At QoS 1 the backlog is the server's, and common
- * clients ignore the limit, so reading pauses instead.
+ * The server's Receive Maximum. Exceeding it closes an MQTT 5 connection only for unreleased QoS 2 messages. At QoS 1,
+ * reading pauses instead, since the server itself delays the acknowledgements and common clients ignore the limit.
  */
 const receiveMaximum = 1_024
 const connectWithinMs = 10_000
@@ -263,8 +263,9 @@ export class Connection {
   }
 
   /**
-   * A client need not wait for CONNACK (section 3.1.4), so one that only publishes may be gone before it.
-   * @returns true: its packets are still to be handled, and the connection closes itself afterwards
+   * Handles the socket closing. A client need not wait for CONNACK (MQTT section 3.1.4), so one that only publishes may
+   * disconnect before it.
+   * @returns true if the client's packets are still to be handled, after which the connection closes itself
    */
   socketClosed(): boolean {
     if (this.session !== undefined) this.#runDeferred(this.session, true)
@@ -493,7 +494,7 @@ export class Connection {
     )
   }
 
-  /** @param isLast the connection ends, so nothing can wait */
+  /** Runs the deferred requests that are ready. @param isLast run them all, because the connection is ending */
   #runDeferred(session: Session, isLast = false): void {
     const deferred = this.#deferred
     while (deferred.length > 0 && !this.#isOver && (isLast || this.#mayRun(deferred.first!)))

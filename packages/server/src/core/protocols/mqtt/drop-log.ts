@@ -17,7 +17,10 @@ export class DropLog {
 
   constructor(private readonly needs: Pick<Shared, 'time'> & { readonly outbox: ClientOutput }) {}
 
-  /** Logs each kind once per connection. */
+  /**
+   * Records a dropped or unretained message. Each kind of warning is logged once per connection, except those for
+   * bridge states, which are logged once an hour across all connections.
+   */
   add(
     from: { readonly clientId: string },
     what: 'a message' | 'the will',

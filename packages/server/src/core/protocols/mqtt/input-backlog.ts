@@ -1,6 +1,6 @@
 /**
- * Whether a connection's packets may still be waiting because the server has slowed it down. Closing it would drop them,
- * including its DISCONNECT, although its client may long have finished.
+ * Tracks whether a connection may have unread packets because the server has paused or throttled it. Closing the
+ * connection would drop them, including its DISCONNECT, although the client may have finished sending long ago.
  */
 import type { ClientState } from '../../broker/common/client-state.js'
 import type { MqttNeeds } from './needs.js'
@@ -28,7 +28,10 @@ export class InputBacklog {
     return isPaused
   }
 
-  /** The first call that finds a backlog starts the timeout, so repeated attempts to close do not extend it. */
+  /**
+   * Whether closing the connection should wait for its unread input. The first call that finds such input starts the
+   * timeout, so repeated attempts to close do not extend it.
+   */
   delaysClose(): boolean {
     const { nowMs } = this.needs.time
     this.checkPause()

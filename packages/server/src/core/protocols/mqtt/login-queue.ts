@@ -34,7 +34,7 @@ export class LoginQueue {
 
   /** Starts as many waiting logins as the limits allow. */
   advance(): void {
-    // An address that is set again moves to the end, and is visited again.
+    // Round robin: re-inserting an address moves it to the end of the map, where this loop visits it again.
     for (const [address, logins] of this.#waiting) {
       if (this.#running.size >= maxRunning) return
       if (!this.#hasCapacityFor(address)) continue

@@ -116,7 +116,7 @@ export class Mqtt implements Adapter {
 
   opened(input: ClientInputOf<'client-opened'>): void {
     const { clients, sessions } = this.#needs
-    // The session joins its stream itself, from its own position.
+    // Open the client without a delivery stream. The MQTT session starts one itself, from its own log position.
     clients.opened({ ...input, protocol: 'mqtt' }, { receivesMessages: false, followsRedirects: false })
     const client = sessions.get(input.client)!
     const memory = new ConnectionMemory(this.#needs, client, this.#beforeConnack)
@@ -284,7 +284,7 @@ export class Mqtt implements Adapter {
     const { nowMs } = time
     this.statistics.tick()
     if (nowMs < this.#nextSweepMs) return
-    // Time no connection out after a stall, since its input may be unread in the socket.
+    // After a process stall, skip the timeouts, since clients' input may still be unread in their sockets.
     const wasLate = nowMs - this.#nextSweepMs > stallMs
     this.#sweptMs = nowMs
     for (const connection of this.#timeouts.takeDue(nowMs)) {

@@ -48,7 +48,10 @@ export class ProgressLog {
     if (session.isProgressDue) this.#sweepSoon()
   }
 
-  /** The log may have lost this session's progress entries, or have ended it meanwhile. */
+  /**
+   * Makes the session log its delivery progress again, since the log may have lost its progress entries or ended the
+   * session meanwhile.
+   */
   renew(connection: Connection): void {
     connection.session?.renewProgress()
     this.note(connection)

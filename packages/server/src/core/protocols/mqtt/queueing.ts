@@ -73,7 +73,10 @@ export class Queueing {
     return maxRetained - this.#retainedCount
   }
 
-  /** @param matchOf undefined: the session does not get this message */
+  /**
+   * Queues the stream's messages for the client, as far as the quota allows.
+   * @param matchOf returns a message's delivery options, or undefined if the session does not get it
+   */
   deliver(batches: readonly MessageBatch[], matchOf: (message: Stored) => Match | undefined): void {
     const { streams, platform } = this.needs
     if (this.#stoppedAt !== undefined) return
@@ -161,8 +164,9 @@ export class Queueing {
   }
 
   /**
-   * Call after this turn's packets have left.
-   * @returns whether there is more to queue at once
+   * Pauses or resumes the session's stream, according to the queue's length and the quota. Call after this turn's
+   * packets have been sent.
+   * @returns whether more messages can be queued at once
    */
   regulate(): boolean {
     if (this.isIdle && !this.#isHeld) return false

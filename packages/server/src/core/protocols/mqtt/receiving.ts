@@ -1,4 +1,7 @@
-/** Publishes a client's messages. PUBACK, PUBREC and PUBCOMP leave in order, each once the log has committed its cause. */
+/**
+ * Publishes a client's messages. PUBACK, PUBREC and PUBCOMP are sent in order, each once the log has committed the
+ * message or release that it acknowledges.
+ */
 import { toBase64, unixMsOfTimestamp, whyNoTopic, type MessageMeta } from '@jwp/protocol'
 import { RefusedMessage } from '../../broker/common/invalid-command.js'
 import type { Message } from '../../broker/common/commands.js'

@@ -1,6 +1,6 @@
 /**
- * Delivery to one client: its queue, packet ids and window. A packet that lets the client forget something leaves only
- * once the log has committed that fact.
+ * Delivery to one MQTT client: its send queue, packet ids and in-flight window. For a persistent session, a QoS 2
+ * PUBLISH or PUBREL is sent only after the log has committed the packet id's new state.
  */
 import type { LogIndex } from '@jwp/protocol'
 import { noWait, type Assignment, type ProgressRow, type PendingEntry } from '../../broker/services.js'
@@ -53,7 +53,10 @@ export interface Delivery extends Match {
   state: 'queued' | Assignment['state'] | 'done'
 }
 
-/** Messages in flight, for clients that set no lower limit. Each QoS 2 message is in every progress entry. */
+/**
+ * The most messages in flight, for clients that set no lower limit. QoS 2 has a lower limit, since every progress entry
+ * lists all QoS 2 messages in flight.
+ */
 const maxInFlight = 1_024
 const maxExactlyOnce = 128
 /**
@@ -213,8 +216,8 @@ export class Sending {
   }
 
   /**
-   * Records the stream's position. Resumed in-flight messages that it has passed without delivering were purged or are
-   * denied.
+   * Records the stream's position. A message that the previous connection had in flight, and that the stream has passed
+   * without delivering, was purged or is denied, so its packet id is freed.
    */
   reached(position: LogIndex): void {
     this.#position = position
@@ -226,7 +229,10 @@ export class Sending {
     }
   }
 
-  /** Frees the id of a message that cannot be sent again. The client may have it. */
+  /**
+   * Frees the packet id of a resumed message that cannot be resent. At QoS 2 this sends PUBREL, since the client may
+   * have received the message.
+   */
   abandon(id: number): void {
     const assignment = this.#resumed.get(id)
     if (assignment === undefined) return
@@ -299,7 +305,7 @@ export class Sending {
     const delivery = this.#inFlight.get(id)
     const state = delivery?.state
     if (type === 'pubrec' && reason < reasons.unspecified) {
-      // An id of the previous connection is answered once its message has been sent again.
+      // Ignore a PUBREC for a packet id of the previous connection until its message has been resent.
       if (delivery === undefined && this.#resumed.has(id)) return
       if (state === 'qos-2') delivery!.state = 'received'
       // Log the PUBREC before PUBREL. Otherwise the client forgets the id, and the next server delivers the message
@@ -339,14 +345,20 @@ export class Sending {
     return Math.min(position, this.#truncatedTo)
   }
 
-  /** The messages in this range that the previous connection had in flight, and that have not come again. Ascending. */
+  /**
+   * The log indexes in this range, ascending, of messages that the previous connection had in flight and that the
+   * stream has not delivered again yet.
+   */
   awaited(from: LogIndex, to: LogIndex): LogIndex[] {
     return [...this.#resumedAt]
       .flatMap(([index, { state }]) => (from <= index && index <= to && state !== 'received' ? [index] : []))
       .sort((a, b) => a - b)
   }
 
-  /** Forgets the acknowledged messages that follow an unacknowledged one, as far as `settledUpTo` can stand for them. */
+  /**
+   * Stops tracking acknowledged messages that follow an unacknowledged one. A persistent session can do so only as far
+   * as it can advance `settledUpTo` to cover them.
+   */
   compact(position: LogIndex): void {
     let upTo = position
     if (this.needs.isPersistent) {

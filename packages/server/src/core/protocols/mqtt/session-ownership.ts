@@ -1,6 +1,6 @@
 /**
- * Whether a connection still holds its session in the log. The other side of a partition ends the sessions of this
- * server, so after the merge a connection that has lived through it takes its session back.
+ * Checks whether a connection still owns its MQTT session in the log. During a partition, the other side ends this
+ * server's sessions, so a connection that has stayed open reclaims its session after the merge.
  */
 import { noWait, type PendingEntry } from '../../broker/services.js'
 import type { ClientState } from '../../broker/common/client-state.js'
@@ -47,7 +47,11 @@ export class SessionOwnership {
     this.#entry = { n: this.needs.sessionOperations.committed }
   }
 
-  /** @returns why the connection must close. `open`: ask again after the next turn */
+  /**
+   * Checks the connection against the session table.
+   * @returns why the connection must close, `open` if it must be checked again after the next turn, or undefined if it
+   * may continue
+   */
   check(session: Session | undefined, isAfterSnapshot: boolean): Rejection | 'open' | undefined {
     const { persistent, sessionOperations } = this.needs
     const { key, stamp, will } = this.connecting

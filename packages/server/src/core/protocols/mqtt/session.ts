@@ -63,7 +63,10 @@ export class Session implements SendingNeeds {
   readonly #isBridge: boolean
   #progressEntry = noWait
   #logged: LogIndex
-  /** How many consecutive checks have found delivery waiting for the client, with this value of `Sending.moves`. */
+  /**
+   * How many consecutive stall checks have found delivery waiting for the client, and the value of `Sending.moves` that
+   * stayed unchanged throughout.
+   */
   #stall: { readonly moves: number; checks: number } | undefined
   /** QoS 1 messages were acknowledged since progress was last logged. */
   hasAdvanced = false
@@ -385,7 +388,10 @@ export class Session implements SendingNeeds {
     return position > this.#logged && this.needs.log.activitiesBetween(this.#logged, position) > 0
   }
 
-  /** Whether the user's quotas allow no more messages in flight, which are logged when the connection ends. */
+  /**
+   * Whether the user's quotas allow no more messages in flight. The packet id quota applies too, since in-flight ids
+   * are logged when the connection ends.
+   */
   get isOverQuota(): boolean {
     const { mqttQueues, mqttPacketIds } = this.needs.quotas
     return [mqttQueues, mqttPacketIds].some((each) => each.capacityFor(this.client.member!.username) < 1)
@@ -395,7 +401,7 @@ export class Session implements SendingNeeds {
     const { retained, platform } = this.needs
     const rows = retained.matching(filter)
     if (!this.#isBridge || options?.noLocal !== true) return rows
-    // After an outage, a bridge's own old values would overwrite the newer ones at its site.
+    // Do not send a bridge its own retained messages: after an outage, they would overwrite newer values at its broker.
     return rows.filter(({ line }) => metaOf(line, platform).session !== this.holder.key)
   }
 
@@ -404,7 +410,10 @@ export class Session implements SendingNeeds {
     return this.isPersistent ? this.sending.markAt(position) : position
   }
 
-  /** Lets a subscription that is about to change go on applying to the messages so far (MQTT-3.8.4-4, MQTT-3.10.4-3). */
+  /**
+   * Keeps a subscription that is about to be replaced or ended in force for the messages published so far
+   * (MQTT-3.8.4-4, MQTT-3.10.4-3).
+   */
   #keepFormer(filter: string): 'needless' | 'no-room' | 'here' | 'stored' {
     const { admission, commit, levelGate } = this.needs
     const { all, former } = this.subscriptions
@@ -432,7 +441,10 @@ export class Session implements SendingNeeds {
     }
   }
 
-  /** Leaves out what servers below feature level 5 would store differently. */
+  /**
+   * If the cluster cannot use feature level 5, removes unsent retained messages and subscription identifiers from the
+   * progress, since older servers would store them differently.
+   */
   #storable(assigned: readonly Assignment[]): readonly Assignment[] {
     const isNewer = assigned.some(({ id, identifier }) => id === 0 || identifier !== undefined)
     if (!isNewer || this.needs.levelGate.open(levelFive) === undefined) return assigned

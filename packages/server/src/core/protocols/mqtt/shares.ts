@@ -16,7 +16,10 @@ import { reasons, type QoS } from './packets.js'
 import { reasonFor } from './refusals.js'
 import type { Job, Sending } from './sending.js'
 
-/** Unacknowledged messages per subscription. More would let a slow member take work that others could do. */
+/**
+ * The most unacknowledged messages per shared subscription. More would let a slow member take work that others could
+ * do.
+ */
 const maxCapacity = 64
 const tooLarge = "the message exceeds the MQTT client's maximum packet size"
 
@@ -57,7 +60,11 @@ export class Shares {
     })
   }
 
-  /** QoS 2 is granted as 1: a job moves to another member when its connection ends. @returns the reason code */
+  /**
+   * Joins a shared subscription's group. QoS 2 is granted as QoS 1, since a message is redelivered to another member
+   * when a connection ends.
+   * @returns the reason code, and the log entry that SUBACK must wait for
+   */
   subscribe(
     shared: string,
     asked: SubscriptionOptions & { readonly after?: LogIndex },
@@ -71,7 +78,7 @@ export class Shares {
     }
     const [, name = '', ...levels] = shared.split('/')
     const filter = levels.join('/')
-    // The session stores all of `shared` as a filter, so it has the limits of one.
+    // The session stores the whole `$share/NAME/FILTER` string as a filter, so it must also fit the limits for filters.
     if ((whyNoGroupName(name) ?? whyNoFilter(filter) ?? whyNoFilter(`_${shared.slice(1)}`)) !== undefined)
       return [reasons.badFilter, noWait]
     const capacity = Math.min(this.receiveMaximum, maxCapacity)
@@ -125,7 +132,11 @@ export class Shares {
     return this.needs.members.leave(membership, { isLost: false })
   }
 
-  /** @param noMembersUpTo the group had no connected member at this index */
+  /**
+   * Queues a group's jobs for the client.
+   * @param noMembersUpTo the log index at which the client joined a group without members, or 0. A group used only by
+   * MQTT clients drops QoS 0 and zero-expiry messages up to it.
+   */
   #send(shared: string, slices: readonly Slice[], first: number, noMembersUpTo: LogIndex): void {
     const { platform, groups, outbox, retained } = this.needs
     const { options, membership } = this.#all.get(shared)!

@@ -1,8 +1,8 @@
 /**
- * After a long stall of this process, its sockets hold packets whose clients may have given up and gone on at another
- * server. An abandoned CONNECT would take over the live connection, and a message that was resent long ago would replace
- * newer retained values. So such input waits until the end of its socket would have been read, and until this server has
- * applied the takeovers, bans and ACL changes that it missed.
+ * After a long stall of this process, its sockets hold packets from clients that may have given up and reconnected to
+ * another server. An abandoned CONNECT would take over the live connection, and a message that was resent long ago
+ * would replace newer retained values. Such input is therefore held until a closed socket would have been noticed, and
+ * until this server has applied the takeovers, bans and ACL changes that it missed.
  */
 import { bytesOf } from './connection-memory.js'
 import type { Connection } from './connection.js'
@@ -10,7 +10,10 @@ import type { DropLog } from './drop-log.js'
 import type { MqttNeeds } from './needs.js'
 import { reasons, type ClientPacket } from './packets.js'
 
-/** This long after a stall, the server has accepted and read all that was waiting. */
+/**
+ * Input counts as possibly stale for this long after a stall, which is enough to accept and read everything that was
+ * waiting.
+ */
 const staleForMs = 2_000
 /** Input is held at least this long: enough to notice that the client has already closed its socket. */
 const minHoldMs = 100

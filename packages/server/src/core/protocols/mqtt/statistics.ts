@@ -27,7 +27,10 @@ interface Reader {
 
 /** A new subscription gets values of at most this age, so that subscribing in a loop costs no more samples. */
 const freshMs = 250
-/** A client that has more packets waiting, or a full socket, is skipped. It gets the latest values later. */
+/**
+ * No statistics are sent to a client that has more packets than this waiting, or a full socket. It gets the latest
+ * values later.
+ */
 const maxWaiting = 1_024
 
 export class Statistics {
@@ -138,7 +141,10 @@ export class Statistics {
     })
   }
 
-  /** @param isDue also send what has changed */
+  /**
+   * Sends the current statistics for the client's new subscriptions.
+   * @param isDue also send the values that have changed, for all its subscriptions
+   */
   #serve(client: ClientId, reader: Reader, isDue: boolean): void {
     const { streams, readingRights, platform } = this.needs
     const { session, filters, fresh, known } = reader

@@ -52,7 +52,10 @@ export class Subscriptions {
   /** How many subscriptions pass `isSpecial`. A filter with former subscriptions counts as one. */
   special = 0
   noLocal = 0
-  /** All subscriptions apply after this index. */
+  /**
+   * The highest log index at which a subscription began or a former one ended. After it, exactly the current
+   * subscriptions apply.
+   */
   newest = 0
 
   get hasFormer(): boolean {
@@ -61,7 +64,7 @@ export class Subscriptions {
 
   /** Sets the filter's subscription, or deletes it if `given` is undefined. */
   set(filter: string, given: SubscriptionRow | undefined): void {
-    // The filters of one request mostly share a row.
+    // Reuse the previous row object if it is equal, since the filters of one SUBSCRIBE usually have the same options.
     const row = given && (isSameRow(this.#lastRow, given) ? this.#lastRow : (this.#lastRow = given))
     this.#count(this.all.get(filter), -1)
     this.#count(row, 1)
@@ -79,7 +82,10 @@ export class Subscriptions {
     this.#setFormer(row.filter, [...(this.former.get(row.filter) ?? []), row])
   }
 
-  /** @param mark nothing up to here can be read again. @returns the former subscriptions that are over */
+  /**
+   * Drops and returns the replaced or ended subscriptions that apply only up to `mark`.
+   * @param mark the session will never reread messages up to this index
+   */
   reached(mark: LogIndex): FormerRow[] {
     return mark < this.#firstUntil ? [] : this.dropFormer(({ until }) => until <= mark)
   }

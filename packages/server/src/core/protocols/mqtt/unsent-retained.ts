@@ -10,8 +10,9 @@ export interface RetainedRequest {
 }
 
 /**
- * The first messages are listed by topic. The rest of each request takes one assignment, with the request's filter and
- * the index of its next message, since retained messages are sent in log order.
+ * The first `maxTopics` unsent retained messages are listed by topic. Beyond that, each subscription's remaining
+ * messages are recorded as its filter and the log index of the next one, which suffices because they are sent in log
+ * order.
  */
 export class UnsentRetained {
   readonly assignments: Assignment[] = []

@@ -1,6 +1,6 @@
 /**
- * This server's watermark: one log index up to which all its *following* sessions have acknowledged everything. A session
- * follows from a progress entry that says so until one that does not, so idle and prompt clients log nothing themselves.
+ * This server's watermark: an acknowledged log index that its up-to-date MQTT sessions share, so that they need not log
+ * their own progress. A session uses ("follows") the watermark while its latest progress entry has `follows` set.
  *
  * A follower that is behind a new watermark must log its own progress first, or a failover would skip its messages.
  */

@@ -11,8 +11,8 @@ import type { TreeListener } from '../tree/tree-listener.js'
 import type { TreeParts } from '../parts.js'
 
 /**
- * How long a receipt waits for a LOG. Raise: fewer frames when the log is slow to return. Lower: a child's graceful
- * shutdown, which waits for the receipt, ends sooner.
+ * How long a receipt waits to be piggybacked on a LOG message. A higher value saves frames when the log is slow to
+ * return, but delays a child's graceful shutdown, which waits for the receipt.
  */
 export const receiptDelayMs = 20
 

@@ -5,7 +5,10 @@
 import { bytesOf, countOf, type LogIndex, type LogRun } from '@jwp/protocol'
 import { entryOverheadBytes } from './run-size.js'
 
-/** Equals the unwritten bytes at which a server considers its disk slow and pauses its publishers. */
+/**
+ * The most unacknowledged bytes sent to a joining child. This equals the amount of unwritten data at which a server
+ * considers its disk slow and pauses its publishers.
+ */
 const windowBytes = 8_388_608
 const windowFrames = 64
 /**

@@ -12,8 +12,8 @@ interface CachedBlock {
 }
 
 /**
- * Caps the cache: a sparse reader would otherwise leave thousands of single runs, which are slow to insert and to
- * collect.
+ * The most blocks in the cache. A reader that skips through the log would otherwise fill it with thousands of tiny
+ * blocks, which are slow to insert and to garbage-collect.
  */
 const maxBlocks = 128
 

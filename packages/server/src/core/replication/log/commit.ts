@@ -142,7 +142,10 @@ export class Commit implements LogFollower {
     return !this.needs.role.isDiskStalled && this.needs.children.areAllDisksStalled
   }
 
-  /** Waiting for a child that has much of the log to fetch would stop all deliveries, and it cannot take over yet anyway. */
+  /**
+   * Whether all children still have much of the log to fetch. Waiting for such a child would stop all deliveries, and
+   * it cannot replace the root yet anyway.
+   */
   #areChildrenFar(): boolean {
     const { log, inSync, options } = this.needs
     const lacking = this.#index - Math.max(log.base, inSync.acknowledgedByAny())

@@ -227,7 +227,8 @@ export class Downlink implements TreeListener, LogFollower {
       cursor.sent += countOf(runs)
       if (cursor.sent >= end) cursor.window = undefined
       cursor.window?.sent(runs, cursor.sent, this.needs.time.nowMs)
-      // Capped at what this child was sent: with a partial log, the full index would commit a stale tail.
+      // Cap the commit index at what this child has been sent. Otherwise the child could commit stale entries at the
+      // end of its own log.
       const commit = Math.min(committed.index, cursor.sent)
       const cut = cursor.hasStaleTail && runs.length === 0
       cursor.hasStaleTail = false

@@ -17,7 +17,10 @@ interface SyncState {
   acknowledged: LogIndex
   /** The child's rank in the order of catching up, or undefined if it is not in sync. */
   order: number | undefined
-  /** Since when an acknowledgement has been outstanding; undefined: none is. */
+  /**
+   * When the wait for the child's next acknowledgement began, or undefined if none is outstanding. Every
+   * acknowledgement restarts the wait, even a partial one.
+   */
   laggingSinceMs: number | undefined
 }
 
@@ -25,7 +28,7 @@ export interface InSyncChildrenNeeds extends Pick<Shared, 'options' | 'time'> {
   readonly role: Pick<RoleKeeper, 'isRoot'>
   /** The highest index sent to this child. */
   readonly sentTo: (link: LinkId) => LogIndex
-  /** A draining child takes over only if no other can. */
+  /** Whether the child is draining. A draining child replaces the root only if no other child can. */
   readonly isDraining: (link: LinkId) => boolean
   /**
    * Called when the list of the root's successors changes. All children must learn it before anything is committed

@@ -138,7 +138,10 @@ export class KeptRuns {
     return dropped
   }
 
-  /** The end of the short runs of one epoch from this slot on; at least the next slot. */
+  /**
+   * The slot after the consecutive short runs of one epoch that start at `from`. It is at least `from + 1`, and at most
+   * `limit`.
+   */
   #endOfShort(from: number, limit: number): number {
     const first = this.#runs[from]!
     let end = from + 1

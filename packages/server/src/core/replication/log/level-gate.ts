@@ -5,7 +5,10 @@
 import { levelOfKind, type EntryKind, type LevelBody } from '@jwp/protocol'
 import type { LogParts } from './parts.js'
 
-/** An entry kind, or the level of an operation or field that is newer than its kind. */
+/**
+ * A feature to check against the cluster's level: an entry kind, or the level number of an operation or field that was
+ * added later than its kind.
+ */
 type Feature = EntryKind | number
 
 const levelOf = (feature: Feature): number => (typeof feature === 'number' ? feature : levelOfKind[feature])

@@ -22,7 +22,10 @@ export class LogIntake implements TreeListener, LogFollower {
   #dueAck: LogIndex | undefined
   /** Acknowledgements that wait for the disk, oldest first. */
   #unstoredAcks: { index: LogIndex }[] = []
-  /** Messages in the current LOG that replaced different ones. */
+  /**
+   * How many previously logged messages the current LOG has replaced with different messages under the same sequence
+   * numbers.
+   */
   #replaced = 0
 
   constructor(private readonly needs: LogIntakeNeeds) {}
@@ -62,7 +65,8 @@ export class LogIntake implements TreeListener, LogFollower {
       this.#reconcile(index, run, truncated)
       index += run.count
     }
-    // Entries of another epoch truncate a stale tail implicitly; an idle cluster needs this explicit flag.
+    // Normally, entries of another epoch truncate our stale tail. An idle cluster has none to send, so the parent sets
+    // `cut` instead.
     if (message.cut === true && message.runs.length === 0)
       truncated.push(...truncation.truncateTo(message.from - 1))
     if (truncated.length > 0) uplink.again(truncated)

@@ -1,6 +1,7 @@
 /**
- * Continues the numbering of an expired publisher that turns out to be in use. A restoring `skip` entry gives it back its
- * last number, so the gap rule drops what it resends. No message is lost by such a skip, and subscribers get no gap.
+ * Continues the sequence numbers of an expired publisher that turns out to be in use. A restoring `skip` entry
+ * reinstates its last number, so that messages it resends are dropped as duplicates. Such a skip loses no message, and
+ * subscribers get no gap.
  */
 import type { LogIndex, LogRun, PendingEntry, PublisherId, PublisherMark } from '@jwp/protocol'
 import type { LogFollower } from './log-follower.js'

@@ -17,7 +17,9 @@ export class OutboundQueue {
   #openBytes = 0
   /** Local runs closed since the last `takePublished`. */
   #published: EntryRun[] = []
-  /** Messages that clients of this server have published since it started. */
+  /**
+   * The number of messages published at this server since it started, including the server's own, such as dead letters.
+   */
   activitiesPublished = 0
   /** Records changes if the queue is persistent. */
   journal: QueueJournal | undefined

@@ -1,6 +1,6 @@
 /**
- * Entries with this server as publisher: plain clients' activities, registrations and barriers. The server numbers
- * them, which preserves their arrival order.
+ * Entries with this server as publisher: the messages of clients that do not number their own, and the server's own
+ * entries, such as registrations, logins and no-ops. The server numbers them, which preserves their arrival order.
  */
 import {
   type EntryKind,
@@ -112,7 +112,10 @@ export class OwnEntries implements LogProjection {
     whenApplied?.(index)
   }
 
-  /** Another server dropped entries of ours that this log never had. Their content is republished. */
+  /**
+   * Handles a `skip` entry for entries of this server that were lost in a merge: runs their callbacks, and has the
+   * broker republish its users' state.
+   */
   #skipped(entry: LogEntry, index: LogIndex): void {
     const { log, self, onForgotten } = this.needs
     for (const [publisher, last] of log.marksOf(entry)) {

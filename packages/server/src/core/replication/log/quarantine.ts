@@ -20,8 +20,9 @@ import type { ParentFound, TreeListener } from '../tree/tree-listener.js'
 import type { TreeParts } from '../parts.js'
 
 /**
- * A queued entry records the quarantine, so that it is stored with the entries that it holds back and survives a
- * restart. Its predecessor never exists, so it cannot be ordered. Its body is the first term of the cluster's log.
+ * A placeholder in the outbound queue records the quarantine, so that it is stored with the entries that it holds back
+ * and survives a restart. It never enters the log, because its sequence number is 2 and no number 1 exists. Its body is
+ * the first term of the cluster's log.
  */
 const mark = { publisher: asPublisherId('quarantine'), n: 2, kind: 'barrier' } as const
 const empty = new Uint8Array(0)

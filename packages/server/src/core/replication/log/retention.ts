@@ -13,7 +13,10 @@ const dropEveryMs = 1_000
 const dropOftenMs = 100
 /** Limits the bytes dropped per turn, since dropped entries must be archived. */
 const stepBytes = 524_288
-/** On a disk each step costs an fsync, so steps grow with the excess: a quarter of it, up to what the cache holds. */
+/**
+ * The most bytes dropped per step on a disk, chosen to fit the log's cache. Each step costs an fsync, so steps grow to
+ * a quarter of the log's excess size, up to this limit.
+ */
 const maxDiskStepBytes = 3_145_728
 
 /** Why an entry is still retained. */

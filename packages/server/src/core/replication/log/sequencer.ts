@@ -69,7 +69,10 @@ export type ClockAnswer =
   /** The clock server is a standby; `leader` is the leader that it knows of. */
   | { readonly type: 'clock-elsewhere'; readonly nonce: number; readonly leader: ClockAddress | undefined }
 
-/** A status with a very long text would be rejected as malformed. */
+/**
+ * Limits the text of a clock's refusal, since a server status that carried a very long text would be rejected as
+ * malformed.
+ */
 const maxRefusalLength = 1_024
 
 type AnswerOf<Type extends ClockAnswer['type']> = Extract<ClockAnswer, { type: Type }>

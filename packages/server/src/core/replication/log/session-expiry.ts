@@ -123,7 +123,7 @@ export class SessionExpiry implements LogFollower, TreeListener {
     this.#crowdedSinceMs = isCrowded ? Math.min(this.#crowdedSinceMs, time.nowMs) : Infinity
     const lifetimeMs = isCrowded ? this.#shortLifetimeMs : options.limits.sessionLifetimeMs
     const publishers = [self.publisher, ...host.publishers.all()]
-    // Scan less often as the number of publishers grows, so that idle publishers add no work.
+    // Scan less often as the number of publishers grows, to limit the work that idle publishers cause.
     const scans = Math.min(publishers.length / maxPerEntry, this.#shortLifetimeMs / 20 / this.#scanEveryMs())
     this.#nextKeepMs = time.nowMs + Math.max(1, Math.floor(scans)) * this.#scanEveryMs()
     const silent: PublisherId[] = []
@@ -144,7 +144,8 @@ export class SessionExpiry implements LogFollower, TreeListener {
     const share = log.publishers > manyPublishers ? 2 : 1
     const isIdleFor = ({ atMs, timestamp }: LastSeen, ms: number): boolean =>
       atMs < time.nowMs - ms && unixMsOfTimestamp(timestamp) < unixMsOfTimestamp(log.lastTimestamp) - ms
-    // Servers need time to renew their connected sessions.
+    // Apply the shorter lifetime only after the publisher table has been nearly full for a while, so that servers have
+    // time to renew their connected sessions.
     const shortMs =
       time.nowMs - this.#crowdedSinceMs > this.#shortLifetimeMs / 3 ? this.#shortLifetimeMs : Infinity
     const old: PublisherMark[] = []

@@ -30,7 +30,10 @@ export class StabilityDemand implements LogFollower {
     return isPending
   }
 
-  /** Entries up to `last` were sequenced, possibly including the awaited ones. */
+  /**
+   * Called when the root has sequenced entries up to `last`, possibly including those that a client is waiting for.
+   * @param isAll no ready entries remain
+   */
   placed(last: LogIndex, isAll: boolean): void {
     if (!this.#isPending) return
     this.#upTo = last

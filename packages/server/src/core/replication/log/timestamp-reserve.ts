@@ -5,8 +5,8 @@
 import type { Timestamp } from '@jwp/protocol'
 
 /**
- * How long a granted timestamp stays usable. Raise: fewer clock requests, less accurate timestamps. 0 disables
- * prefetching.
+ * How long a granted timestamp stays usable. A higher value means fewer clock requests, but less accurate timestamps. 0
+ * disables prefetching.
  */
 export const reserveMs = 5
 /** Maximum prefetch. A clock has 4,096 timestamps per millisecond. */

@@ -53,8 +53,10 @@ export class Truncation implements TreeListener {
   }
 
   /**
-   * `waiting` left the queue because `by` has the same numbers in the log. Counts the previously logged entries among
-   * them that `by` replaces with different messages; those are lost.
+   * Counts the messages that were truncated from the log and are lost, because the new log has different messages under
+   * their sequence numbers.
+   * @param waiting the entries removed from the outbound queue
+   * @param by the log entries with the same sequence numbers
    */
   replaced(waiting: readonly EntryRun[], by: EntryRun): number {
     // A no-op entry in their place means that the client has withdrawn the messages, and knows that their outcome is

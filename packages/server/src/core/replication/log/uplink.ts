@@ -46,7 +46,10 @@ export class Uplink implements TreeListener {
     return !this.needs.queue.hasPublished && this.#fresh.length === 0 && this.#unconfirmed.length === 0
   }
 
-  /** Enqueues a local client's entries. Returns false, with no effect, if any is a duplicate. */
+  /**
+   * Enqueues entries from a local client or from this server itself. Returns false, with no effect, if any is a
+   * duplicate.
+   */
   publish(run: EntryRun): boolean {
     const { queue, log } = this.needs
     if (log.has(run.publisher, run.firstN) || !queue.publish(run)) return false

@@ -72,7 +72,10 @@ export class WallClock {
     return byMs
   }
 
-  /** A clock grant. One that directly follows our last timestamp may only reflect the log, not the clock's time. */
+  /**
+   * Updates log time from the timestamps that the clock has granted. A grant that directly follows the log's last
+   * timestamp may not reflect the clock's own time, so it leaves hybrid time unchanged.
+   */
   granted(start: Timestamp): void {
     this.#logMs = unixMsOfTimestamp(start) - this.needs.time.nowMs
     if (start > this.needs.log.lastTimestamp + 1) this.#hybridMs = this.#logMs

@@ -29,7 +29,7 @@ const retryMs = 1_000
 const pollMs = 100
 /** The copy rate, with and without live traffic. It determines the pause after each fetched part. */
 const bytesPerMs = { alone: 262_144, besideLive: 12_288 }
-/** Parts are written together, up to either limit. */
+/** Fetched parts of the history are buffered, and written together once they reach this many bytes or parts. */
 const writeBytes = 786_432
 const writeParts = 32
 const maxOmitted = 1_024

@@ -28,7 +28,10 @@ const maxSpan = 2 ** 31
 /** Beyond this many topics, losses are reported for all topics together. */
 const maxMarks = 16_384
 
-/** The newest part of the range; undefined if its end is not covered, or damaged. */
+/**
+ * Exports the newest part of the wanted range. Returns undefined if the archive lacks the end of the range, or the part
+ * is damaged.
+ */
 export function exportPart(archive: Archive, wanted: Range, omit: ReadonlySet<string>): Part | undefined {
   let range = within(archive.coverage, [wanted]).at(-1)
   if (range?.to !== wanted.to) return undefined

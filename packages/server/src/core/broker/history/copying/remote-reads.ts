@@ -50,12 +50,15 @@ export class RemoteReads {
 
   constructor(private readonly needs: RemoteReadsNeeds) {}
 
-  /** @param awaitsRestarts wait for known servers that are absent, and not only for those that reattach */
+  /**
+   * Whether a remote read may succeed: a neighbour serves such reads, or an absent server may still return.
+   * @param awaitsRestarts also count servers that may restart from their disks
+   */
   isPossible(awaitsRestarts: boolean): boolean {
     return this.needs.sources.readers().length > 0 || this.needs.absent.mayReturn(awaitsRestarts)
   }
 
-  /** Whether other servers may still bring what this answer lacks. */
+  /** Whether servers that are currently absent may still supply messages that this answer lacks. */
   isProvisional({ isProvisional }: Excerpt, awaitsRestarts: boolean): boolean {
     return isProvisional || this.needs.absent.mayReturn(awaitsRestarts)
   }
@@ -88,7 +91,10 @@ export class RemoteReads {
     return read
   }
 
-  /** Answers a neighbour for this server's side of the tree. */
+  /**
+   * Answers a neighbour's history read from this server's history and, where that has losses, from its other
+   * neighbours.
+   */
   serve(link: LinkId, request: ServerMessageOf<'HISTORY_READ'>): void {
     const { sources, absent } = this.needs
     this.#gather(request, ownExcerpt(this.needs, request), sources.readers(link), (excerpt) => {

@@ -21,7 +21,10 @@ import type { Chunk } from '../storage/store.js'
 const maxCached = 16_384
 
 export class CutoffFloors {
-  /** Caches `#beyondCount`. Only copied history or a new epoch can add messages before a cutoff. */
+  /**
+   * Caches the results of `#beyondCount`. They change only when history is copied or a new epoch begins, since nothing
+   * else adds messages before a cutoff.
+   */
   readonly #counted = new Map<string, Timestamp>()
   #countedFor = ''
 
@@ -90,7 +93,7 @@ export class CutoffFloors {
     const timestamp = log.at(index)?.timestamp ?? log.baseline().lastTimestamp
     const expiredBy = (policy: RetentionPolicy): Cutoff['policies'][number] => {
       const { filter, ageMs, messages } = policy
-      // A narrower policy keeps its topics, whatever happens to this one.
+      // A policy narrower than the scope needs no cutoff, because it keeps its topics after the change.
       if (!filterCovers(filter, scope) && filterCovers(scope, filter)) return { filter, upTo: 0 }
       const upTo = Math.max(archive.ages.olderThan(ageMs), this.policyEnds.of(policy))
       return { filter, upTo: Math.min(upTo, timestamp), ...(messages < Infinity && { messages }) }
@@ -108,7 +111,10 @@ export class CutoffFloors {
     }
   }
 
-  /** The timestamp of the topic's message that has `kept` newer ones up to `upTo`; 0: there is none. */
+  /**
+   * Counts back from `upTo` over the topic's `kept` newest messages, and returns the timestamp of the next older one,
+   * or 0 if there is none.
+   */
   #beyondCount(topic: string, kept: number, upTo: Timestamp): Timestamp {
     const { archive, log, logTopics } = this.needs
     if (logTopics.totalsOf(topic).count + (archive.topics.all.get(topic)?.count ?? 0) <= kept) return 0

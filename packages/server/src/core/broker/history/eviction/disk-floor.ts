@@ -83,6 +83,7 @@ export class DiskFloor {
   }
 
   /**
+   * Updates the archive's size limits from the disk's free space.
    * @param used the archive's size
    * @param plainBytes the size of the part that no subscriber is waiting for
    * @param incomingBytes the size of the log entries that are about to be archived

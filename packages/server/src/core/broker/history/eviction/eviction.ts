@@ -24,7 +24,9 @@ const maxWalked = 4_096
 /** The memory that a topic's rows take, with the garbage collector's headroom, counted for all but the first few topics. */
 const topicBytes = 8_192
 const freeTopics = 1_024
-/** As with quotas, a filter's topics take at most this many times the heap that stays free. */
+/**
+ * The topics that match one filter may use at most this multiple of the heap that remains free, as with users' quotas.
+ */
 const reserveRatio = 15
 
 /** Either the undelivered messages of a topic, or those that no subscriber is waiting for. */
@@ -37,15 +39,15 @@ interface Portion {
 }
 
 /**
- * The cost of these portions against the size limit. The overhead of many topics is charged only to the set that
- * contains them.
+ * The size of these portions as counted against the archive's limit: their bytes, plus an overhead for each topic
+ * beyond `freeTopics`.
  */
 const costOf = (portions: readonly Portion[]): number =>
   bytesIn(portions) + topicBytes * Math.max(0, portions.length - freeTopics)
 
 export class Eviction {
   readonly floor: DiskFloor
-  /** By filter: the heap that its topics and all topics took when they were counted. */
+  /** By filter, the heap used by its topics (`bytes`) and by all topics (`total`) at the last count. */
   readonly #counted = new Map<string, { bytes: number; total: number }>()
 
   constructor(
@@ -193,7 +195,10 @@ export class Eviction {
     shrink([...small], smallCost, rest - forLarge)
   }
 
-  /** @returns the rows that it has evicted from */
+  /**
+   * Evicts from these portions to reduce their total size from `cost` to `room`.
+   * @returns the rows of the topics that lost messages
+   */
   #shrink(
     portions: readonly Portion[],
     cost: number,

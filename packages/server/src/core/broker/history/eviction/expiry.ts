@@ -11,8 +11,8 @@ import type { TopicRow } from '../storage/topic-rows.js'
 /** The most topics to visit per step, to keep turns short. */
 const maxRows = 1_000
 /**
- * A policy's limit moves with every message, so a topic's oldest chunk is trimmed at most this often, and `maxCuts`
- * chunks per step.
+ * A policy's limit moves with every message, so trimming is rate-limited: once per topic in this interval, and at most
+ * `maxCuts` chunks per step.
  */
 const cutEveryMs = 20_000
 const maxCuts = 128

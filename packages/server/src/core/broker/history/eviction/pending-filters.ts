@@ -1,6 +1,6 @@
 /**
- * An index of the filters that wait for archived messages. It is updated for each step of the archiver, so only
- * subscribers that have changed may cost time per filter.
+ * An index of the filters of subscribers that still need archived messages. It is updated at each step of the archiver,
+ * so it rereads the filters only of subscribers that have changed.
  */
 import type { LogIndex } from '@jwp/protocol'
 import { DeadlineQueue } from '../../../base/deadline-queue.js'

@@ -1,4 +1,7 @@
-/** Tells which MQTT sessions wait for archived messages. A step of the archiver visits only those that have changed. */
+/**
+ * Tracks which MQTT sessions still need archived messages. Each step of the archiver visits only the sessions that have
+ * changed.
+ */
 import type { LogIndex } from '@jwp/protocol'
 import { DeadlineQueue } from '../../../base/deadline-queue.js'
 import type { PersistentSessions } from '../../mqtt-sessions/persistent-sessions.js'

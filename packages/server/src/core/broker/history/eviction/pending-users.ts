@@ -1,4 +1,7 @@
-/** Indexes users and devices by where their backlogs start, so that dropping old entries visits only those that wait. */
+/**
+ * Indexes users and devices by the start of their backlogs, so that archiving old log entries visits only the users and
+ * devices that still need them.
+ */
 import type { LogIndex, PresenceRow } from '@jwp/protocol'
 import { DeadlineQueue } from '../../../base/deadline-queue.js'
 import type { OfflinePolicy } from '../../../flags/policies.js'
@@ -8,7 +11,10 @@ import type { Presence } from '../../presence/presence.js'
 
 type Table = Pick<Presence, 'deliveredTo' | 'onPending' | 'row' | 'rows'>
 
-/** A recipient's row as it is stored, and with the offset that its connections have reached. */
+/**
+ * A user or device with its stored presence row, and a copy of the row whose cursor includes its open connections'
+ * progress.
+ */
 export type PendingUser = readonly [recipient: string, stored: PresenceRow, current: PresenceRow]
 
 export class PendingUsers {
@@ -18,7 +24,10 @@ export class PendingUsers {
   readonly #listed = new Set<string>()
   /** The recipients not in `#listed`, ordered by a lower bound of their backlog's start. */
   readonly #ahead = new DeadlineQueue<string>()
-  /** The recipients, ordered by the start of the backlog that no connection is reading. */
+  /**
+   * Users and devices, ordered by the log index at which their idle backlog starts. For an offline one, that is its
+   * whole backlog. For an online one, only durable subscriptions with their own cursors count.
+   */
   readonly #unread = new DeadlineQueue<string>()
 
   constructor(

@@ -18,7 +18,7 @@ const readCost = 8
 /** Beyond this many topics, losses are tracked by ranges of names, by policy and by durable filter. */
 const maxRemovalMarks = 8_192
 
-/** Some of a topic's messages, and the index of the last. */
+/** A count of messages of one topic, and the log index of the last of them. */
 interface Amount {
   readonly count: number
   readonly index: LogIndex
@@ -39,7 +39,7 @@ export const intervalOf = (slice: Slice): Interval => [slice.index - 1, lastOf(s
 
 export class Removals {
   #chunksLeft = 0
-  /** The revision of the durable filters that are tracked. */
+  /** The revision of the durable filters for which loss tracking was last started. */
   #trackedFor: number | undefined
 
   constructor(private readonly needs: ArchiveParts) {}
@@ -57,7 +57,7 @@ export class Removals {
     this.#chunksLeft--
   }
 
-  /** Messages from the other side of a partition have no index in this log. */
+  /** The chunk's position in this log. The indexes are 0 if its messages are from the other side of a partition. */
   spanOf({ batch, first, last, lastTimestamp: timestamp }: Chunk): Span {
     const isOurs = this.needs.log.epochAt(first) === batch.epoch
     return isOurs ? { first, index: last, timestamp } : { first: 0, index: 0, timestamp }

@@ -66,7 +66,10 @@ interface Waiting extends Cursors {
   readonly jobs: readonly LogIndex[]
 }
 
-/** An instance is valid for one turn, until the next instance is built. */
+/**
+ * The rules that decide which messages the archive keeps. An instance is valid only within one turn, and until the next
+ * instance is built.
+ */
 export class Rules {
   readonly shareBytes: number
   readonly backlogBytes: number
@@ -103,7 +106,8 @@ export class Rules {
     const quotas = quotasOf(options.limits)
     this.shareBytes = quotas.shareBytes
     this.backlogBytes = quotas.backlogBytes
-    // There are few groups, and their leases change with every job.
+    // Give the groups a new version every time, so that they are always reread: there are few, and their leases change
+    // with every job.
     const subscribers: Subscriber[] = [{ id: 'groups', version: [{}], filters: () => groups.pending(upTo) }]
     const [absent, present]: [Interval[], Interval[]] = [[], []]
     for (const [recipient, stored, row] of users.before(upTo)) {
@@ -153,7 +157,10 @@ export class Rules {
     return lowest
   }
 
-  /** The jobs in this span that are in flight or wait for a retry. It includes those of their groups' other topics. */
+  /**
+   * The log indexes in this span of consumer group jobs that are in flight or await a retry. Covers all groups that
+   * match the topic, including their jobs on other topics.
+   */
   leasedIn(topic: string, { first, index }: Span): LogIndex[] {
     return this.durable.matchedBy(topic).flatMap((filter) => {
       const { jobs } = this.#waitingFor(filter)
@@ -189,7 +196,7 @@ export class Rules {
     return this.#offlineBacklogs.length > 0
   }
 
-  /** The messages that an offline MQTT session would get: those above QoS 0 that may wait, and have not expired. */
+  /** The messages that an offline MQTT session would get: those above QoS 0 whose TTL is not 0 and has not expired. */
   reliableOf(slices: readonly Slice[]): Slice[] {
     return partsOf(slices, ({ run }, k) => this.#isReliable(run, k))
   }
@@ -207,7 +214,10 @@ export class Rules {
     return 0
   }
 
-  /** The messages of a span that MQTT sessions or leases need, for when `keeps` returns `some`. */
+  /**
+   * Reduces a topic's slices to the messages that are still needed: unfinished consumer group jobs and, if an MQTT
+   * session has yet to receive them, unexpired messages above QoS 0.
+   */
   wantedOf(topic: string, span: Span, slices: readonly Slice[]): Slice[] {
     const leased = new Set(this.leasedIn(topic, span))
     const hasSession = this.cursorsOf(topic).reliable < span.index
@@ -241,7 +251,10 @@ export class Rules {
     return !this.isPurged(topic, message) && (!this.isExpired(topic, message) || this.#mayBePending(message))
   }
 
-  /** The newest timestamp beyond the exact byte limit of the topic's policy; 0: none. */
+  /**
+   * The timestamp up to which the topic can be trimmed for its policy's byte limit, or 0 if there is no exact limit.
+   * The newest message over the limit is spared, since it marks where the limit ends.
+   */
   beyondBytes(topic: string): Timestamp {
     const policy = this.needs.policies.of(topic || undefined)
     return policy !== undefined && policy.bytes <= maxExactBytes ? Math.max(0, this.endOf(policy) - 1) : 0
@@ -252,7 +265,10 @@ export class Rules {
     return this.needs.policies.of(topic || undefined) !== undefined && !this.isExpired(topic, message)
   }
 
-  /** Whether the message is beyond its policy's age or byte limit, or an earlier policy has expired it. */
+  /**
+   * Whether the message is beyond its policy's age or byte limit, or the default retention if it has no policy, or had
+   * expired under an earlier policy.
+   */
   isExpired(topic: string, { index, timestamp }: Position): boolean {
     const policy = this.needs.policies.of(topic || undefined)
     if (policy === undefined && index <= this.old.oldUpTo && index > 0) return true

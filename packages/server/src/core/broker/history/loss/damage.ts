@@ -21,8 +21,9 @@ export class Damage {
   rows: readonly DamageRow[] = []
 
   /**
+   * Records a damaged chunk.
    * @param covered the parts of the chunk's batch that the archive covers; empty if the batch was already found damaged
-   * @returns whether readers lose more than was known
+   * @returns whether the damage affects messages that were not yet known to be missing
    */
   add(chunk: Chunk, covered: readonly Range[]): boolean {
     const { topic, first, last, firstTimestamp, lastTimestamp } = chunk
@@ -49,7 +50,10 @@ export class Damage {
     if (gone.length > 0) this.rows = this.rows.filter((row) => !gone.includes(row))
   }
 
-  /** The parts of these holes in which selected messages may be missing, by their start. They may overlap. */
+  /**
+   * Narrows the archive's missing ranges to the parts that may contain selected messages. The results are sorted by
+   * their start, and may overlap.
+   */
   narrowed(holes: readonly Range[], selection: Selection): readonly Range[] {
     if (this.rows.length === 0) return holes
     const selected = this.rows.filter(({ topic, range }) => range.toTimestamp > selection.floorOf(topic))

@@ -10,7 +10,10 @@ import type { RulesNeeds } from '../eviction/rules.js'
 
 type Cursor = readonly [filter: string, after: LogIndex, ...unknown[]]
 
-/** If a purge affects more subscriptions than this, the purged filter is counted instead of theirs. */
+/**
+ * If a purge affects more subscriptions than this, the dropped messages are counted by the purge's filter, not by the
+ * subscriptions' filters.
+ */
 const maxCounted = 16
 
 export class DroppedBacklogs {
@@ -22,8 +25,8 @@ export class DroppedBacklogs {
   }
 
   /**
-   * Call before the purge is applied. Connected subscribers are not counted, since their logged cursors lag behind
-   * delivery.
+   * Records the undelivered messages that a purge will drop. Call before the purge is applied. Connected devices and
+   * MQTT sessions are not counted, since their logged cursors lag behind delivery.
    */
   purge(purged: string): void {
     const { groups, persistent, presence } = this.needs

@@ -74,8 +74,8 @@ export class ExpiryMarks {
 
   /**
    * The position up to which messages of this filter may be gone. An undefined filter means broadcasts.
-   * @param reliableOnly the index is that of a message that an MQTT session would get
-   * @param reader leaves out the topics that it may not read
+   * @param reliableOnly count only messages that an offline MQTT session would get, for the index
+   * @param reader if given, topics that this reader may not read are ignored
    */
   of(filter: string | undefined, reliableOnly = false, reader?: Pick<Selection, 'mayRead'>): Position {
     let named = this.#unnamed
@@ -166,12 +166,14 @@ export class ExpiryMarks {
     this.#positions.set(policy ?? byDefault, later(this.#get(policy ?? byDefault), position))
   }
 
-  /** Call before advancing: a new policy's topics start from the default policy's position. */
+  /**
+   * Gives each new policy its own position, starting from the default policy's. Call before recording further losses.
+   */
   addPolicies(): void {
     for (const { filter } of this.policies.all()) this.#advance(filter, origin)
   }
 
-  /** @param upTo positions in the given rows are capped at this one */
+  /** Merges in loss positions that were stored, or copied from another server. @param upTo caps the given positions */
   merge(
     rows: ExpiryMarkRows,
     tracked: ExpiryMarkRows = [],

@@ -1,4 +1,4 @@
-/** What a reader of the history cannot get from this server, so that no result is silently short. */
+/** Works out which messages are missing from this server's history, so that readers can report incomplete results. */
 import {
   broadcastFilter,
   filtersOverlap,
@@ -62,7 +62,10 @@ export class Losses {
     return this.unfilled.filter((hole) => hole.toTimestamp > this.#oldestKept)
   }
 
-  /** The largest part of (`from`, `to`] that can be read without waiting for a copy, from its start or its end. */
+  /**
+   * The longest prefix of (`from`, `to`], or suffix if reading backwards, that can be read without waiting for history
+   * from another server.
+   */
   readable([from, to]: Interval, isBackward = false): Interval {
     const { log, expected } = this.needs
     if (from >= log.base) return [from, to]
@@ -187,7 +190,12 @@ export class Losses {
     )
   }
 
-  /** @param name a topic or filter. Without a policy, dead letters are kept like a backlog. */
+  /**
+   * The timestamp up to which messages have expired by age.
+   * @param ageMs the policy's age limit. Without one, the default retention applies, and dead letters are kept at least
+   * as long as a backlog.
+   * @param name a topic or filter
+   */
   #expiredUpTo(ageMs?: number, name = ''): Timestamp {
     const { retentionMs, backlogMs } = this.needs.options.limits
     return this.needs.archive.ages.olderThan(

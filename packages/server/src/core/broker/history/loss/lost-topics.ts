@@ -184,7 +184,7 @@ function coverOf({ low, high }: LostRange): string | undefined {
 
 const byName = (a: Names, b: Names): number => (a.low < b.low ? -1 : 1)
 
-/** @param a does not begin after `b` */
+/** Merges two ranges of topic names and their losses. `a` must not begin after `b`. */
 const joined = (a: LostRange, b: LostRange): LostRange => ({
   low: a.low,
   high: a.high > b.high ? a.high : b.high,

@@ -36,7 +36,10 @@ export class Skips {
     return [...this.#origins.values()]
   }
 
-  /** @param origins older releases record none */
+  /**
+   * Records `skip` entries.
+   * @param origins where the skipped messages were in the other side's log; older releases do not record this
+   */
   add(skips: readonly Skip[], origins: readonly SkipOrigin[] = []): void {
     if (skips.length === 0) return
     const known = new Set(this.#rows.map(String))

@@ -8,7 +8,10 @@ import { clip, merge, type Found, type Query } from './scan.js'
 import type { Batch, Chunk, HistoryStore } from '../storage/store.js'
 import type { TopicRow } from '../storage/topic-rows.js'
 
-/** Up to this many topics are read through their own chunks, at one seek each. More are read batch by batch. */
+/**
+ * Up to this many topics are read through the store's topic index, at one seek each. For more topics, whole batches are
+ * scanned.
+ */
 const maxSeeks = 256
 
 /** The topics that have selected messages; undefined if there are too many to seek. */
@@ -84,7 +87,7 @@ function* chunksOf(store: HistoryStore, topic: string, epoch: Epoch, query: Quer
   }
 }
 
-/** Whether a chunk of this epoch can end after that of another epoch. */
+/** Whether `epoch` may have a chunk that ends no earlier than the given chunk, which is from another epoch. */
 const mayFollow = (store: HistoryStore, epoch: Epoch, { lastTimestamp }: Chunk): boolean =>
   batchFrom(store, epoch, Infinity, true)!.lastTimestamp >= lastTimestamp
 

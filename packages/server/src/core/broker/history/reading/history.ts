@@ -33,7 +33,7 @@ export interface Wanted {
   readonly reliableOnly?: boolean
 }
 
-/** Bounds the cost of `hiddenUpTo`, per source of topics. */
+/** The most topics that `hiddenUpTo` examines in the log, and again in the archive. */
 const maxVisited = 10_000
 const maxSelected = 1_024
 /** Bounds the cost of `newestExpired`. */
@@ -59,7 +59,9 @@ export class History {
     this.cutoffFloors = new CutoffFloors(needs, this.policyEnds)
   }
 
-  /** A forward scan that ends at this index stays valid as long as the result is unchanged. */
+  /**
+   * A revision string for a forward scan that ends at `end`. The scan stays valid as long as the string is unchanged.
+   */
   revisionUpTo(end: LogIndex): string {
     const { archive, logTopics, policies, log } = this.needs
     const ofArchive = `${archive.revision} ${policies.version}`
@@ -114,9 +116,10 @@ export class History {
   }
 
   /**
-   * How many leading messages of this batch must not be delivered, because they are purged or void. History scans omit
-   * the same ones.
-   * @param isBehind a stream that is up to date gets every message, even one whose purge is applied in the same turn
+   * How many leading messages of this run must not be delivered, because they are purged, duplicates or cancelled
+   * wills. History scans omit the same ones.
+   * @param isBehind whether the stream is lagging. Purges hide nothing from an up-to-date stream, even if applied in
+   * the same turn as the message.
    */
   hiddenIn(run: LogRun, first: LogIndex, isBehind: boolean): number {
     const { policies, persistent } = this.needs
@@ -141,8 +144,8 @@ export class History {
   }
 
   /**
-   * The newest selected message from this timestamp on that is still stored, but hidden by the default age; 0: none.
-   * A long search ends with an upper bound.
+   * The timestamp of the newest selected message from `since` on that is still stored, but hidden by the default age
+   * limit, or 0 if there is none. If the search takes too long, returns an upper bound.
    */
   newestExpired({ filters, broadcasts }: Selection, since: Timestamp, mayRead: MayRead): Timestamp {
     const { archive, options, policies } = this.needs
@@ -160,7 +163,10 @@ export class History {
     return 0
   }
 
-  /** The messages of this log, by index. The last result is at the query's bound, unless damage ends the scan. */
+  /**
+   * Scans this log's messages by index, including archived ones. The last result is a progress marker at the query's
+   * bound, unless damage ends the scan early.
+   */
   *inLogOrder(query: Query): Generator<Found> {
     const { log, archive, logTopics } = this.needs
     const { isBackward, afterIndex, beforeIndex } = query
@@ -303,7 +309,7 @@ export class History {
     return this.needs.log.epochAt(index) === epoch
   }
 
-  /** The newest timestamp that the topic's age or count excludes. */
+  /** The newest timestamp that the topic's age limit or message count limit excludes. */
   beyondAgeOrCount(topic: string): Timestamp {
     const { archive, log, logTopics, options, policies } = this.needs
     const policy = policies.of(topic || undefined)

@@ -54,7 +54,7 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   readonly policiesUpTo?: ReadPosition
   /** Leave out messages before this timestamp. */
   readonly since?: Timestamp | undefined
-  /** Losses up to this index need no further report. */
+  /** Losses up to this index have already been reported, and are not counted again. */
   readonly reportedUpTo?: LogIndex | undefined
   /**
    * Do not count messages that were lost when a partition healed (`skip` entries), because the caller counts them
@@ -69,8 +69,8 @@ export interface ReadRequest extends Pick<Wanted, 'broadcasts' | 'filters'> {
   /** Of the `durable` filters, only losses above QoS 0 count. */
   readonly reliableOnly?: boolean
   /**
-   * Which servers are asked for a backlog's messages that this one has lost. Default: those in the tree.
-   * `known`: absent ones are awaited too.
+   * Which servers to ask for backlog messages that this server has lost. By default, the reachable ones are asked.
+   * `known` also waits for absent servers to restart, and `none` asks no server.
    */
   readonly asks?: 'none' | 'known'
 }
@@ -254,10 +254,12 @@ export class Reader {
   }
 
   /**
-   * Reads these messages. Those in the log are looked up, even beyond the request's end.
+   * Reads the messages at the given log indexes. Those still in the log are read even if they lie beyond the request's
+   * end.
    * @param indexes ascending
-   * @param client in place of the request's, so that denied messages can be told from those that are gone
-   * @returns undefined while some are being copied from another server
+   * @param client the client whose ACLs apply. Pass it here instead of in the request, so that denied messages can be
+   * distinguished from lost ones.
+   * @returns undefined while some messages are being copied from another server
    */
   pick(indexes: readonly LogIndex[], client?: ClientId): Picked | undefined {
     const { log } = this.needs
@@ -293,7 +295,8 @@ export class Reader {
   }
 
   /**
-   * Whether a message that was not found has been purged. In the archive, only a purge leaves no relevant loss record.
+   * Whether a missing message was purged rather than lost. Every other removal from the archive leaves a loss record,
+   * so an archived index that no loss record covers counts as purged.
    */
   #isPurged(index: LogIndex, selection: Selection): boolean {
     const { log, losses } = this.needs
@@ -496,7 +499,7 @@ export class Reader {
     return this.#isBackward ? this.position <= position : this.position >= position
   }
 
-  /** Removes the first `count` messages from the head, in the direction of reading. */
+  /** Removes and returns the first `count` messages of the scan's current result, in the direction of reading. */
   #split(count: number): Slice {
     const section = this.#section!
     const head = section.head as Slice

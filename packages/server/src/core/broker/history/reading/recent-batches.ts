@@ -1,6 +1,6 @@
 /**
- * The batches that scans have visited last. A group reads a few jobs at a time, and would otherwise list and sort all
- * chunks of a batch for each of them.
+ * A cache of the most recently scanned archive batches. A consumer group reads a few jobs at a time, and would
+ * otherwise list and sort all chunks of a batch for each read.
  */
 import type { Slice } from '../storage/chunks.js'
 import type { Batch, Chunk } from '../storage/store.js'

@@ -128,7 +128,7 @@ class Head {
   }
 }
 
-/** Merges ordered scans by timestamp. A scan is advanced only when it is first in line. */
+/** Merges ordered scans by timestamp. A scan is advanced only after its current result has been yielded. */
 export function* merge(scans: Iterable<Iterator<Found>>, isBackward: boolean): Generator<Found> {
   // A sorted array is a heap.
   const heap = Array.from(scans, (scan) => new Head(scan, isBackward))

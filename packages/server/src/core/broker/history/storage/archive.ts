@@ -171,13 +171,19 @@ export class Archive {
     this.topics.added(rest)
   }
 
-  /** @throws DamagedChunk, unless the damage is known */
+  /**
+   * Reads a chunk's messages. Returns none if it was removed or is already known to be damaged.
+   * @throws DamagedChunk on newly discovered damage
+   */
   read(chunk: Chunk): readonly Slice[] {
     const content = this.readEncoded(chunk)
     return content === undefined ? [] : decodeSlices(content)
   }
 
-  /** @throws DamagedChunk, unless the damage is known */
+  /**
+   * Reads a chunk's bytes. Returns undefined if it was removed or is already known to be damaged.
+   * @throws DamagedChunk on newly discovered damage
+   */
   readEncoded(chunk: Chunk): Uint8Array | undefined {
     const content = this.store.read(chunk)
     if (content === 'damaged' && this.damaged(chunk)) throw new DamagedChunk()

@@ -9,7 +9,9 @@ export interface Slice {
   readonly index: LogIndex
 }
 
-/** Small, so that a page reads little beyond its messages. */
+/**
+ * Chunks are kept small, so that a request for a page of history reads little more than the messages that it returns.
+ */
 const maxChunkBytes = 32_768
 const headBytes = 12
 

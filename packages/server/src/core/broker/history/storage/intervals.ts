@@ -23,8 +23,9 @@ export const between = (intervals: readonly Interval[], after: LogIndex, upTo: L
     .filter(([from, to]) => from < to)
 
 /**
- * Covers these indexes with at most `maxCount` intervals, by closing the narrowest gaps. It sorts its argument.
- * @param matters a gap for which this is false is closed too, unless it is the widest
+ * Covers these intervals with at most `maxCount` intervals, by closing the narrowest gaps between them. Sorts
+ * `intervals` in place.
+ * @param matters a gap for which this returns false is closed too, unless it is the widest
  */
 export function coarsened(
   intervals: Interval[],

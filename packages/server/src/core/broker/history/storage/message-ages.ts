@@ -10,7 +10,10 @@ export type AgeMark = readonly [upTo: Timestamp, ageMs: number]
 
 /** A longer gap is not elapsed time: the machine or process stalled, or the monotonic clock jumped. */
 const longestGapMs = 10_000
-/** Ages are underestimated by about this fraction, which keeps some hundred marks for a year. */
+/**
+ * Ages may be underestimated by about this fraction. At this precision, a year of messages needs only a few hundred age
+ * marks.
+ */
 const resolution = 0.03
 
 export class MessageAges {
@@ -27,7 +30,7 @@ export class MessageAges {
     return this.#marks.at(-1)?.[0] ?? 0
   }
 
-  /** Call about once a second. */
+  /** Advances all ages, and records when the log's newest timestamp was first seen. Call about once a second. */
   look(newest: Timestamp, nowMs: number): void {
     this.#awakeMs += Math.min(longestGapMs, Math.max(0, nowMs - (this.#seenMs ?? nowMs)))
     this.#seenMs = nowMs

@@ -93,7 +93,7 @@ export class TopicRows {
         row.removedReliableIndex = row.removedIndex
         row.reliableUpTo = row.unreliableUpTo = row.newestTimestamp
       }
-      // Older releases recorded no lower bound.
+      // Older releases stored no loss intervals, so assume losses anywhere up to `removedIndex`.
       if (row.removedIndex > 0)
         row.removedIn =
           record.length > fields.length ? inPairs(record.slice(fields.length + 1)) : [[0, row.removedIndex]]
@@ -127,7 +127,10 @@ export class TopicRows {
     return this.#sketch!.mayMatch(bloomKeysOf(filter))
   }
 
-  /** False for an evicted chunk, which a disk still has until its next write ends. */
+  /**
+   * Whether the chunk still belongs to the history. An evicted chunk does not, although the disk store lists it until
+   * the next write ends.
+   */
   counts({ topic, lastTimestamp }: Chunk): boolean {
     const row = this.all.get(topic)
     return row !== undefined && row.count > 0 && lastTimestamp >= row.oldestTimestamp
